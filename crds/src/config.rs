@@ -33,17 +33,17 @@ pub(crate) fn schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 /// Returns a map schema that rejects `keys` with `message`. CEL cannot inspect untyped maps, so
 /// each key is declared as a field whose rule always fails.
 pub(crate) fn schema_without(keys: &[&str], message: &str) -> schemars::Schema {
-    let refused = json!({
+    let rejected = json!({
         "description": "Not allowed here.",
         "x-kubernetes-int-or-string": true,
         "x-kubernetes-validations": [{"rule": "false", "message": message}],
     });
-    let refused: Map<String, Value> =
-        keys.iter().map(|key| ((*key).to_owned(), refused.clone())).collect();
+    let rejected: Map<String, Value> =
+        keys.iter().map(|key| ((*key).to_owned(), rejected.clone())).collect();
     schemars::json_schema!({
         "type": "object",
         "maxProperties": MAX_KEYS,
-        "properties": refused,
+        "properties": rejected,
         "x-kubernetes-preserve-unknown-fields": true,
     })
 }

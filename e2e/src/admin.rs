@@ -41,17 +41,17 @@ impl<'a> Admin<'a> {
 
     fn active(&self, method: &str, path: &str) -> Result<Value> {
         wait::until(&format!("an answer to {path}"), DEADLINE, || {
-            let mut refused = None;
+            let mut rejected = None;
             for pod in self.namespace.pods("controller")?.into_iter().chain(self.brokers.pods()?) {
                 match self.namespace.request(&pod.name, method, &format!("{PORT}{path}"), "") {
                     Ok(text) => {
                         return serde_json::from_str(&text)
                             .with_context(|| format!("{path}: {text}"));
                     }
-                    Err(error) => refused = Some(error),
+                    Err(error) => rejected = Some(error),
                 }
             }
-            Err(refused.context("no brokers")?)
+            Err(rejected.context("no brokers")?)
         })
     }
 

@@ -16,7 +16,7 @@ const CHANGES: i32 = 3;
 /// The log line for broker registration, which includes the rack.
 const REGISTERED: &str = " registered with the controller broker_epoch=";
 /// Kills immediately, like a node failure.
-const WITHOUT_WARNING: [&str; 2] = ["--grace-period=0", "--force"];
+const FORCE_DELETE: [&str; 2] = ["--grace-period=0", "--force"];
 
 /// A handle to a Cluster.
 #[derive(Debug, Clone, Copy)]
@@ -75,7 +75,7 @@ impl<'a> Brokers<'a> {
     }
 
     /// Returns the output of `vltava plan --kubernetes`. Fails if there are no changes.
-    pub fn foretold(&self, replicas: usize, remove: &[i32], config: &[&str]) -> Result<String> {
+    pub fn plan(&self, replicas: usize, remove: &[i32], config: &[&str]) -> Result<String> {
         let mut file = tempfile::Builder::new().suffix(".yaml").tempfile()?;
         file.write_all(self.yaml(replicas, remove, config, &[]).as_bytes())?;
         let mut command = vltava::command(["plan", "--kubernetes", "--namespace"])?;
@@ -138,7 +138,7 @@ impl<'a> Brokers<'a> {
     }
 
     /// Returns the reason and message of the `Ready` condition.
-    pub fn says(&self) -> Result<(String, String)> {
+    pub fn ready_condition(&self) -> Result<(String, String)> {
         let object = self.namespace.object(&format!("cluster/{}", self.name))?;
         let ready = condition(&object, "Ready").context("it has no condition Ready")?;
         let text = |field: &str| ready[field].as_str().unwrap_or_default().to_owned();
@@ -146,9 +146,9 @@ impl<'a> Brokers<'a> {
     }
 
     /// Waits until `Ready` has this reason and its message contains `part`.
-    pub fn until_says(&self, reason: &str, part: &str) -> Result<String> {
+    pub fn wait_for_reason(&self, reason: &str, part: &str) -> Result<String> {
         wait::until(&format!("the reason {reason}, {part:?}"), DEADLINE, || {
-            let (found, message) = self.says()?;
+            let (found, message) = self.ready_condition()?;
             ensure!(found == reason && message.contains(part), "it says {found}: {message}");
             Ok(message)
         })
@@ -171,7 +171,7 @@ impl<'a> Brokers<'a> {
 
     /// Kills a pod as soon as it exists.
     pub fn kill(&self, pod: &str) -> Result<()> {
-        let delete = [&["delete", "pod", pod][..], &WITHOUT_WARNING].concat();
+        let delete = [&["delete", "pod", pod][..], &FORCE_DELETE].concat();
         wait::until(&format!("pod {pod}"), DEADLINE, || self.namespace.kubectl(&delete, ""))
             .map(drop)
     }

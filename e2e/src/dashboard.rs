@@ -21,7 +21,7 @@ const DEADLINE: Duration = Duration::from_secs(120);
 type Bars = Vec<(String, u64)>;
 
 /// Waits until the script shows `orders`, which may span at most ten products and ten minutes.
-pub fn wait_until_it_shows(arguments: &[&str], orders: &str) -> Result<()> {
+pub fn wait_for_orders(arguments: &[&str], orders: &str) -> Result<()> {
     let expected = expected(orders)?;
     wait::until("the dashboard", DEADLINE, || {
         let mut script = Command::new(repository("examples/dashboard/dashboard.py"));

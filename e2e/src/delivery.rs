@@ -27,7 +27,7 @@ pub enum Promise {
 enum Fault {
     WorkerKilled,
     NetworkSilent,
-    AnswersLost,
+    ResponsesLost,
     ServerKilled,
     DiskFull,
 }
@@ -67,7 +67,8 @@ pub fn check(platform: &mut Platform, route: &mut dyn Route, promise: Promise) -
     let mut run = Run { platform, route, written: 0 };
     run.write()?;
     run.wait_for_all(promise).with_context(|| run.platform.log(Part::Worker))?;
-    for fault in [WorkerKilled, NetworkSilent, AnswersLost, ServerKilled, DiskFull, WorkerKilled] {
+    for fault in [WorkerKilled, NetworkSilent, ResponsesLost, ServerKilled, DiskFull, WorkerKilled]
+    {
         let result = run.cause(fault).and_then(|()| run.wait_for_all(promise));
         let twice =
             result.with_context(|| format!("{fault:?}\n{}", run.platform.log(Part::Worker)))?;
@@ -93,7 +94,7 @@ impl Run<'_> {
         match fault {
             Fault::WorkerKilled => self.platform.without(Part::Worker, |_| Ok(()))?,
             Fault::NetworkSilent => self.cut(Carries::Nothing)?,
-            Fault::AnswersLost => self.cut(Carries::NoAnswers)?,
+            Fault::ResponsesLost => self.cut(Carries::NoAnswers)?,
             Fault::ServerKilled => {
                 self.route.kill_server()?;
                 self.outage(self.route.is_sink())?;

@@ -61,7 +61,7 @@ impl Namespace {
     }
 
     /// Runs a kubectl command that must fail, and returns its error output.
-    pub fn refused(&self, arguments: &[&str], input: &str) -> Result<String> {
+    pub fn rejected(&self, arguments: &[&str], input: &str) -> Result<String> {
         let mut command = Command::new("kubectl");
         command.args(["--namespace", &self.name]).args(arguments);
         let finished = process::try_run(&mut command, input)?;
@@ -70,8 +70,8 @@ impl Namespace {
     }
 
     /// Applies all manifests in a directory.
-    pub fn apply_dir(&self, folder: &Path) -> Result<String> {
-        self.kubectl(&["apply", "-f", &folder.to_string_lossy()], "")
+    pub fn apply_dir(&self, dir: &Path) -> Result<String> {
+        self.kubectl(&["apply", "-f", &dir.to_string_lossy()], "")
     }
 
     /// Applies a YAML manifest.

@@ -10,7 +10,7 @@ use anyhow::Result;
 use test_proxy::{Action, Direction, Framing, Proxy};
 
 /// How often a blocked connection checks whether it may resume.
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A link's forwarding mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Link {
 
     fn filter(&self, direction: Direction, bytes: &[u8]) -> Action {
         while self.does(Carries::Nothing) {
-            thread::sleep(LOOK_INTERVAL);
+            thread::sleep(POLL_INTERVAL);
         }
         let is_lost = direction == Direction::Response && self.does(Carries::NoAnswers);
         if bytes.is_empty() || is_lost { Action::Close } else { Action::Forward }

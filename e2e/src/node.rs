@@ -12,7 +12,7 @@ use crate::kubectl::{condition, kubectl, repository};
 use crate::{process, wait};
 
 /// Allows a restarted node to start all its pods.
-const BACK_DEADLINE: Duration = Duration::from_secs(180);
+const RESTART_DEADLINE: Duration = Duration::from_secs(180);
 /// The control plane gives a silent node 40 s before it calls it NotReady
 /// (`node-monitor-grace-period`, 50 s in newer releases).
 const NOT_READY_DEADLINE: Duration = Duration::from_secs(120);
@@ -27,8 +27,8 @@ fn script_with(arguments: &[&str]) -> Result<String> {
 }
 
 /// Empties a directory on a node.
-pub fn empty_dir(node: &str, folder: &str) -> Result<()> {
-    script_with(&["empty-folder", node, folder]).map(drop)
+pub fn empty_dir(node: &str, dir: &str) -> Result<()> {
+    script_with(&["empty-folder", node, dir]).map(drop)
 }
 
 /// Sends SIGKILL to the process of a pod, which is given as JSON. Deleting the pod would send
@@ -144,7 +144,7 @@ impl Off {
     pub fn switch_on(mut self) -> Result<()> {
         self.is_off = false;
         script("on", &self.node)?;
-        wait::until("the node to be Ready", BACK_DEADLINE, || {
+        wait::until("the node to be Ready", RESTART_DEADLINE, || {
             ensure!(ready(&self.node)?, "it is NotReady");
             Ok(())
         })
@@ -163,19 +163,19 @@ impl Drop for Off {
 
 /// An outage of the cluster's only API server, ended on drop.
 #[derive(Debug)]
-pub struct ApiAway {
+pub struct ApiOutage {
     node: String,
     is_unavailable: bool,
 }
 
-impl ApiAway {
+impl ApiOutage {
     /// Stops the API server and waits until it is unreachable.
     pub fn begin() -> Result<Self> {
         let node = control_plane()?;
         script("api-away", &node)?;
         let away = Self { node, is_unavailable: true };
-        wait::until("the API server to be away", BACK_DEADLINE, || {
-            ensure!(!answers(), "it answers");
+        wait::until("the API server to be away", RESTART_DEADLINE, || {
+            ensure!(!responds(), "it answers");
             Ok(())
         })?;
         Ok(away)
@@ -185,14 +185,14 @@ impl ApiAway {
     pub fn end(mut self) -> Result<()> {
         self.is_unavailable = false;
         script("api-back", &self.node)?;
-        wait::until("the API server to be back", BACK_DEADLINE, || {
-            ensure!(answers(), "it does not answer");
+        wait::until("the API server to be back", RESTART_DEADLINE, || {
+            ensure!(responds(), "it does not answer");
             Ok(())
         })
     }
 }
 
-impl Drop for ApiAway {
+impl Drop for ApiOutage {
     fn drop(&mut self) {
         if self.is_unavailable
             && let Err(error) = script("api-back", &self.node)
@@ -202,6 +202,6 @@ impl Drop for ApiAway {
     }
 }
 
-fn answers() -> bool {
+fn responds() -> bool {
     kubectl(["get", "--raw", "/readyz", "--request-timeout=3s"], "").is_ok()
 }

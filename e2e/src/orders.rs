@@ -122,9 +122,9 @@ impl Databases {
 
         let versions = versions()?;
         ensure!(versions == json!([1, 2]), "{versions}");
-        let refused = consume()?;
+        let rejected = consume()?;
         let refund: String = "refund".bytes().map(|byte| format!("{byte:02x}")).collect();
-        ensure!(refused.contains(&refund), "another order was rejected: {refused}");
+        ensure!(rejected.contains(&refund), "another order was rejected: {rejected}");
         Ok(())
     }
 }

@@ -14,15 +14,15 @@ pub const CONF: &str = "krb5.conf";
 
 #[derive(Debug)]
 pub struct Realm {
-    folder: PathBuf,
+    dir: PathBuf,
     kdc: Option<Server>,
 }
 
 impl Realm {
     /// Starts the KDC. Each principal gets a keytab and requires preauthentication.
-    pub fn start(folder: &Path, principals: &[&str]) -> Result<Self> {
-        let mut realm = Self { folder: folder.to_owned(), kdc: None };
-        let (address, at) = (vltava::free_address()?, folder.display());
+    pub fn start(dir: &Path, principals: &[&str]) -> Result<Self> {
+        let mut realm = Self { dir: dir.to_owned(), kdc: None };
+        let (address, at) = (vltava::free_address()?, dir.display());
         let conf = format!(
             "include {at}/realms.conf\n[libdefaults]\ndefault_realm = {REALM}\nrdns = false\nqualify_shortname = \"\"\n\
              dns_canonicalize_hostname = false\ndns_lookup_kdc = false\ndns_lookup_realm = false\nudp_preference_limit = 1\n"
@@ -31,12 +31,12 @@ impl Realm {
             "[realms]\n{REALM} = {{\nkdc_listen = {address}\nkdc_tcp_listen = {address}\n\
              database_name = {at}/principals\nkey_stash_file = {at}/stash\n}}\n"
         );
-        std::fs::write(folder.join(CONF), conf)?;
+        std::fs::write(dir.join(CONF), conf)?;
         std::fs::write(
-            folder.join("realms.conf"),
+            dir.join("realms.conf"),
             format!("[realms]\n{REALM} = {{\nkdc = {address}\n}}\n"),
         )?;
-        std::fs::write(folder.join("kdc.conf"), kdc)?;
+        std::fs::write(dir.join("kdc.conf"), kdc)?;
         process::run(
             realm.command("/usr/sbin/kdb5_util").args(["create", "-s", "-P", "master"]),
             "",
@@ -47,7 +47,7 @@ impl Realm {
         }
         let mut kdc = realm.command("/usr/sbin/krb5kdc");
         kdc.arg("-n");
-        realm.kdc = Some(Server::start(kdc, &folder.join("kdc.log"))?.listens_on(address)?);
+        realm.kdc = Some(Server::start(kdc, &dir.join("kdc.log"))?.listens_on(address)?);
         Ok(realm)
     }
 
@@ -59,7 +59,7 @@ impl Realm {
     }
 
     pub fn keytab(&self, principal: &str) -> String {
-        format!("{}/{}.keytab", self.folder.display(), principal.replace('/', "_"))
+        format!("{}/{}.keytab", self.dir.display(), principal.replace('/', "_"))
     }
 
     /// Returns a principal's JAAS entry.
@@ -82,10 +82,10 @@ impl Realm {
 
     /// Configures a command to use this realm and its ticket cache.
     pub fn around(&self, mut command: Command) -> Command {
-        let conf = self.folder.join(CONF);
+        let conf = self.dir.join(CONF);
         command.env("JAVA_TOOL_OPTIONS", format!("-Djava.security.krb5.conf={}", conf.display()));
-        command.env("KRB5_CONFIG", conf).env("KRB5_KDC_PROFILE", self.folder.join("kdc.conf"));
-        command.env("KRB5CCNAME", self.folder.join("tickets")).env("KRB5RCACHETYPE", "none");
+        command.env("KRB5_CONFIG", conf).env("KRB5_KDC_PROFILE", self.dir.join("kdc.conf"));
+        command.env("KRB5CCNAME", self.dir.join("tickets")).env("KRB5RCACHETYPE", "none");
         command
     }
 

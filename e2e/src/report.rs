@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 /// print.
 pub const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
 
-/// The checker's verdict on one run.
+/// The checker's result for one run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
     numbers: BTreeMap<String, u64>,
@@ -43,7 +43,7 @@ impl Report {
     }
 
     /// Fails unless every write was eventually acknowledged and stored exactly once, in order.
-    pub fn is_well(&self) -> Result<()> {
+    pub fn ensure_passed(&self) -> Result<()> {
         let bad = ["failed", "lost", "duplicated", "out-of-order"];
         ensure!(bad.iter().all(|name| self.number(name) == 0), "{}", self.text);
         ensure!(self.number("acknowledged") > 0, "nothing was written: {}", self.text);
@@ -69,18 +69,18 @@ impl Report {
 mod tests {
     use super::*;
 
-    const WELL: &str =
+    const PASSED: &str =
         "sent 9 acknowledged 9 failed 0 lost 0 duplicated 0 out-of-order 0 longest-gap-ms 70";
 
     #[test]
     fn parses_and_evaluates_report() {
-        assert!(Report::read(&format!("warning\n{WELL}\n")).unwrap().is_well().is_ok());
+        assert!(Report::read(&format!("warning\n{PASSED}\n")).unwrap().ensure_passed().is_ok());
         for bad in ["failed 1", "lost 1", "duplicated 1", "out-of-order 1", "acknowledged 0"] {
             let name = bad.split(' ').next().unwrap();
-            let fine = WELL.split_once(&format!("{name} ")).unwrap().1;
+            let fine = PASSED.split_once(&format!("{name} ")).unwrap().1;
             let value = fine.split(' ').next().unwrap();
-            let text = WELL.replace(&format!("{name} {value}"), bad);
-            assert!(Report::read(&text).unwrap().is_well().is_err(), "{text}");
+            let text = PASSED.replace(&format!("{name} {value}"), bad);
+            assert!(Report::read(&text).unwrap().ensure_passed().is_err(), "{text}");
         }
     }
 

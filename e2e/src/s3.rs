@@ -124,7 +124,7 @@ impl S3 {
     }
 
     /// Copies the Parquet files whose paths begin with `prefix` to the same paths below `folder`.
-    pub fn download_parquet(&self, prefix: &str, folder: &Path) -> Result<()> {
+    pub fn download_parquet(&self, prefix: &str, dir: &Path) -> Result<()> {
         let listing = self.request(
             "GET",
             &format!("?list-type=2&prefix={}", encode(prefix).replace('/', "%2F")),
@@ -135,16 +135,16 @@ impl S3 {
             listing.split("<Key>").skip(1).filter_map(|rest| Some(rest.split_once("</Key>")?.0));
         let paths = paths.filter(|path| path.ends_with(".parquet"));
         let transfers: String =
-            paths.map(|path| transfer(&self.url(), "output", &folder.join(path), path)).collect();
+            paths.map(|path| transfer(&self.url(), "output", &dir.join(path), path)).collect();
         ensure!(!transfers.is_empty(), "there is no Parquet file");
         run(&transfers)
     }
 }
 
 fn upload<B: AsRef<[u8]>>(url: &str, files: impl IntoIterator<Item = (String, B)>) -> Result<()> {
-    let (folder, mut transfers) = (TempDir::new()?, String::new());
+    let (dir, mut transfers) = (TempDir::new()?, String::new());
     for (number, (path, content)) in files.into_iter().enumerate() {
-        let file = folder.path().join(number.to_string());
+        let file = dir.path().join(number.to_string());
         fs::write(&file, content)?;
         transfers += &transfer(url, "upload-file", &file, &path);
     }

@@ -11,9 +11,9 @@ use anyhow::{Context, Result, ensure};
 use crate::admin::Admin;
 use crate::brokers::Brokers;
 use crate::kubectl::Namespace;
+use crate::monitor::Monitor;
 use crate::verify::Checker;
 use crate::volume::Claim;
-use crate::witness::Witness;
 
 /// The context for a scenario's events.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub struct Scenario<'a> {
     pub brokers: Brokers<'a>,
     /// The Cluster's namespace.
     pub namespace: &'a Namespace,
-    hurt: RefCell<BTreeMap<String, usize>>,
+    allowed_restarts: RefCell<BTreeMap<String, usize>>,
     max_offline: Cell<Option<usize>>,
     zones: RefCell<Option<BTreeMap<String, String>>>,
 }
@@ -39,36 +39,36 @@ impl Scenario<'_> {
             let scenario = Scenario {
                 brokers: Brokers::of(namespace, name),
                 namespace,
-                hurt: RefCell::default(),
+                allowed_restarts: RefCell::default(),
                 max_offline: Cell::default(),
                 zones: RefCell::default(),
             };
-            let witness = scenario.make(brokers)?;
+            let monitor = scenario.make(brokers)?;
             let checker = Checker::start(namespace, name, Some(&scenario.busy_node()?))?;
             events(&scenario)?;
             let report = checker.finish()?;
             report.note(name, begun.elapsed())?;
-            report.is_well()?;
-            let seen = witness.finish()?;
+            report.ensure_passed()?;
+            let seen = monitor.finish()?;
             scenario.max_offline.get().map_or(Ok(()), |brokers| seen.at_most_offline(brokers))?;
             scenario
                 .zones
                 .borrow()
                 .as_ref()
                 .map_or(Ok(()), |zones| seen.one_zone_offline(zones))?;
-            seen.judge(&scenario.hurt.borrow())
+            seen.check(&scenario.allowed_restarts.borrow())
         })
     }
 
-    fn make(&self, brokers: usize) -> Result<Witness> {
+    fn make(&self, brokers: usize) -> Result<Monitor> {
         let begun = Instant::now();
         self.brokers.apply(brokers, &[], &[])?;
-        let witness = Witness::start(self.namespace.name(), self.brokers.name());
+        let monitor = Monitor::start(self.namespace.name(), self.brokers.name());
         self.brokers.wait_until_ready(brokers)?;
         eprintln!("{brokers} brokers Ready {:.1} s after apply", begun.elapsed().as_secs_f64());
         let (racks, zones) = (self.brokers.racks()?, self.brokers.zones()?);
         ensure!(racks == zones, "racks of brokers {racks:?}, zones of their nodes {zones:?}");
-        Ok(witness)
+        Ok(monitor)
     }
 
     /// Returns the node with the most brokers. It runs the load and is never powered off.
@@ -79,8 +79,8 @@ impl Scenario<'_> {
     }
 
     /// Allows `times` more replacements or restarts of a pod.
-    pub fn hurts(&self, pod: &str, times: usize) {
-        *self.hurt.borrow_mut().entry(pod.to_owned()).or_default() += times;
+    pub fn allow_restarts(&self, pod: &str, times: usize) {
+        *self.allowed_restarts.borrow_mut().entry(pod.to_owned()).or_default() += times;
     }
 
     /// Limits the number of simultaneously unavailable brokers for the whole scenario.

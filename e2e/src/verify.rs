@@ -68,7 +68,7 @@ impl<'a> Checker<'a> {
             Login::Anonymous => format!("{cluster}-kafka:9092"),
             Login::Password | Login::Certificate => {
                 let user = User::of(namespace, name);
-                user.apply(cluster, &rights(login))?;
+                user.apply(cluster, &permissions(login))?;
                 mount_user(&mut pod, name, login);
                 user.secret("bootstrap.servers")?
             }
@@ -130,7 +130,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-fn rights(login: Login) -> Value {
+fn permissions(login: Login) -> Value {
     json!({
         "authentication": {"type": if login == Login::Password { "scram-sha-512" } else { "tls" }},
         "reads": [TOPIC],

@@ -37,13 +37,13 @@ impl<'a> Claim<'a> {
     }
 
     /// Asks the operator to replace the volume by an empty one.
-    pub fn ask_to_replace(&self) -> Result<()> {
+    pub fn request_replacement(&self) -> Result<()> {
         let annotate = ["annotate", "pvc", &self.name, "vltava.dev/replace-volume=true"];
         self.namespace.kubectl(&annotate, "").map(drop)
     }
 
     /// Waits until the claim has a UID other than `uid`.
-    pub fn until_other_than(&self, uid: &str) -> Result<()> {
+    pub fn wait_for_replacement(&self, uid: &str) -> Result<()> {
         wait::until(&format!("another claim {}", self.name), DEADLINE, || {
             ensure!(self.uid()? != uid, "it is still the old one");
             Ok(())
@@ -54,7 +54,7 @@ impl<'a> Claim<'a> {
     /// broker. The claim becomes `Lost`.
     pub fn lose(&self) -> Result<()> {
         let volume = self.object()?["spec"]["volumeName"].as_str().context("not bound")?.to_owned();
-        let (node, folder) = place(&volume)?;
+        let (node, dir) = place(&volume)?;
         kubectl(["delete", "pv", &volume, "--wait=false"], "")?;
         // Finalizers would keep a bound volume.
         let keep_nothing = r#"{"metadata":{"finalizers":null}}"#;
@@ -71,7 +71,7 @@ impl<'a> Claim<'a> {
             ensure!(pod["spec"]["nodeName"].is_null(), "it is on {}", pod["spec"]["nodeName"]);
             Ok(())
         })?;
-        node::empty_dir(&node, &folder)
+        node::empty_dir(&node, &dir)
     }
 }
 
@@ -80,9 +80,9 @@ fn place(volume: &str) -> Result<(String, String)> {
     let text = kubectl(["get", "pv", volume, "--output", "json"], "")?;
     let object: Value = serde_json::from_str(&text)?;
     let spec = &object["spec"];
-    let folder = [&spec["hostPath"]["path"], &spec["local"]["path"]].into_iter();
-    let folder = folder.filter_map(Value::as_str).next().context("no folder of a node")?;
+    let dir = [&spec["hostPath"]["path"], &spec["local"]["path"]].into_iter();
+    let dir = dir.filter_map(Value::as_str).next().context("no folder of a node")?;
     let terms = &spec["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"];
     let node = terms[0]["values"][0].as_str().context("a volume without a node")?;
-    Ok((node.to_owned(), folder.to_owned()))
+    Ok((node.to_owned(), dir.to_owned()))
 }

@@ -28,11 +28,11 @@ mod tests {
 
     #[test]
     fn polls_until_success() {
-        let mut asked = 0;
+        let mut requested = 0;
         let value = until("three", Duration::from_secs(60), || {
-            asked += 1;
-            ensure!(asked == 3, "only {asked}");
-            Ok(asked)
+            requested += 1;
+            ensure!(requested == 3, "only {requested}");
+            Ok(requested)
         });
         assert_eq!(value.unwrap(), 3);
     }

@@ -105,13 +105,13 @@ impl Metrics {
         self.status_writes.get_or_create(&KindLabel { kind }).inc();
     }
 
-    /// Counts an eviction; `result` is `allowed` or `refused`.
-    pub(crate) fn ruled_on_eviction(&self, result: &'static str) {
+    /// Counts an eviction; `result` is `allowed` or `rejected`.
+    pub(crate) fn record_eviction(&self, result: &'static str) {
         self.evictions.get_or_create(&EvictionLabel { result }).inc();
     }
 
     /// Sets the expiry times of a cluster's CA and broker certificates.
-    pub(crate) fn certificates_end(
+    pub(crate) fn set_certificate_expiry(
         &self,
         namespace: &str,
         cluster: &str,

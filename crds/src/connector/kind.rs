@@ -84,13 +84,13 @@ macro_rules! connector {
                 description = "Message of the Ready condition."
             )
         )]
-        #[kube(validation = crate::connector::rules::one_place())]
-        #[kube(validation = crate::connector::rules::same_kind_of_place())]
+        #[kube(validation = crate::connector::rules::exactly_one_runtime())]
+        #[kube(validation = crate::connector::rules::same_runtime_kind())]
         #[kube(validation = crate::connector::rules::same_connect())]
         #[kube(validation = crate::connector::rules::same_cluster())]
         #[kube(validation = crate::connector::rules::same_storage_class())]
         #[kube(validation = crate::connector::rules::same_class())]
-        #[kube(validation = crate::connector::rules::name_of_a_service())]
+        #[kube(validation = crate::connector::rules::valid_service_name())]
         #[kube(validation = crate::connector::rules::short_name())]
         $($spec)*
     };

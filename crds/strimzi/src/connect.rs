@@ -53,7 +53,7 @@ pub(crate) fn translate(
 ) -> (Output, Connect) {
     let ran_connectors = object.annotations.string(USE_CONNECTORS).as_deref() == Some("true");
     if !ran_connectors {
-        object.place.note(
+        object.location.note(
             "connectors created over REST are not converted; declare them as Connectors, or list \
              their topics in spec.access",
         );
@@ -82,7 +82,7 @@ pub(crate) fn translate(
 /// Returns the name for `clusterRef`, and takes the connection settings.
 fn cluster(spec: &mut Fields<'_>, connect: &Id, clusters: &[Cluster]) -> String {
     spec.require(&["bootstrapServers"]);
-    let place = spec.at("bootstrapServers");
+    let location = spec.at("bootstrapServers");
     let servers = spec.string("bootstrapServers").unwrap_or_default();
     let mut services = servers.split(',').map(strimzi_service);
     let first = services.next().flatten();
@@ -90,7 +90,7 @@ fn cluster(spec: &mut Fields<'_>, connect: &Id, clusters: &[Cluster]) -> String 
     let Some((name, namespace)) = service.filter(|(_, namespace)| connect.may_be_in(*namespace))
     else {
         let name = format!("{}-kafka", connect.name);
-        place.untranslated(format!(
+        location.untranslated(format!(
             "not the Service of a Kafka in this namespace; create the RemoteCluster {name} with \
              this address in spec.bootstrap, or change spec.clusterRef"
         ));
@@ -105,7 +105,7 @@ fn cluster(spec: &mut Fields<'_>, connect: &Id, clusters: &[Cluster]) -> String 
             spec.reject("tls", "the Cluster's security is disabled, so the workers use plaintext");
         }
         Some(_) => {}
-        None => place.note(format!(
+        None => location.note(format!(
             "the Kafka {name} is not in the input; create a Cluster or a RemoteCluster with its name"
         )),
     }
@@ -142,7 +142,7 @@ fn group<'r>(spec: &mut Fields<'r>, config: &mut Fields<'r>, name: &str) {
 
 /// Names the internal topics explicitly, because Vltava's defaults would lose the source offsets.
 fn topics(spec: &mut Fields<'_>, config: &mut Fields<'_>) -> Map<String, Value> {
-    spec.place.note(
+    spec.location.note(
         "the internal topics keep their names, so copying them preserves connectors and source \
          offsets; never let Strimzi's and Vltava's workers use the same topics concurrently",
     );

@@ -23,7 +23,7 @@ pub(crate) fn translate(
 ) -> Output {
     let connect = object.find_parent(connects, |connect| &connect.id);
     if connect.is_some_and(|connect| !connect.ran_connectors) {
-        object.place.note(
+        object.location.note(
             "Vltava runs this connector, although Strimzi ignores it without the annotation \
              strimzi.io/use-connector-resources on its KafkaConnect",
         );

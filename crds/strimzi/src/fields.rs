@@ -3,33 +3,33 @@
 use serde_json::{Map, Value};
 
 use crate::advice;
-use crate::report::Place;
+use crate::report::Location;
 
 /// The remaining fields of a mapping. Dropping it reports them as untranslated.
 ///
 /// A null field counts as absent. Taking a field of the wrong type reports an error.
 #[derive(Debug)]
 pub(crate) struct Fields<'r> {
-    pub(crate) place: Place<'r>,
+    pub(crate) location: Location<'r>,
     entries: Map<String, Value>,
 }
 
 impl<'r> Fields<'r> {
-    pub(crate) fn new(place: Place<'r>, value: Value) -> Self {
+    pub(crate) fn new(location: Location<'r>, value: Value) -> Self {
         let mut entries = match value {
             Value::Object(entries) => entries,
             Value::Null => Map::new(),
             _ => {
-                place.error("expected a mapping");
+                location.error("expected a mapping");
                 Map::new()
             }
         };
         entries.retain(|_, value| !value.is_null());
-        Self { place, entries }
+        Self { location, entries }
     }
 
-    pub(crate) fn at(&self, key: &str) -> Place<'r> {
-        self.place.key(key)
+    pub(crate) fn at(&self, key: &str) -> Location<'r> {
+        self.location.key(key)
     }
 
     /// Returns a field without taking it, or null.
@@ -92,9 +92,9 @@ impl<'r> Fields<'r> {
     pub(crate) fn list(&mut self, key: &str) -> Vec<Self> {
         let items: Option<Vec<Value>> =
             self.typed(key, "a list", |value| serde_json::from_value(value).ok());
-        let place = self.at(key);
+        let location = self.at(key);
         let items = items.into_iter().flatten().enumerate();
-        items.map(|(index, item)| Self::new(place.index(index), item)).collect()
+        items.map(|(index, item)| Self::new(location.index(index), item)).collect()
     }
 
     /// Takes a field and reports it as untranslated, if it is present.
@@ -114,7 +114,7 @@ impl<'r> Fields<'r> {
     /// Reports the whole mapping as untranslated, in one finding.
     pub(crate) fn reject_all(mut self, message: impl Into<String>) {
         self.entries.clear();
-        self.place.untranslated(message);
+        self.location.untranslated(message);
     }
 
     /// Takes all remaining fields. The caller must copy or report them.

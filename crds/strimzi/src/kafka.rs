@@ -63,7 +63,7 @@ pub(crate) fn translate<'r>(
     }
     let mut template = kafka.map("template");
     let defaults = Defaults::read(&mut kafka, &mut template);
-    let (nodes, shared_pod) = node_pool::layout(&pools, &defaults, &kafka.place);
+    let (nodes, shared_pod) = node_pool::layout(&pools, &defaults, &kafka.location);
 
     let config = config::translate(kafka.map("config"), |key, value| problem(key, value, catalog));
     let brokers: i64 = pools.iter().filter(|pool| pool.is_broker).map(|pool| pool.replicas).sum();

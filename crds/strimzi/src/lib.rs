@@ -113,11 +113,11 @@ fn translate(objects: Vec<Value>, catalog: &dyn Catalog, report: &Report) -> Vec
         converted.push(object.into_resource(spec));
     }
 
-    converted.sort_by_key(|(place, _)| place.object());
+    converted.sort_by_key(|(location, _)| location.object());
     let mut validator = schema::Validator::default();
-    for (place, resource) in converted.iter().filter(|(place, _)| !place.has_failed()) {
+    for (location, resource) in converted.iter().filter(|(location, _)| !location.has_failed()) {
         if let Err(problem) = validator.check(resource) {
-            place.error(format!("the converted resource would be invalid: {problem}"));
+            location.error(format!("the converted resource would be invalid: {problem}"));
         }
     }
     converted.into_iter().map(|(_, resource)| resource).collect()

@@ -7,7 +7,7 @@ use crate::fields::Fields;
 use crate::object::Object;
 use crate::output::Output;
 use crate::pod;
-use crate::report::Place;
+use crate::report::Location;
 
 /// The settings that a pool inherits from its Kafka. A pool replaces each one as a whole.
 #[derive(Debug)]
@@ -35,7 +35,7 @@ pub(crate) struct Pool<'r> {
     is_controller: bool,
     volumes: Vec<Output>,
     own: Defaults,
-    place: Place<'r>,
+    location: Location<'r>,
 }
 
 impl<'r> Pool<'r> {
@@ -61,7 +61,7 @@ impl<'r> Pool<'r> {
         };
         if !pool.is_broker && pool.volumes.len() > 1 {
             pool.volumes.truncate(1);
-            pool.place.key("storage").untranslated("a controller has only the metadata volume");
+            pool.location.key("storage").untranslated("a controller has only the metadata volume");
         }
         pool
     }
@@ -81,7 +81,7 @@ impl<'r> Pool<'r> {
             is_controller: true,
             volumes: spec.optional_map("storage").map(volumes).unwrap_or_default(),
             own: Defaults { pod: None, container: None, resources: None },
-            place: spec.place.clone(),
+            location: spec.location.clone(),
         }
     }
 
@@ -101,7 +101,7 @@ impl<'r> Pool<'r> {
 pub(crate) fn layout(
     pools: &[Pool<'_>],
     defaults: &Defaults,
-    kafka: &Place<'_>,
+    kafka: &Location<'_>,
 ) -> (Output, Output) {
     if !pools.iter().any(|pool| pool.is_broker && pool.replicas > 0) {
         kafka.error("the cluster has no brokers; convert it together with its KafkaNodePools");
@@ -144,19 +144,23 @@ pub(crate) fn layout(
 fn note_changed_voters(pools: &[Pool<'_>]) {
     let has_controllers = pools.iter().any(|pool| !pool.is_broker && pool.replicas > 0);
     for pool in pools.iter().filter(|pool| pool.is_broker) {
-        let place = pool.place.key("roles");
+        let location = pool.location.key("roles");
         match (pool.is_controller, has_controllers) {
-            (true, true) => place.note("these nodes are only brokers; the controller pool votes"),
-            (false, false) => place.note("without a controller pool, these brokers can also vote"),
+            (true, true) => {
+                location.note("these nodes are only brokers; the controller pool votes");
+            }
+            (false, false) => {
+                location.note("without a controller pool, these brokers can also vote");
+            }
             _ => {}
         }
     }
 }
 
-fn note_unused_defaults(pools: &[Pool<'_>], defaults: &Defaults, kafka: &Place<'_>) {
-    let note = |place: Place<'_>, is_set: fn(&Defaults) -> bool| {
+fn note_unused_defaults(pools: &[Pool<'_>], defaults: &Defaults, kafka: &Location<'_>) {
+    let note = |location: Location<'_>, is_set: fn(&Defaults) -> bool| {
         if is_set(defaults) && pools.iter().all(|pool| is_set(&pool.own)) {
-            place.note("not used, because every pool overrides it");
+            location.note("not used, because every pool overrides it");
         }
     };
     note(kafka.key("template").key("pod"), |settings| settings.pod.is_some());

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use crate::fields::Fields;
 use crate::output::Output;
-use crate::report::Place;
+use crate::report::Location;
 
 const GROUP: &str = "kafka.strimzi.io";
 const VERSIONS: [&str; 2] = ["v1", "v1beta2"];
@@ -83,24 +83,24 @@ pub(crate) struct Object<'r> {
     pub(crate) annotations: Fields<'r>,
     /// Vltava's annotations for the converted resource.
     pub(crate) added_annotations: Map<String, Value>,
-    pub(crate) place: Place<'r>,
+    pub(crate) location: Location<'r>,
 }
 
 impl<'r> Object<'r> {
     /// Reads an object of a convertible kind, or reports why it is skipped. `seen` detects
     /// duplicates.
     pub(crate) fn read(
-        place: Place<'r>,
+        location: Location<'r>,
         value: Value,
         seen: &mut BTreeSet<(Kind, Id)>,
     ) -> Option<Self> {
-        let kind = kind(&place, &value)?;
-        let id = id(&place, kind, &value["metadata"])?;
+        let kind = kind(&location, &value)?;
+        let id = id(&location, kind, &value["metadata"])?;
         if !seen.insert((kind, id.clone())) {
-            place.error("an earlier object has the same kind and name; convert them separately");
+            location.error("an earlier object has the same kind and name; convert them separately");
             return None;
         }
-        let mut root = Fields::new(place.clone(), value);
+        let mut root = Fields::new(location.clone(), value);
         let mut metadata = root.map("metadata");
         for key in ["apiVersion", "kind", "status"] {
             root.take(key);
@@ -119,7 +119,7 @@ impl<'r> Object<'r> {
             parent = labels.string(CLUSTER_LABEL).unwrap_or_default();
         }
         let (spec, added_annotations) = (root.map("spec"), Map::new());
-        Some(Self { kind, id, parent, spec, labels, annotations, added_annotations, place })
+        Some(Self { kind, id, parent, spec, labels, annotations, added_annotations, location })
     }
 
     pub(crate) fn belongs_to(&self, parent: &Id) -> bool {
@@ -134,7 +134,7 @@ impl<'r> Object<'r> {
     ) -> Option<&'a T> {
         let found = candidates.iter().find(|candidate| self.belongs_to(id(candidate)));
         if found.is_none() && candidates.iter().any(|candidate| id(candidate).name == self.parent) {
-            self.place.key("metadata").key("namespace").untranslated(format!(
+            self.location.key("metadata").key("namespace").untranslated(format!(
                 "{} is in another namespace; move this resource there",
                 self.parent
             ));
@@ -147,11 +147,11 @@ impl<'r> Object<'r> {
         for fields in [self.spec, self.labels, self.annotations] {
             fields.into_entries();
         }
-        self.place.untranslated(message);
+        self.location.untranslated(message);
     }
 
     /// Builds the resource, and reports the remaining fields.
-    pub(crate) fn into_resource(mut self, spec: Output) -> (Place<'r>, Value) {
+    pub(crate) fn into_resource(mut self, spec: Output) -> (Location<'r>, Value) {
         self.annotations.take_if(PAUSE, "false");
         if self.kind != Kind::User && self.annotations.take_if(PAUSE, "true") {
             self.added_annotations.insert("vltava.dev/paused".to_owned(), "true".into());
@@ -162,7 +162,7 @@ impl<'r> Object<'r> {
         let mut annotations = without_strimzi_keys(self.annotations);
         annotations.extend(self.added_annotations);
         if !labels.is_empty() && (self.kind.is_workload() || self.kind == Kind::User) {
-            self.place.key("metadata").key("labels").note(
+            self.location.key("metadata").key("labels").note(
                 "generated objects get only the labels listed in the annotation vltava.dev/inherit",
             );
         }
@@ -176,22 +176,26 @@ impl<'r> Object<'r> {
             .with("kind", self.kind.target())
             .with("metadata", metadata)
             .with("spec", spec);
-        (self.place, resource.into())
+        (self.location, resource.into())
     }
 }
 
-fn kind(place: &Place<'_>, value: &Value) -> Option<Kind> {
+fn kind(location: &Location<'_>, value: &Value) -> Option<Kind> {
     let (Some(api_version), Some(kind)) = (value["apiVersion"].as_str(), value["kind"].as_str())
     else {
-        place.error("expected a Kubernetes object, with apiVersion and kind");
+        location.error("expected a Kubernetes object, with apiVersion and kind");
         return None;
     };
     let (group, version) = api_version.split_once('/').unwrap_or_default();
     match Kind::parse(kind) {
         Some(kind) if group == GROUP && VERSIONS.contains(&version) => return Some(kind),
-        Some(_) => place.key("apiVersion").error(format!("expected {GROUP}/v1 or {GROUP}/v1beta2")),
-        None if kind == "StrimziPodSet" => place.note("Strimzi generated it, so it is not needed"),
-        None if group.ends_with("strimzi.io") => place.untranslated(match kind {
+        Some(_) => {
+            location.key("apiVersion").error(format!("expected {GROUP}/v1 or {GROUP}/v1beta2"));
+        }
+        None if kind == "StrimziPodSet" => {
+            location.note("Strimzi generated it, so it is not needed");
+        }
+        None if group.ends_with("strimzi.io") => location.untranslated(match kind {
             "KafkaBridge" => "this kind is not converted; see spec.restProxy of a Cluster",
             "KafkaMirrorMaker" | "KafkaMirrorMaker2" => {
                 "this kind is not converted; run MirrorSourceConnector as a Connector"
@@ -199,22 +203,22 @@ fn kind(place: &Place<'_>, value: &Value) -> Option<Kind> {
             "KafkaRebalance" => "this kind is not converted; create a Rebalance",
             _ => "this kind is not converted",
         }),
-        None => place.note("not a Strimzi resource, so it is not in the output"),
+        None => location.note("not a Strimzi resource, so it is not in the output"),
     }
     None
 }
 
-fn id(place: &Place<'_>, kind: Kind, metadata: &Value) -> Option<Id> {
-    let place = place.key("metadata");
+fn id(location: &Location<'_>, kind: Kind, metadata: &Value) -> Option<Id> {
+    let location = location.key("metadata");
     let Some(name) = metadata["name"].as_str().filter(|name| is_name(name)) else {
-        place.key("name").error("expected a name of lowercase letters, digits, '-' and '.'");
+        location.key("name").error("expected a name of lowercase letters, digits, '-' and '.'");
         return None;
     };
     let starts_with_letter = name.starts_with(|c: char| c.is_ascii_lowercase());
     if kind.is_workload()
         && (name.len() > MAX_WORKLOAD_NAME_LENGTH || name.contains('.') || !starts_with_letter)
     {
-        place.key("name").error(format!(
+        location.key("name").error(format!(
             "the name of a {} starts with a letter, has no dots and has at most \
              {MAX_WORKLOAD_NAME_LENGTH} characters; rename it here and in the {CLUSTER_LABEL} labels",
             kind.target()
@@ -222,7 +226,7 @@ fn id(place: &Place<'_>, kind: Kind, metadata: &Value) -> Option<Id> {
     }
     let namespace = metadata["namespace"].as_str().filter(|name| is_name(name));
     if namespace.is_none() && !metadata["namespace"].is_null() {
-        place.key("namespace").error("expected the name of a namespace");
+        location.key("namespace").error("expected the name of a namespace");
     }
     Some(Id { name: name.to_owned(), namespace: namespace.map(str::to_owned) })
 }

@@ -93,7 +93,9 @@ pub(crate) fn service_account(template: &mut Fields<'_>) -> Output {
     let mut account = template.map("serviceAccount");
     let annotations = account.map("metadata").map("annotations").into_strings();
     if !annotations.is_empty() {
-        account.place.note("the ServiceAccount has a new name; update cloud roles that trust it");
+        account
+            .location
+            .note("the ServiceAccount has a new name; update cloud roles that trust it");
     }
     Output::default().with("serviceAccount", Output::default().with("annotations", annotations))
 }

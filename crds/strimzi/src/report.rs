@@ -38,8 +38,8 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    pub(crate) fn object(&self, object: usize) -> Place<'_> {
-        Place { report: self, object, path: String::new() }
+    pub(crate) fn object(&self, object: usize) -> Location<'_> {
+        Location { report: self, object, path: String::new() }
     }
 
     pub(crate) fn into_findings(self) -> Vec<Finding> {
@@ -51,13 +51,13 @@ impl Report {
 
 /// A field of an input object, which need not exist.
 #[derive(Clone, Debug)]
-pub(crate) struct Place<'r> {
+pub(crate) struct Location<'r> {
     report: &'r Report,
     object: usize,
     path: String,
 }
 
-impl Place<'_> {
+impl Location<'_> {
     pub(crate) fn key(&self, key: &str) -> Self {
         let is_plain = !key.is_empty() && key.chars().all(|c| c.is_ascii_alphanumeric());
         let path = match (is_plain, self.path.as_str()) {

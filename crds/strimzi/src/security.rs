@@ -52,7 +52,7 @@ fn authorization(mut authorization: Fields<'_>, users: &[&Object<'_>]) -> Vec<St
     }
     let mut principals = Vec::new();
     for (index, original) in authorization.strings("superUsers").iter().enumerate() {
-        let place = authorization.at("superUsers").index(index);
+        let location = authorization.at("superUsers").index(index);
         let common_name = original.strip_prefix("CN=");
         let name = common_name.unwrap_or(original);
         // Strimzi distinguishes the certificate `CN=alice` from the SASL user `alice`.
@@ -61,16 +61,16 @@ fn authorization(mut authorization: Fields<'_>, users: &[&Object<'_>]) -> Vec<St
             user.id.name == name && type_.starts_with("tls") != common_name.is_some()
         };
         if name.is_empty() || name.starts_with("User:") || name.contains(';') {
-            place.untranslated("expected one user name, without the prefix User:");
+            location.untranslated("expected one user name, without the prefix User:");
         } else if users.iter().any(is_other_user) {
-            place.untranslated(format!(
+            location.untranslated(format!(
                 "User:{name} would make the KafkaUser {name} a super user, although it \
                  authenticates differently; rename one of them"
             ));
         } else if !principals.contains(&format!("User:{name}")) {
             principals.push(format!("User:{name}"));
             if common_name.is_some() {
-                place.note(format!("becomes User:{name}, which also matches a SASL user"));
+                location.note(format!("becomes User:{name}, which also matches a SASL user"));
             }
         }
     }

@@ -31,7 +31,7 @@ pub(crate) fn translate(
 ) -> Output {
     let cluster = object.find_parent(clusters, |cluster| &cluster.id);
     object.annotations.take_if(MANAGED, "true");
-    object.place.note(
+    object.location.note(
         "deleting a Topic retains its records, unlike in Strimzi; to delete them, set \
          spec.deletionPolicy: delete",
     );

@@ -24,16 +24,16 @@ pub(crate) fn translate(
     };
     if connects.iter().any(is_worker) {
         let message = "the operator needs this name for the User of a Connect; rename or omit it";
-        object.place.key("metadata").key("name").untranslated(message);
+        object.location.key("metadata").key("name").untranslated(message);
     }
-    object.place.note(
+    object.location.note(
         "the User's Secret has the same name as Strimzi's, but other keys; the User is stalled \
          while Strimzi's Secret exists",
     );
     let spec = &mut object.spec;
     match cluster {
         Some(cluster) if cluster.mode == SecurityMode::Disabled => {
-            spec.place.note("the User has no effect while the Cluster's security is disabled");
+            spec.location.note("the User has no effect while the Cluster's security is disabled");
         }
         Some(cluster) if !cluster.had_authorization && !spec.has("authorization") => {
             spec.at("authorization").untranslated(
@@ -57,23 +57,23 @@ pub(crate) fn translate(
 }
 
 fn authentication(mut authentication: Fields<'_>) -> Output {
-    let place = authentication.at("type");
+    let location = authentication.at("type");
     match authentication.string("type").as_deref() {
         Some("scram-sha-512") => {
             return Output::default()
                 .with("type", "scram-sha-512")
                 .with("passwordSecret", password_secret(&mut authentication));
         }
-        Some("tls") => place.note(
+        Some("tls") => location.note(
             "the user gets a new certificate, and its principal is User:NAME instead of \
              User:CN=NAME",
         ),
-        Some("tls-external") => place.untranslated(
+        Some("tls-external") => location.untranslated(
             "the operator issues a certificate, and brokers trust only the Cluster's CA; to keep \
              your certificates, supply their CA in spec.security.authority.secretName",
         ),
-        Some(_) => place.error("expected tls, tls-external or scram-sha-512"),
-        None => place.untranslated(
+        Some(_) => location.error("expected tls, tls-external or scram-sha-512"),
+        None => location.untranslated(
             "not set, but every User has credentials, so it gets a certificate; its ACLs and \
              quotas also apply to an OAuth client with its name",
         ),
@@ -83,7 +83,7 @@ fn authentication(mut authentication: Fields<'_>) -> Output {
 
 fn password_secret(authentication: &mut Fields<'_>) -> Option<String> {
     let Some(mut password) = authentication.optional_map("password") else {
-        authentication.place.note(
+        authentication.location.note(
             "the user gets a new password; to keep the old one, copy it to a Secret and set \
              spec.authentication.passwordSecret",
         );
@@ -98,7 +98,7 @@ fn password_secret(authentication: &mut Fields<'_>) -> Option<String> {
         return None;
     }
     secret.require(&["name"]);
-    secret.place.note(format!("label the Secret with {PASSWORD_SOURCE}=true"));
+    secret.location.note(format!("label the Secret with {PASSWORD_SOURCE}=true"));
     secret.string("name")
 }
 

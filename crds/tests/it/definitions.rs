@@ -15,14 +15,14 @@ fn schemas() -> Vec<(String, Value)> {
 
 #[test]
 fn committed_files_are_fresh() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut expected = BTreeSet::new();
     for (name, text) in crds::render::files().unwrap() {
-        let found = std::fs::read_to_string(folder.join(&name)).unwrap_or_default();
+        let found = std::fs::read_to_string(dir.join(&name)).unwrap_or_default();
         assert_eq!(found, text, "crds/{name} is stale: run `cargo xtask crds`");
         expected.insert(name);
     }
-    for entry in std::fs::read_dir(folder).unwrap() {
+    for entry in std::fs::read_dir(dir).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         assert!(
             !name.ends_with(".yaml") || expected.contains(&name),

@@ -167,8 +167,8 @@ fn default_storage_class_can_be_named_and_omitted() {
 
 #[test]
 fn partition_increase_can_be_reverted_until_it_is_applied() {
-    let topic = |wanted: i32, actual: i32| {
-        let spec = json!({"clusterRef": {"name": "demo"}, "partitions": wanted});
+    let topic = |desired: i32, actual: i32| {
+        let spec = json!({"clusterRef": {"name": "demo"}, "partitions": desired});
         object("Topic", &spec, &json!({"topicId": "x", "partitions": actual}))
     };
     assert_eq!(broken(&topic(3, 3), Some(&topic(6, 3))), [""; 0]);

@@ -26,7 +26,7 @@ impl Cluster {
     }
 
     fn file(&self, name: &str, text: &str) -> Result<String> {
-        let path = self.of.folder.path().join(name);
+        let path = self.of.dir.path().join(name);
         fs::write(&path, text)?;
         Ok(path.display().to_string())
     }
@@ -99,8 +99,8 @@ fn features(cluster: &Cluster) -> Result<()> {
 fn ids(cluster: &Cluster) -> Result<()> {
     let id = cluster.tools.run("ClusterTool", &["cluster-id"])?;
     ensure!(id.contains("Cluster ID: "), "{id}");
-    let refused = cluster.tools.try_run("ClusterTool", &["unregister", "--id", "77"])?;
-    ensure!(refused.contains("not") && refused.contains("77"), "{refused}");
+    let rejected = cluster.tools.try_run("ClusterTool", &["unregister", "--id", "77"])?;
+    ensure!(rejected.contains("not") && rejected.contains("77"), "{rejected}");
     Ok(())
 }
 
@@ -162,8 +162,8 @@ fn throttled(cluster: &Cluster) -> Result<()> {
     let class = "reassign.ReassignPartitionsCommand";
     let file = ["--reassignment-json-file", &plan];
     let execute = [&file[..], &["--execute", "--throttle", "100000"]].concat();
-    let said = cluster.tools.run(class, &execute)?;
-    ensure!(said.contains("100000 B/s"), "{said}");
+    let message = cluster.tools.run(class, &execute)?;
+    ensure!(message.contains("100000 B/s"), "{message}");
     wait::until("the throttled move to be complete", DEADLINE, || {
         let verified = cluster.tools.run(class, &[&file[..], &["--verify"]].concat())?;
         ensure!(verified.contains("is completed"), "{verified}");

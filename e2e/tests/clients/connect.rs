@@ -22,16 +22,16 @@ const LINES: usize = 300;
 fn file_source_is_exactly_once_with_two_workers() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (server, broker) = vltava::broker(dir.path())?;
-    lines_come_once(dir.path(), broker).with_context(|| server.log())
+    writes_each_line_once(dir.path(), broker).with_context(|| server.log())
 }
 
 #[test]
 fn file_source_is_exactly_once_with_two_workers_and_three_brokers() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
-    lines_come_once(cluster.folder.path(), cluster.address).with_context(|| cluster.server.log())
+    writes_each_line_once(cluster.dir.path(), cluster.address).with_context(|| cluster.server.log())
 }
 
-fn lines_come_once(dir: &Path, broker: SocketAddr) -> Result<()> {
+fn writes_each_line_once(dir: &Path, broker: SocketAddr) -> Result<()> {
     let workers = [worker(dir, broker, "a")?, worker(dir, broker, "b")?];
     let input = dir.join("input.txt");
     append(&input, 0)?;

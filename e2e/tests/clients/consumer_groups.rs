@@ -26,7 +26,7 @@ fn members_share_a_topic_and_one_takes_over_from_another() -> Result<()> {
 #[test]
 fn members_share_a_topic_of_three_brokers() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
-    share(cluster.folder.path(), cluster.address).with_context(|| cluster.server.log())
+    share(cluster.dir.path(), cluster.address).with_context(|| cluster.server.log())
 }
 
 fn share(dir: &std::path::Path, broker: SocketAddr) -> Result<()> {

@@ -102,7 +102,7 @@ impl Tools {
     }
 
     /// Runs a tool that asks a controller instead of a broker.
-    pub(crate) fn ask_controller(&self, class: &str, at: &str, args: &[&str]) -> Result<String> {
+    pub(crate) fn run_on_controller(&self, class: &str, at: &str, args: &[&str]) -> Result<String> {
         let command = self.java(class);
         process::run(&mut with(command, &["--bootstrap-controller", at], args), "")
     }

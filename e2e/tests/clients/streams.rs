@@ -45,7 +45,7 @@ fn words_are_counted_once_though_a_broker_and_an_instance_are_killed() -> Result
 #[test]
 fn words_are_counted_once_by_two_instances_and_three_brokers() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
-    let (address, dir) = (cluster.address, cluster.folder.path());
+    let (address, dir) = (cluster.address, cluster.dir.path());
     let app = App::start(dir, address, CLASSIC)?;
     let second = app.instance("second")?;
     for round in 1..=3 {

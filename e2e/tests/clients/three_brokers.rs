@@ -12,24 +12,24 @@ pub(crate) struct ThreeBrokers {
     pub(crate) address: SocketAddr,
     /// The second broker's metrics address.
     pub(crate) metrics: SocketAddr,
-    pub(crate) folder: TempDir,
+    pub(crate) dir: TempDir,
 }
 
 impl ThreeBrokers {
     pub(crate) fn start() -> Result<Self> {
-        let folder = tempfile::tempdir()?;
+        let dir = tempfile::tempdir()?;
         // Three for clients, and three for metrics.
         let port = vltava::free_ports(6)?;
         let mut command = vltava::command(["up", "--brokers", "3"])?;
-        command.arg("--data-dir").arg(folder.path().join("data"));
+        command.arg("--data-dir").arg(dir.path().join("data"));
         command.args(["--kafka-port", &port.to_string(), "--connect-port", "0"]);
         let admin_port = port + 3;
         command.args(["--admin-port", &admin_port.to_string()]);
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let metrics = SocketAddr::from((Ipv4Addr::LOCALHOST, admin_port + 1));
-        let server = Server::start(command, &folder.path().join("up.log"))?;
+        let server = Server::start(command, &dir.path().join("up.log"))?;
         // This line is printed once all brokers are serving.
         let server = server.listens_on(address)?.says("data in ")?;
-        Ok(Self { server, address, metrics, folder })
+        Ok(Self { server, address, metrics, dir })
     }
 }

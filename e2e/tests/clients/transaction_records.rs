@@ -9,10 +9,10 @@ use e2e::process;
 use crate::java::Java;
 
 /// Expects a transaction with ID `open` on topic `t`.
-pub(crate) fn read(broker: SocketAddr, folder: &Path) -> Result<()> {
+pub(crate) fn read(broker: SocketAddr, dir: &Path) -> Result<()> {
     let java = Java::from_environment()?;
-    let logs = logs(&folder.join("data"))?;
-    ensure!(!logs.is_empty(), "no log of __transaction_state in {}", folder.display());
+    let logs = logs(&dir.join("data"))?;
+    ensure!(!logs.is_empty(), "no log of __transaction_state in {}", dir.display());
     let mut dump = java.program("org.apache.kafka.tools.DumpLogSegments");
     dump.args(["--transaction-log-decoder", "--files", &logs.join(",")]);
     let dumped = process::run(&mut dump, "")?;
@@ -30,15 +30,15 @@ pub(crate) fn read(broker: SocketAddr, folder: &Path) -> Result<()> {
 }
 
 /// Segments of `__transaction_state` that are not empty.
-fn logs(folder: &Path) -> Result<Vec<String>> {
+fn logs(dir: &Path) -> Result<Vec<String>> {
     let mut found = Vec::new();
-    let mut folders: Vec<PathBuf> = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder)? {
+    let mut dirs: Vec<PathBuf> = vec![dir.to_owned()];
+    while let Some(dir) = dirs.pop() {
+        for entry in std::fs::read_dir(&dir)? {
             let path = entry?.path();
-            let of_topic = folder.to_string_lossy().contains("__transaction_state-");
+            let of_topic = dir.to_string_lossy().contains("__transaction_state-");
             if path.is_dir() {
-                folders.push(path);
+                dirs.push(path);
             } else if of_topic
                 && path.extension().is_some_and(|extension| extension == "log")
                 && path.metadata()?.len() > 0

@@ -22,18 +22,18 @@ fn kafkas_tools_find_and_end_transactions() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
     let tools = Tools::from_environment(cluster.address)?;
     let all = || -> Result<()> {
-        three_are_there(&tools)?;
+        has_three_brokers(&tools)?;
         create_topic(cluster.address, "t")?;
         open(cluster.address, &tools).context("an open transaction")?;
         hanging(cluster.address, &tools).context("a hanging transaction")?;
-        transaction_records::read(cluster.address, cluster.folder.path())
+        transaction_records::read(cluster.address, cluster.dir.path())
             .context("__transaction_state")
     };
     all().with_context(|| cluster.server.log())
 }
 
 /// The first broker may start before the others.
-fn three_are_there(tools: &Tools) -> Result<()> {
+fn has_three_brokers(tools: &Tools) -> Result<()> {
     let create = ["--create", "--topic", "first", "--replica-assignment", "0:1:2"];
     wait::until("three brokers", DEADLINE, || tools.run("TopicCommand", &create)).map(drop)
 }

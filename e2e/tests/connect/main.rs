@@ -1,11 +1,11 @@
 //! A broker, a schema registry and a Connect worker as processes, between real databases.
 
 mod group;
-mod kafkas_files;
 mod nexmark;
 mod orders;
 mod outbox;
 mod quickstart;
 mod reference;
+mod standalone_files;
 mod standalone_table;
 mod up_registry;

@@ -23,12 +23,12 @@ struct Example {
 impl Example {
     fn set_up() -> Result<Self> {
         let (server, root) = (Postgres::start()?, TempDir::new()?);
-        let (folder, address) = (root.path().join(DIR), server.address());
-        fs::create_dir_all(&folder)?;
+        let (dir, address) = (root.path().join(DIR), server.address());
+        fs::create_dir_all(&dir)?;
         for entry in fs::read_dir(repository(DIR))? {
             let entry = entry?;
             let text = fs::read_to_string(entry.path())?.replace("localhost:5432", &address);
-            fs::write(folder.join(entry.file_name()), text)?;
+            fs::write(dir.join(entry.file_name()), text)?;
         }
         Ok(Self { databases: Databases::set_up(server)?, root })
     }

@@ -32,7 +32,7 @@ const APPS: [(Example, &str, &str); 2] =
     [(EXAMPLES[0], "visits", "views-per-region"), (EXAMPLES[2], "payments", "alerts")];
 
 struct Cluster {
-    folder: TempDir,
+    dir: TempDir,
     /// The brokers' ports for clients begin here, and those for metrics follow.
     port: u16,
 }
@@ -51,17 +51,17 @@ impl Cluster {
         let mut command = vltava::command(["broker", "--cluster-id", CLUSTER_ID])?;
         command.args(["--node-id", &id.to_string(), "--admin-listen", &self.address(BROKERS + id)]);
         command.args(["--listen", &self.address(id), "--advertise", &self.address(id)]);
-        command.arg("--data-dir").arg(self.folder.path().join(format!("broker-{id}")));
+        command.arg("--data-dir").arg(self.dir.path().join(format!("broker-{id}")));
         command.args(["--set", &format!("controller.quorum.voters={}", voters.join(","))]);
         command.args(SETTINGS.iter().flat_map(|setting| ["--set", setting]));
-        Server::start(command, &self.folder.path().join(format!("broker-{id}.log")))
+        Server::start(command, &self.dir.path().join(format!("broker-{id}.log")))
     }
 
     fn worker(&self, example: Example) -> Result<Server> {
         let mut command = vltava::command(["streams", "--bootstrap", &self.bootstrap()])?;
         command.arg("--app").arg(repository("examples").join(example.name).join("app.yaml"));
-        command.arg("--state-dir").arg(self.folder.path().join(example.name));
-        Server::start(command, &self.folder.path().join(format!("{}.log", example.name)))
+        command.arg("--state-dir").arg(self.dir.path().join(example.name));
+        Server::start(command, &self.dir.path().join(format!("{}.log", example.name)))
     }
 
     fn run(&self, arguments: &[&str], input: &str) -> Result<String> {
@@ -95,7 +95,7 @@ fn input(example: Example, rounds: std::ops::Range<usize>) -> Result<String> {
 
 #[test]
 fn counts_and_joins_are_exact_while_brokers_and_workers_are_killed() -> Result<()> {
-    let cluster = Cluster { folder: tempfile::tempdir()?, port: vltava::free_ports(2 * BROKERS)? };
+    let cluster = Cluster { dir: tempfile::tempdir()?, port: vltava::free_ports(2 * BROKERS)? };
     let mut brokers = (0..BROKERS).map(|id| cluster.broker(id)).collect::<Result<Vec<_>>>()?;
     for topic in APPS.iter().flat_map(|(_, from, to)| [from, to]) {
         let create = ["topic", "create", topic, "--if-not-exists", "-c", "retention.ms=-1"];
@@ -111,7 +111,7 @@ fn counts_and_joins_are_exact_while_brokers_and_workers_are_killed() -> Result<(
         if round % 2 == 1 {
             let (example, ..) = APPS[round / 2 % APPS.len()];
             workers.remove(0).kill()?;
-            fs::remove_dir_all(cluster.folder.path().join(example.name))?;
+            fs::remove_dir_all(cluster.dir.path().join(example.name))?;
             workers.push(cluster.worker(example)?);
         }
         let (example, _, to) = APPS[0];

@@ -83,11 +83,11 @@ fn three_workers_share_tasks_lose_a_pod_and_become_two() -> Result<()> {
 
         resets_offsets(namespace)?;
         shows_no_secret(namespace)?;
-        runs_a_connector_on_workers_of_its_own(namespace)
+        runs_connector_on_dedicated_workers(namespace)
     })
 }
 
-fn runs_a_connector_on_workers_of_its_own(namespace: &Namespace) -> Result<()> {
+fn runs_connector_on_dedicated_workers(namespace: &Namespace) -> Result<()> {
     namespace.apply(block("yaml", 1)?)?;
     wait::until("the Connector with workers", DEADLINE, || namespace.is_ready("connector/alone"))?;
     wait::until("the line on its own worker", DEADLINE, || {
@@ -99,8 +99,9 @@ fn runs_a_connector_on_workers_of_its_own(namespace: &Namespace) -> Result<()> {
     })?;
 
     let shared = r#"--patch={"spec":{"workers":null,"connectRef":{"name":"demo"}}}"#;
-    let refusal = namespace.refused(&["patch", "connector/alone", "--type=merge", shared], "")?;
-    ensure!(refusal.contains("workers cannot be added or removed"), "{refusal}");
+    let rejection =
+        namespace.rejected(&["patch", "connector/alone", "--type=merge", shared], "")?;
+    ensure!(rejection.contains("workers cannot be added or removed"), "{rejection}");
     // An equivalent quantity, so that neither the pod nor its volume changes.
     let same_size = r#"--patch={"spec":{"storage":{"size":"1024Mi"}}}"#;
     namespace.kubectl(&["patch", "connect/alone-workers", "--type=merge", same_size], "")?;

@@ -19,10 +19,10 @@ fn windows_and_joins_are_exact_after_a_worker_is_killed() -> Result<()> {
 }
 
 fn run(namespace: &Namespace, example: &Example) -> Result<()> {
-    let folder = repository("examples").join(example.name);
-    namespace.apply_dir(&folder)?;
+    let dir = repository("examples").join(example.name);
+    namespace.apply_dir(&dir)?;
     namespace.wait_until_ready()?;
-    let events = std::fs::read_to_string(folder.join(INPUT))?;
+    let events = std::fs::read_to_string(dir.join(INPUT))?;
     let lines: Vec<&str> = events.split_inclusive('\n').collect();
     let (first, second) = lines.split_at(lines.len() / 2);
     let append = |lines: &[&str], so_far: &str| {

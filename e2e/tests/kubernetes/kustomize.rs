@@ -16,19 +16,19 @@ fn values<'a>(yaml: &'a str, key: &str) -> BTreeSet<&'a str> {
 
 #[test]
 fn a_prefix_renames_references_too() -> Result<()> {
-    let folder = tempfile::tempdir()?;
+    let dir = tempfile::tempdir()?;
     for file in FILES {
         let example = repository("examples/wordcount").join(file);
-        std::fs::copy(example, folder.path().join(file)).context(file)?;
+        std::fs::copy(example, dir.path().join(file)).context(file)?;
     }
     let config = "kustomizeconfig.yaml";
-    std::fs::copy(repository("charts/vltava").join(config), folder.path().join(config))?;
+    std::fs::copy(repository("charts/vltava").join(config), dir.path().join(config))?;
     let kustomization = format!(
         "namePrefix: dev-\nconfigurations: [{config}]\nresources: [{}]\n",
         FILES.join(", ")
     );
-    std::fs::write(folder.path().join("kustomization.yaml"), kustomization)?;
-    let path = folder.path().to_str().context("a path that is no text")?;
+    std::fs::write(dir.path().join("kustomization.yaml"), kustomization)?;
+    let path = dir.path().to_str().context("a path that is no text")?;
     let yaml = kubectl(["kustomize", path], "")?;
     let topics = BTreeSet::from(["dev-lines", "dev-word-counts"]);
     ensure!(values(&yaml, "topic") == topics, "{yaml}");

@@ -6,6 +6,8 @@ mod console;
 #[cfg(feature = "kubernetes-long")]
 mod event_time;
 mod guides;
+mod invalid_objects;
+mod kubectl_output;
 mod kustomize;
 #[cfg(feature = "kubernetes-long")]
 mod lake;
@@ -16,8 +18,6 @@ mod operator;
 mod orders;
 mod pipeline;
 mod pods_killed;
-mod reads_well;
-mod refused;
 #[cfg(feature = "kubernetes-long")]
 mod rest_proxy;
 mod restore;

@@ -29,25 +29,25 @@ fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
         namespace.apply(CLUSTER)?;
         namespace.wait_until_ready()?;
         wait::until("the webhook to cover the cluster", DEADLINE, || covered(namespace))?;
-        let (node, pod) = lonely_broker(namespace)?;
+        let (node, pod) = broker_alone_on_node(namespace)?;
         let _uncordon = Uncordon(node.clone());
         // Cordon first, so that the load and the operators do not depend on this node.
         kubectl(["cordon", &node], "")?;
         let started = Instant::now();
         let checker = Checker::start(namespace, NAME, None)?;
 
-        asked_only(namespace, &pod)?;
+        dry_run(namespace, &pod)?;
         let begun = Instant::now();
-        let said = drain(&node)?;
-        eprintln!("drained {node} of {pod} in {:.1} s:\n{said}", begun.elapsed().as_secs_f64());
-        ensure!(said.contains(&format!("pod/{pod} evicted")), "{said}");
+        let message = drain(&node)?;
+        eprintln!("drained {node} of {pod} in {:.1} s:\n{message}", begun.elapsed().as_secs_f64());
+        ensure!(message.contains(&format!("pod/{pod} evicted")), "{message}");
 
         // A second eviction would leave partitions with one in-sync replica.
         let other = brokers(namespace)?.into_iter().find(|b| b.name != pod).context("alone")?;
-        let refused = evict(namespace, &other.name, false)?;
-        let refusal = refused.context("a second broker was let go")?;
-        eprintln!("a second eviction: {refusal}");
-        ensure!(refusal.contains("may not stop yet"), "{refusal}");
+        let rejected = evict(namespace, &other.name, false)?;
+        let rejection = rejected.context("a second broker was let go")?;
+        eprintln!("a second eviction: {rejection}");
+        ensure!(rejection.contains("may not stop yet"), "{rejection}");
 
         kubectl(["uncordon", &node], "")?;
         let begun = Instant::now();
@@ -60,7 +60,7 @@ fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
         eprintln!("Ready {:.1} s after uncordon", begun.elapsed().as_secs_f64());
         let report = checker.finish()?;
         report.note("node-drain", started.elapsed())?;
-        report.is_well()
+        report.ensure_passed()
     })
 }
 
@@ -97,7 +97,7 @@ fn brokers(namespace: &Namespace) -> Result<Vec<Broker>> {
 }
 
 /// Returns a node with exactly one of the three brokers, and that broker's pod.
-fn lonely_broker(namespace: &Namespace) -> Result<(String, String)> {
+fn broker_alone_on_node(namespace: &Namespace) -> Result<(String, String)> {
     let brokers = brokers(namespace)?;
     let alone = |b: &&Broker| brokers.iter().filter(|other| other.node == b.node).count() == 1;
     let found =
@@ -115,14 +115,14 @@ fn covered(namespace: &Namespace) -> Result<()> {
 }
 
 /// Checks that a dry run gets a response and moves nothing.
-fn asked_only(namespace: &Namespace, pod: &str) -> Result<()> {
+fn dry_run(namespace: &Namespace, pod: &str) -> Result<()> {
     let before = leaders(namespace, pod)?;
-    let refused = wait::until("a dry run to be allowed", DEADLINE, || {
-        let refused = evict(namespace, pod, true)?;
-        ensure!(refused.is_none(), "{refused:?}");
-        Ok(refused)
+    let rejected = wait::until("a dry run to be allowed", DEADLINE, || {
+        let rejected = evict(namespace, pod, true)?;
+        ensure!(rejected.is_none(), "{rejected:?}");
+        Ok(rejected)
     })?;
-    ensure!(refused.is_none(), "{refused:?}");
+    ensure!(rejected.is_none(), "{rejected:?}");
     let marks = namespace
         .kubectl(&["get", "pod", pod, "--output", "jsonpath={.metadata.annotations}"], "")?;
     ensure!(
@@ -164,7 +164,7 @@ fn drain(node: &str) -> Result<String> {
         "--timeout=170s",
     ]);
     let finished = e2e::process::try_run(&mut command, "")?;
-    let said = format!("{}{}", finished.stdout, finished.stderr);
-    ensure!(finished.status.success(), "drain failed: {said}");
-    Ok(said)
+    let message = format!("{}{}", finished.stdout, finished.stderr);
+    ensure!(finished.status.success(), "drain failed: {message}");
+    Ok(message)
 }

@@ -15,25 +15,25 @@ use crate::{COUNTS, LINES, operator};
 const PART_BYTES: usize = 1 << 19;
 const COUNT_DEADLINE: Duration = Duration::from_secs(240);
 /// Kills immediately, like a node failure.
-const WITHOUT_WARNING: &[&str] = &["--grace-period=0", "--force"];
+const FORCE_DELETE: &[&str] = &["--grace-period=0", "--force"];
 
 #[test]
 fn deleting_the_pods_one_by_one_while_data_flows_leaves_the_counts_right() -> Result<()> {
-    pods_go("pods-deleted", &[], |expected, _, found| text::difference(expected, found))
+    remove_pods("pods-deleted", &[], |expected, _, found| text::difference(expected, found))
 }
 
 /// A killed Connect worker rereads uncommitted input (`offset.flush.interval.ms`), at most what
 /// existed at the time.
 #[test]
 fn killing_the_pods_one_by_one_while_data_flows_loses_nothing() -> Result<()> {
-    pods_go("pods-killed", WITHOUT_WARNING, text::outside)
+    remove_pods("pods-killed", FORCE_DELETE, text::outside)
 }
 
 /// Checks actual counts against those of the whole text and of the input present when the Connect
 /// worker stopped.
-type Judge = fn(&Counts, &Counts, &Counts) -> Option<String>;
+type Check = fn(&Counts, &Counts, &Counts) -> Option<String>;
 
-fn pods_go(name: &str, how: &[&str], judge: Judge) -> Result<()> {
+fn remove_pods(name: &str, how: &[&str], check: Check) -> Result<()> {
     operator::installed()?;
     Namespace::run(name, |namespace| {
         namespace.apply_dir(&repository("examples/wordcount"))?;
@@ -47,7 +47,7 @@ fn pods_go(name: &str, how: &[&str], judge: Judge) -> Result<()> {
                 again = text::counts_by_unix_tools(&whole)?;
             }
             namespace.replace_pod(component, how).with_context(|| component.to_owned())?;
-            if component == "broker" && how != WITHOUT_WARNING {
+            if component == "broker" && how != FORCE_DELETE {
                 whole.push_str(&wait_until_reconnected(namespace)?);
             }
         }
@@ -55,7 +55,7 @@ fn pods_go(name: &str, how: &[&str], judge: Judge) -> Result<()> {
         namespace.wait_until_ready()?;
         let expected = text::counts_by_unix_tools(&whole)?;
         wait::until("the counts", COUNT_DEADLINE, || {
-            let wrong = judge(&expected, &again, &namespace.counts(COUNTS)?);
+            let wrong = check(&expected, &again, &namespace.counts(COUNTS)?);
             ensure!(wrong.is_none(), "{}", wrong.unwrap_or_default());
             Ok(())
         })

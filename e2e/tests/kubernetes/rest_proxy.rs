@@ -29,7 +29,7 @@ fn proxy_enforces_caller_permissions_and_follows_spec() -> Result<()> {
         let ready = ready.context("the manual has no kubectl command")?.replace('\'', "");
         namespace.kubectl(&Vec::from_iter(ready.split(' ')), "")?;
         let brokers = namespace.pods("broker")?;
-        callers_have_their_own_rights(namespace, &url)?;
+        enforces_caller_permissions(namespace, &url)?;
 
         let patch = r#"{"spec": {"restProxy": null}}"#;
         namespace.kubectl(&["patch", CLUSTER, "--type=merge", "--patch", patch], "")?;
@@ -48,7 +48,7 @@ fn proxy_enforces_caller_permissions_and_follows_spec() -> Result<()> {
     })
 }
 
-fn callers_have_their_own_rights(namespace: &Namespace, url: &str) -> Result<()> {
+fn enforces_caller_permissions(namespace: &Namespace, url: &str) -> Result<()> {
     for name in ["orders", "salaries"] {
         let topic = json!({"apiVersion": "vltava.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name},
             "spec": {"clusterRef": {"name": "demo"}}});
@@ -62,24 +62,26 @@ fn callers_have_their_own_rights(namespace: &Namespace, url: &str) -> Result<()>
     namespace.wait_until_ready()?;
     let login = format!("https://{}:{}@", alice.secret("username")?, alice.secret("password")?);
     // From the broker's pod, which trusts the cluster's authority.
-    let ask = |arguments: &[&str]| namespace.exec("broker", &[&["http"], arguments].concat(), "");
+    let request =
+        |arguments: &[&str]| namespace.exec("broker", &[&["http"], arguments].concat(), "");
     let as_alice = |url: &str| url.replacen("https://", &login, 1);
 
     let topics = format!("{url}/topics");
     for (url, status) in [(topics.replacen("https", "http", 1), "426"), (topics.clone(), "401")] {
-        let refusal = ask(&[&url]).err().context("a caller without a login was served")?;
+        let rejection = request(&[&url]).err().context("a caller without a login was served")?;
         ensure!(
-            refusal.to_string().contains(&format!("the server returned {status}")),
-            "{refusal}"
+            rejection.to_string().contains(&format!("the server returned {status}")),
+            "{rejection}"
         );
     }
-    let seen = wait::until("the topics", DEADLINE, || ask(&[&as_alice(&topics)]))?;
+    let seen = wait::until("the topics", DEADLINE, || request(&[&as_alice(&topics)]))?;
     ensure!(serde_json::from_str::<Value>(&seen)? == json!(["orders"]), "{seen}");
 
     // The consumer URL names a specific instance, which the certificate must cover.
-    let made = ask(&["-X", "POST", "--data", "{}", &as_alice(&format!("{url}/consumers/shop"))])?;
+    let made =
+        request(&["-X", "POST", "--data", "{}", &as_alice(&format!("{url}/consumers/shop"))])?;
     let made: Value = serde_json::from_str(&made)?;
     let consumer = made["base_uri"].as_str().context("the consumer has no address")?;
     ensure!(consumer.contains(".demo-rest-proxy-instances."), "{consumer}");
-    ask(&["-X", "DELETE", &as_alice(consumer)]).map(drop)
+    request(&["-X", "DELETE", &as_alice(consumer)]).map(drop)
 }

@@ -1,15 +1,12 @@
 //! Fault scenarios under load. Short ones always run. The `kubernetes-long` feature
 //! (`cargo xtask kubernetes --set long`) runs all of them at full length.
 
-mod api_server_away;
+mod api_server_outage;
 mod autoscaling;
 #[cfg(feature = "kubernetes-long")]
 mod bad_spec;
-mod change_of_mind;
 #[cfg(feature = "kubernetes-long")]
 mod deleted_claim;
-#[cfg(feature = "kubernetes-long")]
-mod emptied;
 #[cfg(feature = "kubernetes-long")]
 mod grown;
 mod hibernation;
@@ -26,9 +23,12 @@ mod pools;
 mod rebalance;
 #[cfg(feature = "kubernetes-long")]
 mod renamed_topic;
+mod reverted_scale_down;
 #[cfg(feature = "kubernetes-long")]
 mod rollout_restart;
 #[cfg(feature = "kubernetes-long")]
 mod upgrade;
+#[cfg(feature = "kubernetes-long")]
+mod volume_checks;
 #[cfg(feature = "kubernetes-long")]
 mod zone_roll;

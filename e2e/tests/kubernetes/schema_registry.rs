@@ -36,8 +36,8 @@ fn schemas_outlast_the_pods_of_two_instances() -> Result<()> {
             let path = format!("8081/subjects/{schema}/versions");
             let body = json!({"schema": json!(schema).to_string()}).to_string();
             let register = || namespace.request(&pod.name, "POST", &path, &body);
-            let answer = wait::until(&path, DEADLINE, register)?;
-            registered.push((serde_json::from_str::<Value>(&answer)?["id"].clone(), schema));
+            let response = wait::until(&path, DEADLINE, register)?;
+            registered.push((serde_json::from_str::<Value>(&response)?["id"].clone(), schema));
         }
 
         // It returns when these pods are gone, so only new ones can answer.
@@ -52,8 +52,8 @@ fn schemas_outlast_the_pods_of_two_instances() -> Result<()> {
 
         let patch = r#"{"spec": {"config": {"kafkastore.topic": "other"}}}"#;
         let patch = ["patch", "schemaregistry/demo", "--type=merge", "--patch", patch];
-        let refusal = namespace.refused(&patch, "")?;
-        ensure!(refusal.contains("kafkastore.topic cannot be changed"), "{refusal}");
+        let rejection = namespace.rejected(&patch, "")?;
+        ensure!(rejection.contains("kafkastore.topic cannot be changed"), "{rejection}");
         Ok(())
     })
 }

@@ -39,7 +39,7 @@ fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() ->
         let finish = |checker: Checker<'_>, name: &str| {
             let report = checker.finish()?;
             report.note(name, begun.elapsed())?;
-            report.is_well()
+            report.ensure_passed()
         };
         let checker = |name, login| Checker::start_as(namespace, NAME, (name, login), None);
         start_open(namespace)?;
@@ -55,7 +55,7 @@ fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() ->
         outside.connect_through_each_listener()?;
 
         let by_password = checker("rotated", Login::Password)?;
-        scan.note_secrets(namespace)?;
+        scan.record_secrets(namespace)?;
         credentials::rotate_password(namespace, "rotated", || {
             finish(by_password, "secured: password")
         })?;
@@ -66,17 +66,17 @@ fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() ->
             Brokers::of(namespace, NAME).pods()? == pods,
             "brokers were restarted for certificates"
         );
-        scan.note_secrets(namespace)?;
-        scan.note_output(namespace)?;
+        scan.record_secrets(namespace)?;
+        scan.record_output(namespace)?;
 
         // Every client reconnects with the new CA.
         by_certificate.wait_for_current_files()?;
         edit(namespace, "another image", json!({"image": operator::default_image()?}))?;
         finish(by_certificate, "secured: certificate")?;
-        the_pipeline_counts(namespace)?;
-        scan.note_output(namespace)
+        check_pipeline_counts(namespace)?;
+        scan.record_output(namespace)
     })?;
-    scan.finds_nothing()
+    scan.ensure_no_leak()
 }
 
 fn start_open(namespace: &Namespace) -> Result<()> {
@@ -99,7 +99,7 @@ fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
     namespace.kubectl(&["patch", "cluster", NAME, "--type=merge", "--patch", &patch], "")?;
     wait::until(what, DEADLINE, || {
         let now = brokers.pods()?;
-        ensure!(!now.iter().any(|pod| before.contains(pod)), "{:?}", brokers.says()?);
+        ensure!(!now.iter().any(|pod| before.contains(pod)), "{:?}", brokers.ready_condition()?);
         Ok(())
     })?;
     brokers.wait_until_ready(3)?;
@@ -108,7 +108,7 @@ fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
 }
 
 /// Checks that the pipeline's workers still function.
-fn the_pipeline_counts(namespace: &Namespace) -> Result<()> {
+fn check_pipeline_counts(namespace: &Namespace) -> Result<()> {
     let lines = "to be or not to be\n";
     namespace.wait_until_ready()?;
     append_and_count(namespace, lines, lines)

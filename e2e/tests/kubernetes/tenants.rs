@@ -29,7 +29,7 @@ fn tenant_runs_a_pipeline_within_its_prefix() -> Result<()> {
     Namespace::run("kafka", |host| {
         let cluster = sample(GUIDE, "Cluster")?;
         let overlapping = cluster.replace("prefix: search-", "prefix: billing-eu-");
-        ensure!(host.refused(&["apply", "-f", "-"], &overlapping)?.contains("another tenant's"));
+        ensure!(host.rejected(&["apply", "-f", "-"], &overlapping)?.contains("another tenant's"));
         host.apply(&cluster)?;
         Namespace::run("billing", |tenant| {
             tenant.apply(&sample(GUIDE, "RemoteCluster")?)?;
@@ -55,14 +55,14 @@ fn tenant_runs_a_pipeline_within_its_prefix() -> Result<()> {
 fn check_admission(tenant: &Namespace) -> Result<()> {
     let apply = ["apply", "-f", "-"];
     let pod = format!("{REGISTRY}  pod: {{tolerations: [{{kye: a}}]}}\n");
-    let message = tenant.refused(&apply, &pod)?;
+    let message = tenant.rejected(&apply, &pod)?;
     ensure!(message.contains("spec.pod.tolerations[0].kye"), "{message}");
 
     let schema = sample("docs/guides/connect/schema-registry.md", "Schema")?;
     tenant.apply(&schema)?;
     tenant.wait_until_ready()?;
     let with_field = |field| schema.replace("\"fields\": [", &format!("\"fields\": [{field},"));
-    let message = tenant.refused(&apply, &with_field(r#"{"name": "n", "type": "int"}"#))?;
+    let message = tenant.rejected(&apply, &with_field(r#"{"name": "n", "type": "int"}"#))?;
     ensure!(message.contains("incompatible"), "{message}");
     tenant.apply(&with_field(r#"{"name": "n", "type": "int", "default": 0}"#))?;
     tenant.wait_until_ready()?;

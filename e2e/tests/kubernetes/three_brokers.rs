@@ -13,11 +13,11 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
     Scenario::run("trio", 3, |scenario| {
         let brokers = &scenario.brokers;
         scenario.step("a pod is killed", || {
-            scenario.hurts("trio-0-0", 1);
+            scenario.allow_restarts("trio-0-0", 1);
             brokers.replace("trio-0-0")?;
             brokers.wait_until_ready(3)
         })?;
-        foretells(
+        plan_previews_changes(
             scenario,
             (5, &[]),
             &[],
@@ -27,8 +27,8 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
             brokers.scale(5)?;
             brokers.wait_until_ready(5)
         })?;
-        let told = ["brokers 1, 3 would be removed", "would move to the others first"];
-        foretells(scenario, (3, &[1, 3]), &[], &told)?;
+        let reported = ["brokers 1, 3 would be removed", "would move to the others first"];
+        plan_previews_changes(scenario, (3, &[1, 3]), &[], &reported)?;
         scenario.moves("5 to 3, without 1 and 3", &[0, 2, 4], || {
             brokers.apply(3, &[1, 3], &[])?;
             brokers.wait_until_ready(3)?;
@@ -37,13 +37,13 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
             Ok(())
         })?;
         let two = "num.partitions: '2'";
-        let told =
+        let reported =
             ["brokers 0, 2, 4 would be restarted, one at a time, for spec.config.num.partitions"];
-        foretells(scenario, (3, &[1, 3]), &[two], &told)?;
+        plan_previews_changes(scenario, (3, &[1, 3]), &[two], &reported)?;
         scenario.step("a roll", || {
             let before = brokers.pods()?;
             for pod in &before {
-                scenario.hurts(&pod.name, 1);
+                scenario.allow_restarts(&pod.name, 1);
             }
             brokers.apply(3, &[1, 3], &[two])?;
             brokers.wait_until_ready(3)?;
@@ -56,19 +56,19 @@ fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
 }
 
 /// Checks that an edit's plan contains the expected text and changes nothing.
-fn foretells(
+fn plan_previews_changes(
     scenario: &Scenario<'_>,
     (replicas, remove): (usize, &[i32]),
     config: &[&str],
     all: &[&str],
 ) -> Result<()> {
-    let before = scenario.brokers.says()?;
-    let told = scenario.brokers.foretold(replicas, remove, config)?;
-    eprintln!("{told}");
+    let before = scenario.brokers.ready_condition()?;
+    let reported = scenario.brokers.plan(replicas, remove, config)?;
+    eprintln!("{reported}");
     for part in all {
-        ensure!(told.contains(part), "no {part:?} in {told}");
+        ensure!(reported.contains(part), "no {part:?} in {reported}");
     }
-    let after = scenario.brokers.says()?;
+    let after = scenario.brokers.ready_condition()?;
     // Ignore remarks after a semicolon, such as a failed broker query.
     let [before, after] = [&before, &after].map(|(reason, text)| (reason, text.split(';').next()));
     ensure!(before == after, "it was {before:?} and is {after:?}");

@@ -102,9 +102,9 @@ fn the_dashboard_shows_the_stores_and_follows_new_orders() -> Result<()> {
     let url = log.split("queries at ").nth(1).and_then(|rest| rest.split_once("/stores"));
     let url = url.with_context(|| format!("no address in {log}"))?.0;
     let orders = || fs::read_to_string(project.path(event_time::INPUT));
-    dashboard::wait_until_it_shows(&[url], &orders()?)?;
+    dashboard::wait_for_orders(&[url], &orders()?)?;
     project.append(event_time::INPUT, dashboard::LATER_ORDER)?;
-    dashboard::wait_until_it_shows(&[url], &orders()?)?;
+    dashboard::wait_for_orders(&[url], &orders()?)?;
     server.terminate()
 }
 

@@ -5,29 +5,29 @@ use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
 use kube::Client;
 
 use crate::clients::kafka::KafkaClients;
-use crate::clients::safety::{KnownCluster, LiveBrokers, Witnesses};
+use crate::clients::safety::{KnownCluster, LiveBrokers, VerifiedHosts};
 use crate::cluster_info::identity::Identity;
 use crate::cluster_info::members::{broker_id, is_controller};
 use crate::cluster_info::security_stage::Stage;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::names::cluster as names;
 use crate::pki::authority::{Authority, secret_name};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT, PodState, pod_state};
 
 /// The live objects of a cluster's brokers.
 #[derive(Debug)]
-pub(crate) struct Parts {
+pub(crate) struct ClusterObjects {
     pub(crate) sets: Vec<StatefulSet>,
     pub(crate) pods: Vec<Pod>,
     identity: Option<ConfigMap>,
     authority: Option<Authority>,
 }
 
-pub(crate) async fn look(
+pub(crate) async fn read_cluster(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<Parts, ApiFailure> {
+) -> Result<ClusterObjects, KubeError> {
     let (labels, identity) = (names::labels(name).query(), names::identity(name));
     let (sets, pods, identity) = tokio::try_join!(
         api::list::<StatefulSet>(client, namespace, &labels),
@@ -35,7 +35,7 @@ pub(crate) async fn look(
         api::get::<ConfigMap>(client, namespace, &identity),
     )?;
     let authority = authority(client, (name, namespace), identity.as_ref()).await?;
-    Ok(Parts { sets, pods, identity, authority })
+    Ok(ClusterObjects { sets, pods, identity, authority })
 }
 
 /// Returns a cluster's CA and whether its brokers require TLS.
@@ -43,7 +43,7 @@ pub(crate) async fn credentials(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<(Option<Authority>, bool), ApiFailure> {
+) -> Result<(Option<Authority>, bool), KubeError> {
     let identity = api::get::<ConfigMap>(client, namespace, &names::identity(name)).await?;
     let authority = authority(client, (name, namespace), identity.as_ref()).await?;
     Ok((authority, is_tls(identity.as_ref())))
@@ -54,7 +54,7 @@ pub(crate) async fn verified_authority(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<Option<Authority>, ApiFailure> {
+) -> Result<Option<Authority>, KubeError> {
     let Some(authority) = Authority::load(client, namespace, name).await? else { return Ok(None) };
     let keystore = api::get::<Secret>(client, namespace, &names::keystore(name)).await?;
     Ok(keystore.is_none_or(|keystore| authority.matches(&keystore)).then_some(authority))
@@ -64,7 +64,7 @@ async fn authority(
     client: &Client,
     (name, namespace): (&str, &str),
     identity: Option<&ConfigMap>,
-) -> Result<Option<Authority>, ApiFailure> {
+) -> Result<Option<Authority>, KubeError> {
     unless_open(Authority::load(client, namespace, name).await, identity)
 }
 
@@ -73,30 +73,30 @@ pub(crate) async fn authority_secret(
     client: &Client,
     (name, namespace): (&str, &str),
     identity: Option<&ConfigMap>,
-) -> Result<Option<Secret>, ApiFailure> {
+) -> Result<Option<Secret>, KubeError> {
     unless_open(api::get(client, namespace, &secret_name(name)).await, identity)
 }
 
 /// A cluster that was never secured does not need access to Secrets, which older roles lack.
 fn unless_open<T>(
-    read: Result<Option<T>, ApiFailure>,
+    read: Result<Option<T>, KubeError>,
     identity: Option<&ConfigMap>,
-) -> Result<Option<T>, ApiFailure> {
+) -> Result<Option<T>, KubeError> {
     match read {
-        Err(failure) if failure.is_refusal() && stage(identity).is_none() => Ok(None),
+        Err(failure) if failure.is_rejection() && stage(identity).is_none() => Ok(None),
         read => read,
     }
 }
 
 fn stage(identity: Option<&ConfigMap>) -> Option<Stage> {
-    Identity::read(identity?)?.noted.security
+    Identity::read(identity?)?.recorded.security
 }
 
 pub(crate) fn is_tls(identity: Option<&ConfigMap>) -> bool {
     stage(identity).is_some_and(Stage::is_tls)
 }
 
-impl Parts {
+impl ClusterObjects {
     pub(crate) fn brokers<'a>(
         &self,
         clients: (&'a reqwest::Client, &'a KafkaClients),
@@ -114,7 +114,7 @@ pub(crate) fn brokers<'a>(
     (authority, is_tls): (Option<&Authority>, bool),
 ) -> LiveBrokers<'a> {
     let address = names::bootstrap(name, namespace);
-    kafka.log_in(&address, authority, is_tls);
+    kafka.set_credentials(&address, authority, is_tls);
     let host = |id: i32| (id, names::host(name, id, namespace));
     let ids = || sets.iter().filter_map(broker_id);
     let ready = |id: &i32| {
@@ -134,8 +134,8 @@ pub(crate) fn brokers<'a>(
         kafka_port: KAFKA_PORT,
         cluster: identity.and_then(Identity::read).map(|identity| KnownCluster {
             id: identity.cluster_id,
-            metadata_offset: identity.noted.metadata_offset,
+            metadata_offset: identity.recorded.metadata_offset,
         }),
-        witnesses: Witnesses::default(),
+        verified_hosts: VerifiedHosts::default(),
     }
 }

@@ -16,16 +16,16 @@ const OFFSETS_TIMEOUT: Duration = Duration::from_secs(45);
 const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RestFailure {
+pub(crate) enum RestError {
     /// The worker rejected the request. Not retriable.
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
     /// The request was not processed and can be retried: no connection, or a rebalance (409).
     #[error("{0}")]
-    NotTaken(String),
+    NotProcessed(String),
     /// The outcome is unknown: no response, or an internal worker error.
     #[error("{0}")]
-    Later(String),
+    Indeterminate(String),
 }
 
 /// `GET /`.
@@ -37,14 +37,14 @@ pub(crate) struct WorkerInfo {
 /// `GET /connectors/{name}/status`.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct ConnectorInfo {
-    pub(crate) connector: PartInfo,
+    pub(crate) connector: ConnectorStateInfo,
     #[serde(default)]
     pub(crate) tasks: Vec<TaskInfo>,
 }
 
 /// The connector's own part of its status.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct PartInfo {
+pub(crate) struct ConnectorStateInfo {
     pub(crate) state: String,
     #[serde(default)]
     pub(crate) trace: Option<String>,
@@ -66,7 +66,7 @@ pub(crate) struct TaskInfo {
 
 /// An entry of `GET /connectors?expand=info`.
 #[derive(Debug, Deserialize)]
-struct Listed {
+struct ListedConnector {
     info: Option<ListedInfo>,
 }
 
@@ -83,7 +83,7 @@ struct Offsets {
 }
 
 #[derive(Debug, Deserialize)]
-struct Explanation {
+struct ErrorBody {
     #[serde(default)]
     message: String,
 }
@@ -117,18 +117,18 @@ impl ConnectRest {
     }
 
     /// Returns the workers' version.
-    pub(crate) async fn worker(&self, url: &str) -> Result<WorkerInfo, RestFailure> {
+    pub(crate) async fn worker(&self, url: &str) -> Result<WorkerInfo, RestError> {
         let found = self.read(self.request(Method::GET, url, "/")).await?;
-        found.ok_or_else(|| RestFailure::Later("the worker's root is missing".to_owned()))
+        found.ok_or_else(|| RestError::Indeterminate("the worker's root is missing".to_owned()))
     }
 
     /// The configurations of all connectors, by their names.
     pub(crate) async fn connectors(
         &self,
         url: &str,
-    ) -> Result<BTreeMap<String, BTreeMap<String, String>>, RestFailure> {
+    ) -> Result<BTreeMap<String, BTreeMap<String, String>>, RestError> {
         let listed = self.read(self.request(Method::GET, url, "/connectors?expand=info")).await?;
-        let listed: BTreeMap<String, Listed> = listed.unwrap_or_default();
+        let listed: BTreeMap<String, ListedConnector> = listed.unwrap_or_default();
         let text =
             |(key, value): (String, serde_json::Value)| Some((key, value.as_str()?.to_owned()));
         let config = |info: ListedInfo| info.config.into_iter().filter_map(text).collect();
@@ -140,7 +140,7 @@ impl ConnectRest {
         &self,
         url: &str,
         name: &str,
-    ) -> Result<Option<BTreeMap<String, String>>, RestFailure> {
+    ) -> Result<Option<BTreeMap<String, String>>, RestError> {
         self.read(self.request(Method::GET, url, &format!("/connectors/{name}/config"))).await
     }
 
@@ -149,7 +149,7 @@ impl ConnectRest {
         &self,
         url: &str,
         name: &str,
-    ) -> Result<Option<ConnectorInfo>, RestFailure> {
+    ) -> Result<Option<ConnectorInfo>, RestError> {
         self.read(self.request(Method::GET, url, &format!("/connectors/{name}/status"))).await
     }
 
@@ -160,9 +160,9 @@ impl ConnectRest {
         name: &str,
         config: &BTreeMap<String, String>,
         state: &str,
-    ) -> Result<(), RestFailure> {
+    ) -> Result<(), RestError> {
         let body = NewConnector { name, config, initial_state: state };
-        self.order(self.request(Method::POST, url, "/connectors").json(&body)).await
+        self.send_command(self.request(Method::POST, url, "/connectors").json(&body)).await
     }
 
     pub(crate) async fn reconfigure(
@@ -170,16 +170,22 @@ impl ConnectRest {
         url: &str,
         name: &str,
         config: &BTreeMap<String, String>,
-    ) -> Result<(), RestFailure> {
-        self.order(
+    ) -> Result<(), RestError> {
+        self.send_command(
             self.request(Method::PUT, url, &format!("/connectors/{name}/config")).json(config),
         )
         .await
     }
 
     /// Changes a connector's state: `pause`, `resume` or `stop`.
-    pub(crate) async fn turn(&self, url: &str, name: &str, verb: &str) -> Result<(), RestFailure> {
-        self.order(self.request(Method::PUT, url, &format!("/connectors/{name}/{verb}"))).await
+    pub(crate) async fn set_state(
+        &self,
+        url: &str,
+        name: &str,
+        verb: &str,
+    ) -> Result<(), RestError> {
+        self.send_command(self.request(Method::PUT, url, &format!("/connectors/{name}/{verb}")))
+            .await
     }
 
     /// Restarts a connector and its tasks, or those of them that have failed (KIP-745).
@@ -188,9 +194,9 @@ impl ConnectRest {
         url: &str,
         name: &str,
         only_failed: bool,
-    ) -> Result<(), RestFailure> {
+    ) -> Result<(), RestError> {
         let path = format!("/connectors/{name}/restart?includeTasks=true&onlyFailed={only_failed}");
-        self.order(self.request(Method::POST, url, &path).timeout(RESTART_TIMEOUT)).await
+        self.send_command(self.request(Method::POST, url, &path).timeout(RESTART_TIMEOUT)).await
     }
 
     /// A connector's committed offsets (KIP-875), or `None` if there is none of that name.
@@ -198,7 +204,7 @@ impl ConnectRest {
         &self,
         url: &str,
         name: &str,
-    ) -> Result<Option<Vec<serde_json::Value>>, RestFailure> {
+    ) -> Result<Option<Vec<serde_json::Value>>, RestError> {
         let found = self
             .read(self.request(Method::GET, url, &format!("/connectors/{name}/offsets")))
             .await?;
@@ -210,32 +216,32 @@ impl ConnectRest {
         url: &str,
         name: &str,
         body: &serde_json::Value,
-    ) -> Result<(), RestFailure> {
+    ) -> Result<(), RestError> {
         let request = self.request(Method::PATCH, url, &format!("/connectors/{name}/offsets"));
-        self.order(request.json(body).timeout(OFFSETS_TIMEOUT)).await
+        self.send_command(request.json(body).timeout(OFFSETS_TIMEOUT)).await
     }
 
-    pub(crate) async fn reset_offsets(&self, url: &str, name: &str) -> Result<(), RestFailure> {
+    pub(crate) async fn reset_offsets(&self, url: &str, name: &str) -> Result<(), RestError> {
         let request = self.request(Method::DELETE, url, &format!("/connectors/{name}/offsets"));
-        self.order(request.timeout(OFFSETS_TIMEOUT)).await
+        self.send_command(request.timeout(OFFSETS_TIMEOUT)).await
     }
 
     /// Deletes a connector. Succeeds if it does not exist.
-    pub(crate) async fn delete(&self, url: &str, name: &str) -> Result<(), RestFailure> {
+    pub(crate) async fn delete(&self, url: &str, name: &str) -> Result<(), RestError> {
         self.delete_path(url, &format!("/connectors/{name}")).await
     }
 
     /// Like [`Self::delete`], but only the leader accepts it.
-    pub(crate) async fn delete_if_leader(&self, url: &str, name: &str) -> Result<(), RestFailure> {
+    pub(crate) async fn delete_if_leader(&self, url: &str, name: &str) -> Result<(), RestError> {
         self.delete_path(url, &format!("/connectors/{name}?forward=false")).await
     }
 
-    async fn delete_path(&self, url: &str, path: &str) -> Result<(), RestFailure> {
-        let answer = self.send(self.request(Method::DELETE, url, path)).await?;
-        if answer.status() == StatusCode::NOT_FOUND {
+    async fn delete_path(&self, url: &str, path: &str) -> Result<(), RestError> {
+        let response = self.send(self.request(Method::DELETE, url, path)).await?;
+        if response.status() == StatusCode::NOT_FOUND {
             Ok(())
         } else {
-            check(answer).await.map(|_| ())
+            check(response).await.map(|_| ())
         }
     }
 
@@ -247,61 +253,65 @@ impl ConnectRest {
     async fn read<T: DeserializeOwned>(
         &self,
         request: RequestBuilder,
-    ) -> Result<Option<T>, RestFailure> {
-        let answer = self.send(request).await?;
-        if answer.status() == StatusCode::NOT_FOUND {
+    ) -> Result<Option<T>, RestError> {
+        let response = self.send(request).await?;
+        if response.status() == StatusCode::NOT_FOUND {
             return Ok(None);
         }
-        let read = check(answer).await?.json().await.map(Some);
-        read.map_err(|e| RestFailure::Later(format!("cannot parse the response: {}", plain(&e))))
+        let read = check(response).await?.json().await.map(Some);
+        read.map_err(|e| {
+            RestError::Indeterminate(format!("cannot parse the response: {}", root_cause(&e)))
+        })
     }
 
-    async fn order(&self, request: RequestBuilder) -> Result<(), RestFailure> {
+    async fn send_command(&self, request: RequestBuilder) -> Result<(), RestError> {
         check(self.send(request).await?).await.map(|_| ())
     }
 
-    async fn send(&self, request: RequestBuilder) -> Result<reqwest::Response, RestFailure> {
-        let mut request = request.build().map_err(not_sent)?;
+    async fn send(&self, request: RequestBuilder) -> Result<reqwest::Response, RestError> {
+        let mut request = request.build().map_err(transport_error)?;
         let Some(https) = &self.https else {
-            return self.plain.execute(request).await.map_err(not_sent);
+            return self.plain.execute(request).await.map_err(transport_error);
         };
         if let Some(first) = request.try_clone().filter(|_| !self.is_https_only) {
-            let answer = self.plain.execute(first).await.map_err(not_sent)?;
-            if answer.status() != StatusCode::UPGRADE_REQUIRED {
-                return Ok(answer);
+            let response = self.plain.execute(first).await.map_err(transport_error)?;
+            if response.status() != StatusCode::UPGRADE_REQUIRED {
+                return Ok(response);
             }
         }
         let changed = request.url_mut().set_scheme("https");
-        changed.map_err(|()| RestFailure::NotTaken("the address takes no TLS".to_owned()))?;
-        https.execute(request).await.map_err(not_sent)
+        changed.map_err(|()| RestError::NotProcessed("the address takes no TLS".to_owned()))?;
+        https.execute(request).await.map_err(transport_error)
     }
 }
 
-fn not_sent(error: reqwest::Error) -> RestFailure {
-    let failure = if error.is_connect() { RestFailure::NotTaken } else { RestFailure::Later };
-    failure(plain(&error))
+fn transport_error(error: reqwest::Error) -> RestError {
+    let failure =
+        if error.is_connect() { RestError::NotProcessed } else { RestError::Indeterminate };
+    failure(root_cause(&error))
 }
 
-async fn check(answer: reqwest::Response) -> Result<reqwest::Response, RestFailure> {
-    let status = answer.status();
+async fn check(response: reqwest::Response) -> Result<reqwest::Response, RestError> {
+    let status = response.status();
     if status.is_success() {
-        return Ok(answer);
+        return Ok(response);
     }
-    let body = answer.text().await.unwrap_or_default();
-    let said = serde_json::from_str::<Explanation>(&body).map_or(body, |e| e.message);
+    let body = response.text().await.unwrap_or_default();
+    let message = serde_json::from_str::<ErrorBody>(&body).map_or(body, |e| e.message);
     // Kafka ends validation errors with advice for REST clients.
-    let lines = said.trim().lines().filter(|line| !line.starts_with("You can also find the above"));
+    let lines =
+        message.trim().lines().filter(|line| !line.starts_with("You can also find the above"));
     let text: String = lines.collect::<Vec<_>>().join("; ").chars().take(MAX_ERROR_CHARS).collect();
     let text = if text.is_empty() { status.to_string() } else { text };
     Err(match status {
-        StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY => RestFailure::Refused(text),
-        StatusCode::CONFLICT | StatusCode::UPGRADE_REQUIRED => RestFailure::NotTaken(text),
-        _ => RestFailure::Later(text),
+        StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY => RestError::Rejected(text),
+        StatusCode::CONFLICT | StatusCode::UPGRADE_REQUIRED => RestError::NotProcessed(text),
+        _ => RestError::Indeterminate(text),
     })
 }
 
 /// Returns the root cause, which is the actionable part.
-fn plain(error: &reqwest::Error) -> String {
+fn root_cause(error: &reqwest::Error) -> String {
     let mut cause: &dyn std::error::Error = error;
     while let Some(inner) = cause.source() {
         cause = inner;

@@ -6,8 +6,8 @@ use crate::workload::whole_units;
 
 /// Parses the Cluster's reassignment throttle in bytes per second.
 pub(crate) fn of_cluster(object: &Cluster) -> Result<Option<u64>, String> {
-    let given = object.spec.rebalance.as_ref().and_then(|r| r.bandwidth.as_deref());
-    given.map(bytes_per_second).transpose()
+    let provided = object.spec.rebalance.as_ref().and_then(|r| r.bandwidth.as_deref());
+    provided.map(bytes_per_second).transpose()
 }
 
 pub(crate) fn bytes_per_second(text: &str) -> Result<u64, String> {

@@ -22,28 +22,31 @@ impl Stage {
     }
 
     /// Returns the weakest mode that a broker may have.
-    pub(crate) fn least(self) -> SecurityMode {
+    pub(crate) fn weakest(self) -> SecurityMode {
         self.from.min(self.to)
     }
 
     /// Returns the strongest mode that a broker may have.
-    pub(crate) fn most(self) -> SecurityMode {
+    pub(crate) fn strongest(self) -> SecurityMode {
         self.from.max(self.to)
     }
 
     /// Returns whether all brokers accept TLS. If not, all accept plaintext.
     pub(crate) fn is_tls(self) -> bool {
-        self.least() >= Optional
+        self.weakest() >= Optional
     }
 
-    /// Returns the next stage towards `goal`. `is_rolled` means that all brokers are in mode `to`.
-    /// A transition can be reversed at any time.
-    pub(crate) fn towards(self, goal: SecurityMode, is_rolled: bool) -> Self {
+    /// Returns the next stage towards `target`. `is_rolled` means that all brokers are in mode
+    /// `to`. A transition can be reversed at any time.
+    pub(crate) fn towards(self, target: SecurityMode, is_rolled: bool) -> Self {
         let Self { from, to } = self;
         if from == to {
-            return Self { from, to: if goal == to || to == Optional { goal } else { Optional } };
+            return Self {
+                from,
+                to: if target == to || to == Optional { target } else { Optional },
+            };
         }
-        let is_behind = if from < to { goal <= from } else { goal >= from };
+        let is_behind = if from < to { target <= from } else { target >= from };
         match (is_rolled, is_behind) {
             (true, _) => Self::at(to),
             (false, true) => Self { from: to, to: from },
@@ -86,21 +89,21 @@ mod tests {
     fn brokers_stay_reachable_and_converge() {
         for seed in 0..200 {
             let mut random = fastrand::Rng::with_seed(seed);
-            let (mut stage, mut goal, mut brokers) = (Stage::OPEN, Required, [Disabled; 3]);
+            let (mut stage, mut target, mut brokers) = (Stage::OPEN, Required, [Disabled; 3]);
             for round in 0..300 {
                 match random.u8(..10) {
-                    0 if round < 100 => goal = [Disabled, Optional, Required][random.usize(..3)],
+                    0 if round < 100 => target = [Disabled, Optional, Required][random.usize(..3)],
                     1..5 => brokers[random.usize(..3)] = stage.to,
                     _ => {
-                        let next = stage.towards(goal, brokers == [stage.to; 3]);
+                        let next = stage.towards(target, brokers == [stage.to; 3]);
                         stage = Stage::read(&next.text());
                     }
                 }
                 let unreachable = if stage.is_tls() { Disabled } else { Required };
                 assert!(!brokers.contains(&unreachable), "seed {seed}: {stage:?} {brokers:?}");
-                assert!(brokers.iter().all(|mode| *mode >= stage.least()), "seed {seed}");
+                assert!(brokers.iter().all(|mode| *mode >= stage.weakest()), "seed {seed}");
             }
-            assert_eq!((stage, brokers), (Stage::at(goal), [goal; 3]), "seed {seed}");
+            assert_eq!((stage, brokers), (Stage::at(target), [target; 3]), "seed {seed}");
         }
     }
 }

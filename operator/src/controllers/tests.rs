@@ -40,9 +40,9 @@ mod worker_volumes;
 mod zones;
 
 use crate::clients::kafka::KafkaClients;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::kubernetes::guarded::Guarded;
-use crate::reconciler::{Reconciled, UNREACHABLE, again, one};
+use crate::reconciler::{MAX_UNREACHABLE_BACKOFF, Reconcile, reconcile_object, record_failure};
 use crate::testing::FakeApi;
 use crate::webhook::preview::Previewer;
 
@@ -57,7 +57,7 @@ fn path<K: Resource<DynamicType = ()>>(name: &str) -> String {
     format!("/apis/vltava.dev/v1alpha1/namespaces/shop/{}/{name}", K::plural(&()))
 }
 
-fn guard<K: Reconciled + DeserializeOwned>(api: &FakeApi, name: &str) -> Guarded<K> {
+fn guard<K: Reconcile + DeserializeOwned>(api: &FakeApi, name: &str) -> Guarded<K> {
     serde_json::from_value(api.get(&path::<K>(name)).unwrap()).unwrap()
 }
 
@@ -82,12 +82,12 @@ fn stalled(object: &Value) -> Option<String> {
 }
 
 /// Reconciles an object once and returns it.
-async fn reconciled<K: Reconciled>(
+async fn reconciled<K: Reconcile>(
     api: &FakeApi,
     ctx: &crate::reconciler::context::Context,
     name: &str,
 ) -> Value {
-    Box::pin(one::<K>(&guard(api, name), ctx)).await.unwrap();
+    Box::pin(reconcile_object::<K>(&guard(api, name), ctx)).await.unwrap();
     api.get(&path::<K>(name)).unwrap()
 }
 
@@ -113,12 +113,12 @@ async fn a_status_is_written_when_it_changes_and_not_again() {
         &path::<Topic>("lines"),
         object("Topic", "lines", json!({"clusterRef": {"name": "demo"}})),
     );
-    one::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
+    reconcile_object::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
     assert_eq!(api.writes(), [format!("{}/status", path::<Topic>("lines"))]);
     let topic = api.get(&path::<Topic>("lines")).unwrap();
     assert_eq!(condition(&topic, "Ready"), ("False".to_owned(), "ClusterNotFound".to_owned()));
     assert_eq!(topic["status"]["observedGeneration"], 1);
-    one::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
+    reconcile_object::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
     assert_eq!(api.writes(), [""; 0]);
 }
 
@@ -130,15 +130,15 @@ async fn retries_promptly_after_long_api_server_outage() {
         object("Topic", "lines", json!({"clusterRef": {"name": "demo"}})),
     );
     let topic = guard::<Topic>(&api, "lines");
-    let nobody = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
-    let away = crate::reconciler::context::Context { client: nobody.try_into().unwrap(), ..ctx };
+    let none = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
+    let away = crate::reconciler::context::Context { client: none.try_into().unwrap(), ..ctx };
     for _ in 0..20 {
-        one::<Topic>(&topic, &away).await.unwrap();
+        reconcile_object::<Topic>(&topic, &away).await.unwrap();
     }
-    let failure = ApiFailure::new("read", kube::Error::LinesCodecMaxLineLengthExceeded);
-    let (failures, wait) = again(&away, "u-lines", &failure);
+    let failure = KubeError::new("read", kube::Error::LinesCodecMaxLineLengthExceeded);
+    let (failures, wait) = record_failure(&away, "u-lines", &failure);
     assert_eq!(failures, 21, "each pass is one failure");
-    assert!(wait <= UNREACHABLE, "{wait:?}");
+    assert!(wait <= MAX_UNREACHABLE_BACKOFF, "{wait:?}");
 }
 
 #[tokio::test]
@@ -148,8 +148,8 @@ async fn failure_preserves_status_newer_than_cache() {
     let mut cluster = api.get(&path::<Cluster>("demo")).unwrap();
     cluster["status"]["scaling"] = json!({"adding": [2]});
     api.put(&path::<Cluster>("demo"), cluster);
-    api.refuse(&["/api/v1/namespaces/shop/serviceaccounts/demo-broker".to_owned()]);
-    one::<Cluster>(&seen, &ctx).await.unwrap();
+    api.reject(&["/api/v1/namespaces/shop/serviceaccounts/demo-broker".to_owned()]);
+    reconcile_object::<Cluster>(&seen, &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "ApiError".to_owned()));
     assert_eq!(cluster["status"]["scaling"], json!({"adding": [2]}));
@@ -162,7 +162,7 @@ async fn undeserializable_object_stalls_without_affecting_others() {
         &path::<Topic>("odd"),
         object("Topic", "odd", json!({"clusterRef": {"name": "demo"}, "fromTheFuture": 1})),
     );
-    one::<Topic>(&guard(&api, "odd"), &ctx).await.unwrap();
+    reconcile_object::<Topic>(&guard(&api, "odd"), &ctx).await.unwrap();
     let topic = api.get(&path::<Topic>("odd")).unwrap();
     assert_eq!(condition(&topic, "Stalled"), ("True".to_owned(), "InvalidSpec".to_owned()));
 }
@@ -175,14 +175,14 @@ async fn undeserializable_object_keeps_its_status() {
     cluster["status"] = json!({"scaling": {"removing": [2]}, "alsoNew": true, "conditions": [
         {"type": "Ready", "status": "False", "reason": "ScalingDown", "message": "", "lastTransitionTime": since}]});
     api.put(&path::<Cluster>("demo"), cluster);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let status = &api.get(&path::<Cluster>("demo")).unwrap()["status"];
     assert_eq!(status["scaling"], json!({"removing": [2]}));
     assert_eq!(status["alsoNew"], true);
     assert_eq!(status["conditions"][0]["reason"], "InvalidSpec");
     assert_eq!(status["conditions"][0]["lastTransitionTime"], since);
     api.writes();
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(api.writes(), [""; 0]);
 }
 
@@ -191,7 +191,7 @@ async fn a_topic_with_deletion_policy_delete_waits_for_its_cleanup() {
     let (api, ctx) = FakeApi::start().await;
     let spec = json!({"clusterRef": {"name": "demo"}, "deletionPolicy": "delete"});
     api.put(&path::<Topic>("lines"), object("Topic", "lines", spec));
-    one::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
+    reconcile_object::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
     assert_eq!(
         api.get(&path::<Topic>("lines")).unwrap()["metadata"]["finalizers"],
         json!(["vltava.dev/cleanup"])
@@ -200,7 +200,7 @@ async fn a_topic_with_deletion_policy_delete_waits_for_its_cleanup() {
     let mut deleted = api.get(&path::<Topic>("lines")).unwrap();
     deleted["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
     api.put(&path::<Topic>("lines"), deleted);
-    one::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
+    reconcile_object::<Topic>(&guard(&api, "lines"), &ctx).await.unwrap();
     assert_eq!(api.get(&path::<Topic>("lines")).unwrap()["metadata"]["finalizers"], json!([]));
 }
 
@@ -208,7 +208,7 @@ async fn a_topic_with_deletion_policy_delete_waits_for_its_cleanup() {
 async fn applies_pods_last_and_is_idempotent() {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let mut first = api.writes();
     assert_eq!(first.pop(), Some(format!("{}/status", path::<Cluster>("demo"))));
     let last = first.last().unwrap();
@@ -218,7 +218,7 @@ async fn applies_pods_last_and_is_idempotent() {
     assert_eq!(set["metadata"]["ownerReferences"][0]["uid"], "u-demo");
     let cluster: Guarded<Cluster> = guard(&api, "demo");
     assert_eq!(cluster.name_any(), "demo");
-    one::<Cluster>(&cluster, &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&cluster, &ctx).await.unwrap();
     // The same requests, except for the identity, certificates and the up-to-date StatefulSet.
     let made_once = [
         "configmaps/demo-identity",
@@ -283,7 +283,7 @@ async fn three_brokers(crashing: Option<i32>) -> (FakeApi, crate::reconciler::co
     api.put("/api/v1/nodes/n", node);
     let spec = json!({"brokers": {"replicas": 3}, "config": {"num.partitions": "1"}});
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", spec));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(sets(&api.writes()), ["demo-0", "demo-1", "demo-2"]);
     start_pods(&api, 0..3, crashing);
     (api, ctx)
@@ -295,7 +295,7 @@ async fn three_brokers_start_together_and_keep_identity() {
     let identity = "/api/v1/namespaces/shop/configmaps/demo-identity";
     let first = api.get(identity).unwrap();
     assert_eq!(first["data"]["voters"], "0,1,2");
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let writes = api.writes();
     assert!(!writes.contains(&identity.to_owned()), "{writes:?}");
     assert_eq!(api.get(identity).unwrap(), first);
@@ -311,14 +311,14 @@ async fn three_brokers_start_together_and_keep_identity() {
 async fn no_restart_or_removal_without_broker_response() {
     let (api, ctx) = three_brokers(None).await;
     change(&api, "/spec/config/num.partitions", json!("2"));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(sets(&api.writes()), [""; 0]);
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Reconciling").1, "SafetyUnknown");
     change(&api, "/spec/config/num.partitions", json!("1"));
     change(&api, "/spec/brokers/replicas", json!(2));
     for _ in 0..3 {
-        one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     }
     assert!(!api.writes().iter().any(|write| write.starts_with("DELETE")));
 }
@@ -332,7 +332,7 @@ async fn records_removal_intent_before_querying_brokers() {
     let config = json!({"num.partitions": "1", "default.replication.factor": "3", "min.insync.replicas": "2",
         "offsets.topic.replication.factor": "3"});
     change(&api, "/spec/config", config);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(cluster["status"]["scaling"], json!({"removing": [1]}));
     assert_eq!(condition(&cluster, "Reconciling").1, "ScalingDown");
@@ -341,13 +341,13 @@ async fn records_removal_intent_before_querying_brokers() {
 #[tokio::test]
 async fn only_crashing_broker_is_updated_immediately() {
     let (api, ctx) = three_brokers(Some(1)).await;
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "PodFailing".to_owned()));
     api.writes();
     change(&api, "/spec/config/num.partitions", json!("2"));
     for _ in 0..2 {
-        one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     }
     assert_eq!(sets(&api.writes()), ["demo-1"]);
 }
@@ -367,12 +367,12 @@ fn claim(api: &FakeApi, annotation: &str, phase: &str) {
 async fn a_lost_volume_is_named_and_kept_while_no_broker_answers() {
     let (api, ctx) = three_brokers(Some(1)).await;
     claim(&api, "no", "Lost");
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "VolumeLost".to_owned()));
     claim(&api, "force", "Lost");
     for _ in 0..3 {
-        one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     }
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Reconciling").1, "SafetyUnknown");
@@ -384,21 +384,21 @@ async fn replacement_is_recorded_before_volume_is_deleted_and_recreated() {
     let (api, ctx) = FakeApi::start().await;
     let spec = json!({"brokers": {"replicas": 1, "removeIds": [0]}});
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", spec));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     start_pods(&api, 1..2, None);
     claim(&api, "force", "Bound");
     api.writes();
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     let intent = json!({"replacing": {"id": 1, "claimUid": "u-1"}});
     assert_eq!(cluster["status"]["scaling"], intent);
     assert!(!api.writes().iter().any(|write| write.starts_with("DELETE")));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let writes = api.writes();
     let deleted: Vec<_> = writes.iter().filter_map(|w| w.strip_prefix("DELETE ")).collect();
     assert_eq!(deleted, [CLAIM, "/api/v1/namespaces/shop/pods/demo-1-0"]);
     // The next step recreates the claim instead of deleting it again.
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert!(api.get(CLAIM).unwrap()["metadata"].get("annotations").is_none());
     assert!(!api.writes().iter().any(|write| write.starts_with("DELETE")));
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
@@ -427,10 +427,10 @@ async fn warnings(
         default_image: ctx.config.image.clone(),
         check_broker_config: ctx.check_broker_config,
     };
-    let answer = previewer.answer(&review.request).await;
-    assert_eq!(answer["response"]["allowed"], true, "a forecast holds nothing up");
+    let response = previewer.handle(&review.request).await;
+    assert_eq!(response["response"]["allowed"], true, "a forecast holds nothing up");
     assert_eq!(api.writes(), [""; 0], "and changes nothing");
-    answer["response"]["warnings"].clone()
+    response["response"]["warnings"].clone()
 }
 
 #[tokio::test]

@@ -8,11 +8,11 @@ use kube::{Client, Config, Error};
 use tower::timeout::TimeoutLayer;
 
 /// Timeout for the start of a response, above the API server's default. Does not limit watches.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(70);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// Creates a client from the in-cluster configuration or the kubeconfig.
 pub(crate) async fn client() -> Result<Client, Error> {
-    client_of(Config::infer().await.map_err(Error::InferConfig)?, ANSWER_TIMEOUT)
+    client_of(Config::infer().await.map_err(Error::InferConfig)?, RESPONSE_TIMEOUT)
 }
 
 fn client_of(config: Config, timeout: Duration) -> Result<Client, Error> {
@@ -36,6 +36,6 @@ mod tests {
         let config = Config::new(format!("http://{address}").parse().unwrap());
         let client = client_of(config, Duration::from_millis(50)).unwrap();
         let failure = api::get::<ConfigMap>(&client, "shop", "demo").await.unwrap_err();
-        assert!(!failure.is_answer(), "{failure}");
+        assert!(!failure.is_response(), "{failure}");
     }
 }

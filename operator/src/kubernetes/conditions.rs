@@ -8,22 +8,22 @@ const MAX_MESSAGE_CHARS: usize = 512;
 
 /// Outcome of a reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum Health {
     /// The object matches its spec and is serving.
     Ready(Reason, String),
     /// The object is progressing without intervention.
-    Working(Reason, String),
+    Reconciling(Reason, String),
     /// Manual intervention is required.
     Stalled(Reason, String),
 }
 
-impl Verdict {
+impl Health {
     pub(crate) fn ready(message: impl Into<String>) -> Self {
         Self::Ready(Reason::Ready, message.into())
     }
 
-    pub(crate) fn working(reason: Reason, message: impl Into<String>) -> Self {
-        Self::Working(reason, message.into())
+    pub(crate) fn reconciling(reason: Reason, message: impl Into<String>) -> Self {
+        Self::Reconciling(reason, message.into())
     }
 
     pub(crate) fn stalled(reason: Reason, message: impl Into<String>) -> Self {
@@ -32,13 +32,15 @@ impl Verdict {
 
     pub(crate) fn reason(&self) -> Reason {
         match self {
-            Self::Ready(reason, _) | Self::Working(reason, _) | Self::Stalled(reason, _) => *reason,
+            Self::Ready(reason, _) | Self::Reconciling(reason, _) | Self::Stalled(reason, _) => {
+                *reason
+            }
         }
     }
 
     pub(crate) fn message(&self) -> &str {
         match self {
-            Self::Ready(_, message) | Self::Working(_, message) | Self::Stalled(_, message) => {
+            Self::Ready(_, message) | Self::Reconciling(_, message) | Self::Stalled(_, message) => {
                 message
             }
         }
@@ -55,12 +57,12 @@ impl Verdict {
         use ConditionType::{Ready, Reconciling, Stalled};
         let message = shorten(self.message());
         let done = (False, Reason::Done, String::new());
-        let free = (False, Reason::NotStalled, String::new());
-        let why = |status| (status, self.reason(), message.clone());
+        let not_stalled = (False, Reason::NotStalled, String::new());
+        let with_status = |status| (status, self.reason(), message.clone());
         let (ready, reconciling, stalled) = match self {
-            Self::Ready(..) => (why(True), done, free),
-            Self::Working(..) => (why(False), why(True), free),
-            Self::Stalled(..) => (why(False), done, why(True)),
+            Self::Ready(..) => (with_status(True), done, not_stalled),
+            Self::Reconciling(..) => (with_status(False), with_status(True), not_stalled),
+            Self::Stalled(..) => (with_status(False), done, with_status(True)),
         };
         [(Ready, ready), (Reconciling, reconciling), (Stalled, stalled)]
             .into_iter()
@@ -99,17 +101,13 @@ pub(crate) fn is_stalled(conditions: &[Condition]) -> bool {
 
 /// Keeps an object ready while its cluster is unreachable, so that a broker restart does not flip
 /// every topic and user.
-pub(crate) fn keep_ready(
-    before: &[Condition],
-    generation: Option<i64>,
-    verdict: Verdict,
-) -> Verdict {
-    let cannot_ask = matches!(verdict.reason(), Reason::Unreachable | Reason::ClusterNotReady);
-    if !cannot_ask || !is_ready(before, generation) {
-        return verdict;
+pub(crate) fn keep_ready(before: &[Condition], generation: Option<i64>, health: Health) -> Health {
+    let is_unreachable = matches!(health.reason(), Reason::Unreachable | Reason::ClusterNotReady);
+    if !is_unreachable || !is_ready(before, generation) {
+        return health;
     }
     let ready = before.iter().find(|c| c.type_ == ConditionType::Ready.as_str());
-    Verdict::ready(ready.map(|c| c.message.clone()).unwrap_or_default())
+    Health::ready(ready.map(|c| c.message.clone()).unwrap_or_default())
 }
 
 /// Returns the first line, truncated to the limit.
@@ -152,22 +150,22 @@ mod tests {
 
     #[test]
     fn verdicts_map_to_expected_kstatus() {
-        let say = |v: Verdict| kstatus(3, Some(3), &v.conditions(&[], Some(3), at(1)));
-        assert_eq!(say(Verdict::ready("fine")), "Current");
-        assert_eq!(say(Verdict::working(Reason::PodsNotReady, "wait")), "InProgress");
-        assert_eq!(say(Verdict::stalled(Reason::InvalidSpec, "no")), "Failed");
-        let old = Verdict::ready("fine").conditions(&[], Some(3), at(1));
+        let say = |v: Health| kstatus(3, Some(3), &v.conditions(&[], Some(3), at(1)));
+        assert_eq!(say(Health::ready("fine")), "Current");
+        assert_eq!(say(Health::reconciling(Reason::PodsNotReady, "wait")), "InProgress");
+        assert_eq!(say(Health::stalled(Reason::InvalidSpec, "no")), "Failed");
+        let old = Health::ready("fine").conditions(&[], Some(3), at(1));
         assert_eq!(kstatus(4, Some(3), &old), "InProgress");
     }
 
     #[test]
     fn always_sets_all_three_conditions() {
-        for verdict in [
-            Verdict::ready(""),
-            Verdict::working(Reason::Applying, ""),
-            Verdict::stalled(Reason::InvalidSpec, ""),
+        for health in [
+            Health::ready(""),
+            Health::reconciling(Reason::Applying, ""),
+            Health::stalled(Reason::InvalidSpec, ""),
         ] {
-            let conditions = verdict.conditions(&[], Some(1), at(1));
+            let conditions = health.conditions(&[], Some(1), at(1));
             let types: Vec<_> = conditions.iter().map(|c| c.type_.as_str()).collect();
             assert_eq!(types, ["Ready", "Reconciling", "Stalled"]);
             assert!(
@@ -178,17 +176,18 @@ mod tests {
 
     #[test]
     fn a_transition_time_moves_only_with_the_status() {
-        let first = Verdict::working(Reason::Applying, "a").conditions(&[], Some(1), at(1));
-        let second = Verdict::working(Reason::PodsNotReady, "b").conditions(&first, Some(1), at(2));
+        let first = Health::reconciling(Reason::Applying, "a").conditions(&[], Some(1), at(1));
+        let second =
+            Health::reconciling(Reason::PodsNotReady, "b").conditions(&first, Some(1), at(2));
         assert_eq!(second[0].last_transition_time, at(1));
-        let third = Verdict::ready("c").conditions(&second, Some(1), at(3));
+        let third = Health::ready("c").conditions(&second, Some(1), at(3));
         assert_eq!(third[0].last_transition_time, at(3));
         assert_eq!(third[2].last_transition_time, at(1));
     }
 
     #[test]
     fn readiness_is_per_generation() {
-        let conditions = Verdict::ready("c").conditions(&[], Some(1), at(3));
+        let conditions = Health::ready("c").conditions(&[], Some(1), at(3));
         assert!(is_ready(&conditions, Some(1)));
         assert!(!is_ready(&conditions, Some(2)));
     }

@@ -8,7 +8,7 @@ use crate::kubernetes::api::Namespaced;
 use crate::kubernetes::watches::Scope;
 
 /// Retry interval for a missing CRD.
-const RETRY: Duration = Duration::from_secs(10);
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Fails if objects of this kind cannot be listed.
 pub(crate) async fn check<K: Namespaced>(scope: &Scope) -> Result<(), Box<kube::Error>> {
@@ -24,6 +24,6 @@ pub(crate) async fn wait_for<K: Namespaced>(scope: &Scope) {
         "objects of this kind wait until they can be listed: upgrade the chart or `kubectl apply -f crds/`; other kinds are not affected"
     );
     while check::<K>(scope).await.is_err() {
-        tokio::time::sleep(RETRY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }

@@ -15,18 +15,18 @@ use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 const MAX_NOTES: usize = 1_000;
 /// Maximum number of normal Topic Events per [`WINDOW`]. Thousands of Topics may become ready
 /// together, which their statuses also show.
-const MAX_OF_TOPICS: u32 = 100;
+const MAX_TOPIC_EVENTS: u32 = 100;
 const WINDOW: Duration = Duration::from_secs(60);
 
 /// An object's UID, and a note.
-type Said = (Option<String>, Option<String>);
+type EventKey = (Option<String>, Option<String>);
 
 pub(crate) struct Events {
     client: Client,
     reporter: Reporter,
-    recorders: Mutex<HashMap<Said, Recorder>>,
+    recorders: Mutex<HashMap<EventKey, Recorder>>,
     /// The window's start and its Topic Event count.
-    of_topics: Mutex<(Instant, u32)>,
+    topic_window: Mutex<(Instant, u32)>,
 }
 
 impl Events {
@@ -35,7 +35,7 @@ impl Events {
             client,
             reporter,
             recorders: Mutex::default(),
-            of_topics: Mutex::new((Instant::now(), 0)),
+            topic_window: Mutex::new((Instant::now(), 0)),
         }
     }
 
@@ -46,29 +46,29 @@ impl Events {
         if is_routine && !self.has_capacity() {
             return;
         }
-        let said = (object.uid.clone(), event.note.clone());
-        if let Err(error) = self.recorder(said).publish(event, object).await {
+        let key = (object.uid.clone(), event.note.clone());
+        if let Err(error) = self.recorder(key).publish(event, object).await {
             tracing::warn!(kind, name, %error, "failed to publish an event");
         }
     }
 
     /// Counts a Topic Event and returns whether it is within the rate limit.
     fn has_capacity(&self) -> bool {
-        let mut window = self.of_topics.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut window = self.topic_window.lock().unwrap_or_else(PoisonError::into_inner);
         if window.0.elapsed() >= WINDOW {
             *window = (Instant::now(), 0);
         }
         window.1 = window.1.saturating_add(1);
-        window.1 <= MAX_OF_TOPICS
+        window.1 <= MAX_TOPIC_EVENTS
     }
 
-    fn recorder(&self, said: Said) -> Recorder {
+    fn recorder(&self, key: EventKey) -> Recorder {
         // Poisoning cannot leave the map inconsistent.
         let mut recorders = self.recorders.lock().unwrap_or_else(PoisonError::into_inner);
-        if recorders.len() >= MAX_NOTES && !recorders.contains_key(&said) {
+        if recorders.len() >= MAX_NOTES && !recorders.contains_key(&key) {
             recorders.clear();
         }
         let new = || Recorder::new(self.client.clone(), self.reporter.clone());
-        recorders.entry(said).or_insert_with(new).clone()
+        recorders.entry(key).or_insert_with(new).clone()
     }
 }

@@ -4,7 +4,7 @@ use kube::api::{Api, Patch, PatchParams};
 use kube::{Client, Resource, ResourceExt};
 use serde_json::json;
 
-use crate::kubernetes::api::{ApiFailure, Namespaced};
+use crate::kubernetes::api::{KubeError, Namespaced};
 
 /// Name of the finalizer, on Topics with `deletionPolicy: delete`, and on Connectors whose
 /// connector has no mark.
@@ -14,18 +14,18 @@ pub(crate) fn has<K: Resource>(object: &K) -> bool {
     object.finalizers().iter().any(|f| f == NAME)
 }
 
-/// Adds or removes the finalizer to match `wanted`. Returns whether it changed.
+/// Adds or removes the finalizer to match `desired`. Returns whether it changed.
 pub(crate) async fn set<K: Namespaced>(
     client: &Client,
     object: &K,
-    wanted: bool,
-) -> Result<bool, ApiFailure> {
-    if has(object) == wanted {
+    desired: bool,
+) -> Result<bool, KubeError> {
+    if has(object) == desired {
         return Ok(false);
     }
     let mut finalizers: Vec<&str> =
         object.finalizers().iter().map(String::as_str).filter(|f| *f != NAME).collect();
-    if wanted {
+    if desired {
         finalizers.push(NAME);
     }
     // The resource version guards against concurrent changes to the list.
@@ -37,9 +37,9 @@ pub(crate) async fn set<K: Namespaced>(
     let api = Api::<K>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
     match api.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await {
         Ok(_) => Ok(true),
-        Err(kube::Error::Api(e)) if e.code == 404 && !wanted => Ok(true),
+        Err(kube::Error::Api(e)) if e.code == 404 && !desired => Ok(true),
         Err(e) => {
-            Err(ApiFailure::new(format!("change the finalizers of {} {name}", K::kind(&())), e))
+            Err(KubeError::new(format!("change the finalizers of {} {name}", K::kind(&())), e))
         }
     }
 }

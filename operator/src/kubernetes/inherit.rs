@@ -18,8 +18,8 @@ use kube::Client;
 use kube::api::ObjectMeta;
 use serde_json::{Value, json};
 
-use crate::kubernetes::api::{self, ApiFailure, Namespaced};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError, Namespaced};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{INHERIT, MANAGED_BY, MANAGED_BY_KEY, Map};
 use crate::kubernetes::ownership;
 
@@ -56,11 +56,11 @@ impl Inherited {
         CURRENT.scope(self, reconcile).await
     }
 
-    /// Returns a verdict if a listed key cannot be copied.
-    pub(crate) fn problem(&self) -> Option<Verdict> {
+    /// Returns a health status if a listed key cannot be copied.
+    pub(crate) fn problem(&self) -> Option<Health> {
         let key = self.reserved.as_ref()?;
         let text = format!("annotation {INHERIT} cannot list {key}: the operator sets it");
-        Some(Verdict::stalled(Reason::InvalidSpec, text))
+        Some(Health::stalled(Reason::InvalidSpec, text))
     }
 
     fn add_to(&self, object: &mut ObjectMeta) {
@@ -100,7 +100,7 @@ impl Synced {
         client: &Client,
         (kind, resource): (&str, &ObjectMeta),
         inherited: &Inherited,
-    ) -> Result<(), ApiFailure> {
+    ) -> Result<(), KubeError> {
         let uid = resource.uid.clone().unwrap_or_default();
         let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if lock().get(&uid).unwrap_or(&Inherited::default()) == inherited {
@@ -109,12 +109,12 @@ impl Synced {
         let namespace = resource.namespace.as_deref().unwrap_or_default();
         for key in ownership::owner_keys(kind) {
             let selector = format!("{key}={}", resource.name.as_deref().unwrap_or_default());
-            let place = (namespace, selector.as_str());
-            patch_all::<ConfigMap>(client, place, inherited).await?;
-            patch_all::<PersistentVolumeClaim>(client, place, inherited).await?;
-            patch_all::<Secret>(client, place, inherited).await?;
-            patch_all::<Service>(client, place, inherited).await?;
-            patch_all::<StatefulSet>(client, place, inherited).await?;
+            let target = (namespace, selector.as_str());
+            patch_all::<ConfigMap>(client, target, inherited).await?;
+            patch_all::<PersistentVolumeClaim>(client, target, inherited).await?;
+            patch_all::<Secret>(client, target, inherited).await?;
+            patch_all::<Service>(client, target, inherited).await?;
+            patch_all::<StatefulSet>(client, target, inherited).await?;
         }
         lock().insert(uid, inherited.clone());
         Ok(())
@@ -125,7 +125,7 @@ async fn patch_all<K: Namespaced>(
     client: &Client,
     (namespace, selector): (&str, &str),
     inherited: &Inherited,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     for object in api::list::<K>(client, namespace, selector).await? {
         let (before, mut after) = (object.meta(), object.meta().clone());
         inherited.add_to(&mut after);
@@ -133,7 +133,7 @@ async fn patch_all<K: Namespaced>(
             let labels = difference(before.labels.as_ref(), after.labels);
             let annotations = difference(before.annotations.as_ref(), after.annotations);
             let patch = json!({"metadata": {"labels": labels, "annotations": annotations}});
-            api::merge(client, &object, "label", patch).await?;
+            api::merge_patch(client, &object, "label", patch).await?;
         }
     }
     Ok(())

@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use kube::Resource;
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{
     CLUSTER_KEY, CONNECT_KEY, CONNECTOR_KEY, CONSOLE_KEY, HOLDER_CLUSTER, HOLDER_NAMESPACE, Map,
     REMOTE_CLUSTER_KEY, REST_PROXY_KEY, SCHEMA_REGISTRY_KEY, STREAMS_APP_KEY,
@@ -52,11 +52,11 @@ impl Conflict {
         matches!(self, Self::Predecessor { .. })
     }
 
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub(crate) fn health(&self) -> Health {
         if self.is_transient() {
-            Verdict::working(Reason::Conflict, self.to_string())
+            Health::reconciling(Reason::Conflict, self.to_string())
         } else {
-            Verdict::stalled(Reason::Conflict, self.to_string())
+            Health::stalled(Reason::Conflict, self.to_string())
         }
     }
 }
@@ -93,9 +93,9 @@ impl Owner {
         let object = format!("{kind} {}", live.name.as_deref().unwrap_or_default());
         let Some(other) = owner_of(live) else { return Err(Conflict::Foreign { object }) };
         let owner = format!("{} {}", other.0, other.1);
-        let is_namesake =
+        let has_same_name =
             self.reference.as_ref().is_some_and(|own| (&*own.kind, &*own.name) == other);
-        Err(match (is_namesake, controller(live)) {
+        Err(match (has_same_name, controller(live)) {
             (true, Some(_)) => Conflict::Predecessor { object, owner },
             (true, None) => Conflict::Foreign { object },
             (false, _) => Conflict::Owned { object, owner },

@@ -11,7 +11,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 
 /// Lease duration.
-const LASTS: Duration = Duration::from_secs(15);
+const LEASE_DURATION: Duration = Duration::from_secs(15);
 
 /// One candidate's election state.
 #[derive(Debug)]
@@ -36,17 +36,17 @@ impl Election {
     }
 
     /// Evaluates the current lease. `wall` is recorded only for users and older releases.
-    pub(super) fn look(&mut self, lease: &LeaseSpec, now: Instant, wall: Timestamp) -> Step {
+    pub(super) fn poll(&mut self, lease: &LeaseSpec, now: Instant, wall: Timestamp) -> Step {
         let is_own = self.holds(lease);
         let is_held = lease.holder_identity.as_ref().is_some_and(|holder| !holder.is_empty());
-        if is_held && !is_own && !self.is_silent(lease, now) {
+        if is_held && !is_own && !self.is_expired(lease, now) {
             return Step::Wait;
         }
         let wall = Some(MicroTime(wall));
         let transitions = lease.lease_transitions.unwrap_or_default();
         Step::Hold(Box::new(LeaseSpec {
             holder_identity: Some(self.identity.clone()),
-            lease_duration_seconds: i32::try_from(LASTS.as_secs()).ok(),
+            lease_duration_seconds: i32::try_from(LEASE_DURATION.as_secs()).ok(),
             acquire_time: if is_own { lease.acquire_time.clone() } else { wall.clone() },
             renew_time: wall,
             lease_transitions: Some(if is_own { transitions } else { transitions + 1 }),
@@ -56,7 +56,7 @@ impl Election {
 
     /// Restarts the expiry timer after an API failure, since the holder may have been unable to
     /// renew too.
-    pub(super) fn none_responded(&mut self) {
+    pub(super) fn reset_expiry(&mut self) {
         self.seen = None;
     }
 
@@ -69,9 +69,9 @@ impl Election {
         LeaseSpec { lease_transitions: lease.lease_transitions, ..LeaseSpec::default() }
     }
 
-    fn is_silent(&mut self, lease: &LeaseSpec, now: Instant) -> bool {
+    fn is_expired(&mut self, lease: &LeaseSpec, now: Instant) -> bool {
         match &self.seen {
-            Some((known, since)) if known == lease => now.duration_since(*since) > LASTS,
+            Some((known, since)) if known == lease => now.duration_since(*since) > LEASE_DURATION,
             _ => {
                 self.seen = Some((lease.clone(), now));
                 false
@@ -96,7 +96,7 @@ mod tests {
     }
 
     fn is_taken(election: &mut Election, lease: &LeaseSpec, now: Instant) -> bool {
-        let step = election.look(lease, now, "2026-01-01T12:00:00Z".parse().unwrap());
+        let step = election.poll(lease, now, "2026-01-01T12:00:00Z".parse().unwrap());
         let Step::Hold(written) = step else { return false };
         assert_eq!(written.holder_identity.as_deref(), Some("me"));
         assert_eq!(written.lease_transitions, Some(4));
@@ -118,8 +118,8 @@ mod tests {
         let (mut election, begun) = (Election::new("me"), Instant::now());
         let ahead = lease("2026-01-01T13:00:00Z");
         assert!(!is_taken(&mut election, &ahead, begun));
-        assert!(!is_taken(&mut election, &ahead, begun + LASTS));
-        assert!(is_taken(&mut election, &ahead, begun + LASTS + Duration::from_secs(1)));
+        assert!(!is_taken(&mut election, &ahead, begun + LEASE_DURATION));
+        assert!(is_taken(&mut election, &ahead, begun + LEASE_DURATION + Duration::from_secs(1)));
     }
 
     #[test]
@@ -127,9 +127,9 @@ mod tests {
         let (mut election, begun) = (Election::new("me"), Instant::now());
         let lease = lease("2026-01-01T11:59:00Z");
         assert!(!is_taken(&mut election, &lease, begun));
-        election.none_responded();
-        assert!(!is_taken(&mut election, &lease, begun + LASTS * 4));
-        assert!(is_taken(&mut election, &lease, begun + LASTS * 6));
+        election.reset_expiry();
+        assert!(!is_taken(&mut election, &lease, begun + LEASE_DURATION * 4));
+        assert!(is_taken(&mut election, &lease, begun + LEASE_DURATION * 6));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! Replicas of one installation elect a leader ([`crate::leader_election`]), but separate
 //! installations may watch the same objects, such as a cluster-wide and a namespaced one. Each
 //! namespace with objects therefore has a Lease that one installation renews. Others log this and
-//! stay idle there until it has not been renewed for [`LASTS`].
+//! stay idle there until it has not been renewed for [`LEASE_DURATION`].
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,28 +16,28 @@ use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
 
 use crate::config::OperatorConfig;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 
 /// Name of the Lease in each namespace.
 const NAME: &str = "vltava-installation";
 /// Lease duration, more than twice the resync interval of a ready object.
-const LASTS: Duration = Duration::from_secs(180);
+const LEASE_DURATION: Duration = Duration::from_secs(180);
 /// Maximum age of the cached Lease state, except before disruptive actions.
-const RENEW: Duration = Duration::from_secs(20);
+const RENEW_INTERVAL: Duration = Duration::from_secs(20);
 /// Maximum attempts after write conflicts.
-const MAX_TRIES: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// The installation that manages a namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Keeper {
+pub(crate) enum Manager {
     This,
     /// Another installation, identified by its namespace.
-    Another(String),
+    Other(String),
 }
 
 /// Cached Lease state of one namespace.
 #[derive(Debug, Default)]
-struct Seen {
+struct LeaseState {
     /// When the Lease last named this installation.
     ours: Option<Instant>,
     /// A foreign Lease's version and when it was first seen locally, which avoids comparing clocks.
@@ -51,7 +51,7 @@ pub(crate) struct Installation {
     name: String,
     /// State by namespace. The inner lock prevents concurrent reconciles from conflicting on one
     /// Lease.
-    seen: Mutex<HashMap<String, Arc<tokio::sync::Mutex<Seen>>>>,
+    seen: Mutex<HashMap<String, Arc<tokio::sync::Mutex<LeaseState>>>>,
 }
 
 /// The action to take after reading the Lease.
@@ -59,7 +59,7 @@ pub(crate) struct Installation {
 enum Step {
     /// Acquire or renew the Lease.
     Write,
-    Leave(String),
+    Yield(String),
 }
 
 impl Installation {
@@ -75,28 +75,28 @@ impl Installation {
     ///
     /// # Errors
     /// If the check fails. The operator must not act then either.
-    pub(crate) async fn keeper(&self, namespace: &str, now: bool) -> Result<Keeper, ApiFailure> {
-        let Some(client) = &self.client else { return Ok(Keeper::This) };
+    pub(crate) async fn manager(&self, namespace: &str, now: bool) -> Result<Manager, KubeError> {
+        let Some(client) = &self.client else { return Ok(Manager::This) };
         let seen = self.seen(namespace);
         let mut seen = seen.lock().await;
-        let is_fresh = seen.ours.is_some_and(|at| at.elapsed() < RENEW);
+        let is_fresh = seen.ours.is_some_and(|at| at.elapsed() < RENEW_INTERVAL);
         if is_fresh && !now {
-            return Ok(Keeper::This);
+            return Ok(Manager::This);
         }
         let leases = Api::<Lease>::namespaced(client.clone(), namespace);
-        let failed = |e| ApiFailure::new(format!("use Lease {NAME} of namespace {namespace}"), e);
-        for _ in 0..MAX_TRIES {
+        let failed = |e| KubeError::new(format!("use Lease {NAME} of namespace {namespace}"), e);
+        for _ in 0..MAX_ATTEMPTS {
             let begun = Instant::now();
             let found = match leases.get_opt(NAME).await {
                 Err(e) if is_forbidden(&e) => return Ok(seen.keep(begun)),
                 found => found.map_err(failed)?,
             };
-            if let Step::Leave(other) = self.step(&mut seen, found.as_ref(), begun) {
-                return Ok(Keeper::Another(other));
+            if let Step::Yield(other) = self.step(&mut seen, found.as_ref(), begun) {
+                return Ok(Manager::Other(other));
             }
             if is_fresh && found.is_some() {
                 // It still names this installation, and need not be renewed yet.
-                return Ok(Keeper::This);
+                return Ok(Manager::This);
             }
             let lease = self.lease(found.as_ref());
             let params = PostParams::default();
@@ -112,50 +112,53 @@ impl Installation {
                 Err(e) => return Err(failed(e)),
             }
         }
-        Ok(Keeper::Another("(unknown: the Lease changed concurrently)".to_owned()))
+        Ok(Manager::Other("(unknown: the Lease changed concurrently)".to_owned()))
     }
 
-    fn step(&self, seen: &mut Seen, lease: Option<&Lease>, now: Instant) -> Step {
+    fn step(&self, seen: &mut LeaseState, lease: Option<&Lease>, now: Instant) -> Step {
         let holder = lease.and_then(|lease| lease.spec.as_ref()?.holder_identity.clone());
         let Some(other) = holder.filter(|holder| *holder != self.name) else { return Step::Write };
         let version = lease.and_then(|lease| lease.metadata.resource_version.clone());
         seen.ours = None;
         match &seen.theirs {
             Some((known, since)) if *known == version => {
-                if now.duration_since(*since) > LASTS {
+                if now.duration_since(*since) > LEASE_DURATION {
                     Step::Write
                 } else {
-                    Step::Leave(other)
+                    Step::Yield(other)
                 }
             }
             _ => {
                 seen.theirs = Some((version, now));
-                Step::Leave(other)
+                Step::Yield(other)
             }
         }
     }
 
-    fn lease(&self, there: Option<&Lease>) -> Lease {
+    fn lease(&self, existing: Option<&Lease>) -> Lease {
         let new = ObjectMeta { name: Some(NAME.to_owned()), ..ObjectMeta::default() };
         let spec = LeaseSpec {
             holder_identity: Some(self.name.clone()),
-            lease_duration_seconds: i32::try_from(LASTS.as_secs()).ok(),
+            lease_duration_seconds: i32::try_from(LEASE_DURATION.as_secs()).ok(),
             renew_time: Some(MicroTime(Timestamp::now())),
             ..LeaseSpec::default()
         };
-        Lease { metadata: there.map_or(new, |there| there.metadata.clone()), spec: Some(spec) }
+        Lease {
+            metadata: existing.map_or(new, |existing| existing.metadata.clone()),
+            spec: Some(spec),
+        }
     }
 
-    fn seen(&self, namespace: &str) -> Arc<tokio::sync::Mutex<Seen>> {
+    fn seen(&self, namespace: &str) -> Arc<tokio::sync::Mutex<LeaseState>> {
         let mut all = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(all.entry(namespace.to_owned()).or_default())
     }
 }
 
-impl Seen {
-    fn keep(&mut self, at: Instant) -> Keeper {
+impl LeaseState {
+    fn keep(&mut self, at: Instant) -> Manager {
         *self = Self { ours: Some(at), theirs: None };
-        Keeper::This
+        Manager::This
     }
 }
 
@@ -187,20 +190,20 @@ mod tests {
         let first = installation(&ctx.client, &ctx.config, "system");
         let second = installation(&ctx.client, &ctx.config, "shop");
         for now in [false, true, false] {
-            assert_eq!(first.keeper("shop", now).await.unwrap(), Keeper::This);
-            let other = Keeper::Another("system".to_owned());
-            assert_eq!(second.keeper("shop", now).await.unwrap(), other);
+            assert_eq!(first.manager("shop", now).await.unwrap(), Manager::This);
+            let other = Manager::Other("system".to_owned());
+            assert_eq!(second.manager("shop", now).await.unwrap(), other);
         }
         assert_eq!(api.get(PATH).unwrap()["spec"]["holderIdentity"], "system");
-        assert_eq!(second.keeper("other", false).await.unwrap(), Keeper::This);
+        assert_eq!(second.manager("other", false).await.unwrap(), Manager::This);
     }
 
     #[tokio::test]
     async fn concurrent_reconciles_do_not_conflict() {
         let (_, ctx) = FakeApi::start().await;
         let first = installation(&ctx.client, &ctx.config, "system");
-        let all = join_all((0..32).map(|_| first.keeper("shop", false))).await;
-        assert!(all.into_iter().all(|keeper| keeper.unwrap() == Keeper::This));
+        let all = join_all((0..32).map(|_| first.manager("shop", false))).await;
+        assert!(all.into_iter().all(|manager| manager.unwrap() == Manager::This));
     }
 
     #[tokio::test]
@@ -209,7 +212,7 @@ mod tests {
         api.terminate();
         let first = installation(&ctx.client, &ctx.config, "system");
         for now in [false, true] {
-            assert_eq!(first.keeper("shop", now).await.unwrap(), Keeper::This);
+            assert_eq!(first.manager("shop", now).await.unwrap(), Manager::This);
         }
         assert_eq!(api.get(PATH), None);
     }
@@ -223,14 +226,14 @@ mod tests {
             serde_json::from_value(json!({"metadata": {"resourceVersion": version}, "spec": spec}))
                 .unwrap()
         };
-        let (begun, mut seen) = (Instant::now(), Seen::default());
-        let leave = Step::Leave("system".to_owned());
+        let (begun, mut seen) = (Instant::now(), LeaseState::default());
+        let leave = Step::Yield("system".to_owned());
         let mut at = |version: &str, later: Duration| {
             second.step(&mut seen, Some(&lease(version)), begun + later)
         };
         assert_eq!(at("1", Duration::ZERO), leave);
-        assert_eq!(at("1", LASTS), leave);
-        assert_eq!(at("2", LASTS * 2), leave, "it has been heard of");
-        assert_eq!(at("2", LASTS * 3 + Duration::from_secs(1)), Step::Write);
+        assert_eq!(at("1", LEASE_DURATION), leave);
+        assert_eq!(at("2", LEASE_DURATION * 2), leave, "it has been heard of");
+        assert_eq!(at("2", LEASE_DURATION * 3 + Duration::from_secs(1)), Step::Write);
     }
 }

@@ -11,31 +11,31 @@ use k8s_openapi::api::coordination::v1::Lease;
 use kube::{Api, Client};
 
 use crate::config::{LEASE_NAME, OperatorConfig};
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 
 /// Cache lifetime of a lease check. Much shorter than the lease duration.
-const FRESH: Duration = Duration::from_secs(3);
+const MAX_AGE: Duration = Duration::from_secs(3);
 
 /// The lease as this operator last saw it.
 #[derive(Debug)]
-pub(crate) struct Tenure {
+pub(crate) struct LeaseCheck {
     /// `None` if the operator leads without a lease.
     leases: Option<Api<Lease>>,
     identity: String,
     /// When this operator was last known to hold the lease.
     seen: Mutex<Option<Instant>>,
     /// Held by the reconcile that refreshes the cached result early.
-    looking: tokio::sync::Mutex<()>,
+    refreshing: tokio::sync::Mutex<()>,
 }
 
-impl Tenure {
+impl LeaseCheck {
     pub(crate) fn new(client: Client, config: &OperatorConfig) -> Self {
         let leases = config.leader_election.then(|| Api::namespaced(client, &config.own_namespace));
         Self {
             leases,
             identity: config.identity.clone(),
             seen: Mutex::new(None),
-            looking: tokio::sync::Mutex::default(),
+            refreshing: tokio::sync::Mutex::default(),
         }
     }
 
@@ -43,15 +43,15 @@ impl Tenure {
     ///
     /// # Errors
     /// If the lease cannot be read. The operator must not act in that case.
-    pub(crate) async fn holds(&self) -> Result<bool, ApiFailure> {
+    pub(crate) async fn holds(&self) -> Result<bool, KubeError> {
         let seen = *self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        match seen.map(|at| at.elapsed()).filter(|age| *age < FRESH) {
+        match seen.map(|at| at.elapsed()).filter(|age| *age < MAX_AGE) {
             None => self.holds_now().await,
-            Some(age) if age < FRESH / 2 => Ok(true),
+            Some(age) if age < MAX_AGE / 2 => Ok(true),
             // One reconcile refreshes early while the others proceed. Otherwise they would all
             // query a slow API server concurrently.
-            Some(_) => match self.looking.try_lock() {
-                Ok(_looking) => self.holds_now().await,
+            Some(_) => match self.refreshing.try_lock() {
+                Ok(_guard) => self.holds_now().await,
                 Err(_) => Ok(true),
             },
         }
@@ -62,11 +62,11 @@ impl Tenure {
     ///
     /// # Errors
     /// As [`Self::holds`].
-    pub(crate) async fn holds_now(&self) -> Result<bool, ApiFailure> {
+    pub(crate) async fn holds_now(&self) -> Result<bool, KubeError> {
         let Some(leases) = &self.leases else { return Ok(true) };
         let now = Instant::now();
         let lease = leases.get_opt(LEASE_NAME).await;
-        let lease = lease.map_err(|e| ApiFailure::new(format!("read Lease {LEASE_NAME}"), e))?;
+        let lease = lease.map_err(|e| KubeError::new(format!("read Lease {LEASE_NAME}"), e))?;
         let holder = lease.and_then(|lease| lease.spec?.holder_identity);
         let holds = holder.as_deref() == Some(self.identity.as_str());
         // Use the time of the request, because the response may have been delayed.
@@ -95,7 +95,7 @@ mod tests {
             let spec = json!({"holderIdentity": holder});
             api.put(PATH, json!({"metadata": {"name": "vltava-operator"}, "spec": spec}));
         }
-        Tenure::new(ctx.client.clone(), &config).holds().await.unwrap()
+        LeaseCheck::new(ctx.client.clone(), &config).holds().await.unwrap()
     }
 
     #[tokio::test]
@@ -118,10 +118,10 @@ mod tests {
             api.put(PATH, json!({"metadata": {"name": "vltava-operator"}, "spec": spec}));
         };
         hold("test");
-        let tenure = Tenure::new(ctx.client.clone(), &config);
-        assert!(tenure.holds().await.unwrap());
+        let lease_check = LeaseCheck::new(ctx.client.clone(), &config);
+        assert!(lease_check.holds().await.unwrap());
         hold("another");
-        let ctx = crate::reconciler::context::Context { tenure, ..ctx };
+        let ctx = crate::reconciler::context::Context { lease_check, ..ctx };
         assert!(ctx.may_act("shop").await.unwrap().is_err(), "another operator leads");
     }
 
@@ -129,17 +129,17 @@ mod tests {
     async fn refreshes_aging_result() {
         let (_api, ctx) = FakeApi::start().await;
         let config = OperatorConfig { leader_election: true, ..ctx.config.clone() };
-        let tenure = Tenure::new(ctx.client.clone(), &config);
-        *tenure.seen.lock().unwrap() = Instant::now().checked_sub(FRESH / 2);
-        assert!(!tenure.holds().await.unwrap(), "there is no lease");
-        let _another_pass = tenure.looking.try_lock().unwrap();
-        *tenure.seen.lock().unwrap() = Instant::now().checked_sub(FRESH);
-        assert!(!tenure.holds().await.unwrap(), "an expired lease has no holder");
+        let lease_check = LeaseCheck::new(ctx.client.clone(), &config);
+        *lease_check.seen.lock().unwrap() = Instant::now().checked_sub(MAX_AGE / 2);
+        assert!(!lease_check.holds().await.unwrap(), "there is no lease");
+        let _another_pass = lease_check.refreshing.try_lock().unwrap();
+        *lease_check.seen.lock().unwrap() = Instant::now().checked_sub(MAX_AGE);
+        assert!(!lease_check.holds().await.unwrap(), "an expired lease has no holder");
     }
 
     #[tokio::test]
     async fn skips_check_without_leader_election() {
         let (_, ctx) = FakeApi::start().await;
-        assert!(ctx.tenure.holds().await.unwrap());
+        assert!(ctx.lease_check.holds().await.unwrap());
     }
 }

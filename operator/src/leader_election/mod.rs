@@ -21,9 +21,9 @@ use self::election::{Election, Step};
 use crate::config::{LEASE_NAME, OperatorConfig};
 
 /// Interval for renewing or polling the lease.
-const PERIOD: Duration = Duration::from_secs(2);
+const RETRY_PERIOD: Duration = Duration::from_secs(2);
 /// Maximum attempts after write conflicts.
-const MAX_TRIES: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// A failure to acquire or keep leadership.
 #[derive(Debug, thiserror::Error)]
@@ -51,7 +51,7 @@ impl Leadership {
             election: Election::new(&config.identity),
             leads: false,
         };
-        candidate.look().await.map_err(|e| LeaseError::Lease(Box::new(e)))?;
+        candidate.poll().await.map_err(|e| LeaseError::Lease(Box::new(e)))?;
         let (sender, state) = watch::channel(candidate.leads);
         let task = tokio::spawn(candidate.run(sender));
         Ok(Self { state, task })
@@ -96,10 +96,10 @@ impl Candidate {
         loop {
             tokio::select! {
                 () = leads.closed() => break,
-                () = tokio::time::sleep(PERIOD) => {}
+                () = tokio::time::sleep(RETRY_PERIOD) => {}
             }
-            if let Err(error) = self.look().await {
-                self.election.none_responded();
+            if let Err(error) = self.poll().await {
+                self.election.reset_expiry();
                 tracing::warn!(%error, "failed to use the lease {LEASE_NAME}");
             }
             leads.send_if_modified(|before| std::mem::replace(before, self.leads) != self.leads);
@@ -112,11 +112,11 @@ impl Candidate {
     }
 
     /// Acquires or renews the lease if possible. An API failure leaves the state unchanged.
-    async fn look(&mut self) -> Result<(), kube::Error> {
-        for _ in 0..MAX_TRIES {
+    async fn poll(&mut self) -> Result<(), kube::Error> {
+        for _ in 0..MAX_ATTEMPTS {
             let found = self.leases.get_opt(LEASE_NAME).await?;
             let spec = found.as_ref().and_then(|lease| lease.spec.clone()).unwrap_or_default();
-            let Step::Hold(spec) = self.election.look(&spec, Instant::now(), Timestamp::now())
+            let Step::Hold(spec) = self.election.poll(&spec, Instant::now(), Timestamp::now())
             else {
                 self.leads = false;
                 return Ok(());

@@ -13,7 +13,7 @@ use kube::{Api, Client};
 use crate::config::{LEASE_NAME, OperatorConfig};
 
 /// Interval between leader checks.
-const LOOK: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Logs one warning per foreign leader while this operator is on standby.
 pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible {
@@ -34,7 +34,7 @@ pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible 
             );
         }
         known = leader;
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -11,7 +11,7 @@ const LIFETIME: SignedDuration = SignedDuration::from_hours(365 * 24);
 /// Time before expiry at which the certificate is renewed.
 const RENEW_BEFORE: SignedDuration = SignedDuration::from_hours(60 * 24);
 /// Backdating that allows for clock skew.
-const SLACK: SignedDuration = SignedDuration::from_hours(24);
+const CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(24);
 /// A bundle holds the current and previous CA.
 const MAX_AUTHORITIES: usize = 2;
 const END: &str = "-----END CERTIFICATE-----\n";
@@ -36,7 +36,7 @@ pub(crate) struct Material {
 
 impl Material {
     /// Generates a certificate for a host. The CA of `before` stays trusted.
-    pub(crate) fn make(
+    pub(crate) fn generate(
         host: &str,
         before: Option<&Self>,
         now: Timestamp,
@@ -89,7 +89,7 @@ fn params(
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name.chars().take(64).collect::<String>());
-    let (begin, end) = (day(now.saturating_sub(SLACK).unwrap_or(now)), day(not_after));
+    let (begin, end) = (day(now.saturating_sub(CLOCK_SKEW).unwrap_or(now)), day(not_after));
     params.not_before = date_time_ymd(begin.0, begin.1, begin.2);
     params.not_after = date_time_ymd(end.0, end.1, end.2);
     Ok(params)
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn renews_before_expiry() {
-        let made = Material::make(HOST, None, at("2026-01-01T00:00:00Z")).unwrap();
+        let made = Material::generate(HOST, None, at("2026-01-01T00:00:00Z")).unwrap();
         assert_eq!(made.not_after, at("2027-01-01T00:00:00Z"));
         assert!(!made.is_due(at("2026-10-01T00:00:00Z")));
         assert!(made.is_due(at("2026-11-03T00:00:00Z")));
@@ -123,9 +123,9 @@ mod tests {
     #[test]
     fn trusts_only_current_and_previous_ca() {
         let now = at("2026-01-01T00:00:00Z");
-        let first = Material::make(HOST, None, now).unwrap();
-        let second = Material::make(HOST, Some(&first), now).unwrap();
-        let third = Material::make(HOST, Some(&second), now).unwrap();
+        let first = Material::generate(HOST, None, now).unwrap();
+        let second = Material::generate(HOST, Some(&first), now).unwrap();
+        let third = Material::generate(HOST, Some(&second), now).unwrap();
         assert!(second.authorities.ends_with(&first.authorities));
         assert_eq!(third.authorities.matches(END).count(), 2);
         assert!(!third.authorities.contains(&first.authorities));

@@ -8,7 +8,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::Material;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 
 const AUTHORITIES: &str = "ca.crt";
 const CERTIFICATE: &str = "tls.crt";
@@ -20,10 +20,10 @@ pub(crate) async fn read(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<Option<Material>, ApiFailure> {
+) -> Result<Option<Material>, KubeError> {
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
     let found = api.get_opt(name).await;
-    let found = found.map_err(|e| ApiFailure::new(format!("read Secret {name}"), e))?;
+    let found = found.map_err(|e| KubeError::new(format!("read Secret {name}"), e))?;
     Ok(found.as_ref().and_then(of_secret))
 }
 
@@ -48,7 +48,7 @@ pub(crate) async fn write(
     namespace: &str,
     name: &str,
     material: &Material,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let patch = json!({
         "metadata": {"annotations": {NOT_AFTER: material.not_after.to_string()}},
         "stringData": {
@@ -57,7 +57,7 @@ pub(crate) async fn write(
     });
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
     let result = api.patch(name, &PatchParams::default(), &Patch::Merge(&patch)).await;
-    result.map(drop).map_err(|e| ApiFailure::new(format!("write Secret {name}"), e))
+    result.map(drop).map_err(|e| KubeError::new(format!("write Secret {name}"), e))
 }
 
 #[cfg(test)]

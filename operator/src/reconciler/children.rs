@@ -7,8 +7,8 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::Client;
 use serde_json::json;
 
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
 use crate::reconciler::volumes::{self, Existing};
 
@@ -22,7 +22,7 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    pub(crate) async fn apply(&self, ctx: &Context, manager: &str) -> Result<(), ApiFailure> {
+    pub(crate) async fn apply(&self, ctx: &Context, manager: &str) -> Result<(), KubeError> {
         api::apply(&ctx.client, manager, &self.account).await?;
         api::apply_all(&ctx.client, manager, self.config.as_slice()).await?;
         api::apply_all(&ctx.client, manager, &self.services).await?;
@@ -45,7 +45,7 @@ impl Children {
         ctx: &Context,
         manager: &str,
         existing: Existing<'_>,
-    ) -> Result<(StatefulSet, Option<ApiFailure>), ApiFailure> {
+    ) -> Result<(StatefulSet, Option<KubeError>), KubeError> {
         self.shared.apply(ctx, manager).await?;
         volumes::apply(ctx, manager, existing, &self.claims, &self.set).await
     }
@@ -56,7 +56,7 @@ pub(crate) async fn apply_set(
     ctx: &Context,
     manager: &str,
     set: &StatefulSet,
-) -> Result<StatefulSet, ApiFailure> {
+) -> Result<StatefulSet, KubeError> {
     api::apply(&ctx.client, manager, &ctx.platform.adapt(set.clone())).await
 }
 
@@ -65,20 +65,20 @@ pub(crate) async fn scale(
     client: &Client,
     set: &StatefulSet,
     replicas: i32,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     if set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1) == replicas {
         return Ok(());
     }
-    api::merge(client, set, "scale", json!({"spec": {"replicas": replicas}})).await
+    api::merge_patch(client, set, "scale", json!({"spec": {"replicas": replicas}})).await
 }
 
 /// Checks that the Service responds, since its endpoints lag pod readiness.
-pub(crate) async fn ask_service(ctx: &Context, url: &str, replicas: i32) -> Verdict {
-    let answer = ctx.http.get(format!("{url}/readyz")).send().await;
-    match answer.and_then(reqwest::Response::error_for_status) {
-        Ok(_) if replicas == 1 => Verdict::ready("1 instance serves".to_owned()),
-        Ok(_) => Verdict::ready(format!("{replicas} instances serve")),
-        Err(error) => Verdict::working(
+pub(crate) async fn check_service(ctx: &Context, url: &str, replicas: i32) -> Health {
+    let response = ctx.http.get(format!("{url}/readyz")).send().await;
+    match response.and_then(reqwest::Response::error_for_status) {
+        Ok(_) if replicas == 1 => Health::ready("1 instance serves".to_owned()),
+        Ok(_) => Health::ready(format!("{replicas} instances serve")),
+        Err(error) => Health::reconciling(
             Reason::EndpointNotReady,
             format!("the instances do not answer at {url}: {}", error.without_url()),
         ),

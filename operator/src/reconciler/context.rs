@@ -12,21 +12,21 @@ use crate::clients::kafka::KafkaClients;
 use crate::config::OperatorConfig;
 use crate::config::app_library::AppLibrary;
 use crate::config::extensions::BrokerConfigCheck;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::kubernetes::events::Events;
 use crate::kubernetes::inherit::Synced;
-use crate::leader_election::installation::{Installation, Keeper};
-use crate::leader_election::lease_check::Tenure;
+use crate::leader_election::installation::{Installation, Manager};
+use crate::leader_election::lease_check::LeaseCheck;
 use crate::metrics::Metrics;
 use crate::reconciler::backoff::Backoff;
 use crate::reconciler::fail_point::FailPoints;
 use crate::reconciler::internal_topics::InternalTopics;
-use crate::reconciler::lag_throttle::Pace;
+use crate::reconciler::lag_throttle::LagThrottle;
 use crate::reconciler::topics::cache::TopicCache;
-use crate::reconciler::topics::creation::Creations;
-use crate::reconciler::topics::deletion::Others;
-use crate::reconciler::topics::partition_locks::PartitionLimits;
-use crate::reconciler::topics::shared_reads::{Recent, RecentClusters};
+use crate::reconciler::topics::creation::CreationBatcher;
+use crate::reconciler::topics::deletion::DeletionTracker;
+use crate::reconciler::topics::partition_locks::PartitionLocks;
+use crate::reconciler::topics::shared_reads::{SharedClusterReads, SharedReads};
 use crate::workload::platform::Platform;
 
 pub(crate) struct Context {
@@ -39,16 +39,16 @@ pub(crate) struct Context {
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) events: Events,
     pub(crate) fail_points: FailPoints,
-    pub(crate) tenure: Tenure,
+    pub(crate) lease_check: LeaseCheck,
     pub(crate) installation: Installation,
     pub(crate) topics: TopicCache,
-    pub(crate) lag_pace: Pace,
+    pub(crate) lag_throttle: LagThrottle,
     pub(crate) inherited: Synced,
-    pub(crate) partition_limits: PartitionLimits,
-    pub(crate) others: Others,
-    pub(crate) creations: Creations,
-    pub(crate) recent_clusters: RecentClusters,
-    pub(crate) recent_internal_topics: Recent<Arc<InternalTopics>>,
+    pub(crate) partition_locks: PartitionLocks,
+    pub(crate) topic_deletions: DeletionTracker,
+    pub(crate) topic_creations: CreationBatcher,
+    pub(crate) cluster_reads: SharedClusterReads,
+    pub(crate) internal_topic_reads: SharedReads<Arc<InternalTopics>>,
     /// Without this, application edits are not checked against their state and resets are disabled.
     pub(crate) apps: Option<&'static dyn AppLibrary>,
     pub(crate) check_broker_config: Option<BrokerConfigCheck>,
@@ -69,7 +69,7 @@ impl Context {
         };
         Ok(Self {
             events: Events::new(client.clone(), reporter),
-            tenure: Tenure::new(client.clone(), &config),
+            lease_check: LeaseCheck::new(client.clone(), &config),
             installation: Installation::new(client.clone(), &config),
             fail_points: FailPoints::new(config.fail_points.clone()),
             client,
@@ -80,13 +80,13 @@ impl Context {
             backoff: Backoff::default(),
             metrics,
             topics,
-            lag_pace: Pace::default(),
+            lag_throttle: LagThrottle::default(),
             inherited: Synced::default(),
-            partition_limits: PartitionLimits::default(),
-            others: Others::default(),
-            creations: Creations::default(),
-            recent_clusters: RecentClusters::default(),
-            recent_internal_topics: Recent::default(),
+            partition_locks: PartitionLocks::default(),
+            topic_deletions: DeletionTracker::default(),
+            topic_creations: CreationBatcher::default(),
+            cluster_reads: SharedClusterReads::default(),
+            internal_topic_reads: SharedReads::default(),
             apps: None,
             check_broker_config: None,
             platform: Platform::default(),
@@ -97,7 +97,7 @@ impl Context {
     pub(crate) async fn https(
         &self,
         cluster: &Cluster,
-    ) -> Result<Option<reqwest::Client>, ApiFailure> {
+    ) -> Result<Option<reqwest::Client>, KubeError> {
         let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
         let address = self.kafka.prepare(&self.client, &namespace, &name).await?;
         Ok(self.kafka.https(&address))
@@ -108,13 +108,13 @@ impl Context {
     ///
     /// # Errors
     /// If the check fails. The operator must not act then either.
-    pub(crate) async fn may_act(&self, namespace: &str) -> Result<Result<(), String>, ApiFailure> {
-        if !self.tenure.holds_now().await? {
+    pub(crate) async fn may_act(&self, namespace: &str) -> Result<Result<(), String>, KubeError> {
+        if !self.lease_check.holds_now().await? {
             return Ok(Err("another operator is now the leader".to_owned()));
         }
-        Ok(match self.installation.keeper(namespace, true).await? {
-            Keeper::This => Ok(()),
-            Keeper::Another(other) => {
+        Ok(match self.installation.manager(namespace, true).await? {
+            Manager::This => Ok(()),
+            Manager::Other(other) => {
                 Err(format!("the operator in namespace {other} manages this namespace"))
             }
         })

@@ -7,23 +7,23 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::Api;
 use kube::api::ListParams;
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
-use crate::workload::is_unplaced;
+use crate::workload::is_unschedulable;
 
 /// Maximum Event age. Persistently failing controllers retry about every 15 minutes.
-const RECENT: SignedDuration = SignedDuration::from_mins(20);
+const MAX_EVENT_AGE: SignedDuration = SignedDuration::from_mins(20);
 /// Maximum number of Events to read.
-const MOST: u32 = 100;
+const MAX_EVENTS: u32 = 100;
 
 /// An object whose Events may contain the cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Suspect {
+pub(crate) struct EventSource {
     kind: &'static str,
     name: String,
 }
 
-impl Suspect {
+impl EventSource {
     /// A StatefulSet that has not created one of its pods.
     pub(crate) fn stateful_set(name: &str) -> Self {
         Self { kind: "StatefulSet", name: name.to_owned() }
@@ -33,7 +33,7 @@ impl Suspect {
     pub(crate) fn of(pod: Option<&Pod>, set: &str, claim: &str) -> Option<Self> {
         match pod {
             None => Some(Self::stateful_set(set)),
-            Some(pod) if is_unplaced(pod) => {
+            Some(pod) if is_unschedulable(pod) => {
                 Some(Self { kind: "PersistentVolumeClaim", name: claim.to_owned() })
             }
             Some(_) => None,
@@ -41,31 +41,33 @@ impl Suspect {
     }
 }
 
-/// Adds the root cause to a verdict about a pending pod.
+/// Adds the root cause to a health status about a pending pod.
 pub(crate) async fn explain(
     ctx: &Context,
     namespace: &str,
-    suspect: Option<Suspect>,
-    verdict: Verdict,
-) -> Verdict {
-    let (Some(suspect), Verdict::Working(Reason::PodsNotReady, text)) = (suspect, &verdict) else {
-        return verdict;
+    event_source: Option<EventSource>,
+    health: Health,
+) -> Health {
+    let (Some(event_source), Health::Reconciling(Reason::PodsNotReady, text)) =
+        (event_source, &health)
+    else {
+        return health;
     };
-    match last_warning(ctx, namespace, &suspect).await {
+    match last_warning(ctx, namespace, &event_source).await {
         Ok(Some(cause)) => {
-            let Suspect { kind, name } = suspect;
+            let EventSource { kind, name } = event_source;
             let text = format!("{text}; {kind} {name}: {cause}");
             if needs_intervention(&cause) {
-                Verdict::stalled(Reason::PodsNotReady, text)
+                Health::stalled(Reason::PodsNotReady, text)
             } else {
-                Verdict::working(Reason::PodsNotReady, text)
+                Health::reconciling(Reason::PodsNotReady, text)
             }
         }
-        Ok(None) => verdict,
+        Ok(None) => health,
         Err(error) => {
             // Older charts do not grant permission to read Events.
-            tracing::debug!(namespace, ?suspect, %error, "failed to read events");
-            verdict
+            tracing::debug!(namespace, ?event_source, %error, "failed to read events");
+            health
         }
     }
 }
@@ -82,25 +84,25 @@ fn needs_intervention(cause: &str) -> bool {
 async fn last_warning(
     ctx: &Context,
     namespace: &str,
-    suspect: &Suspect,
+    event_source: &EventSource,
 ) -> Result<Option<String>, kube::Error> {
-    let Suspect { kind, name } = suspect;
+    let EventSource { kind, name } = event_source;
     let fields = format!("involvedObject.kind={kind},involvedObject.name={name},type=Warning");
     let events = Api::<Event>::namespaced(ctx.client.clone(), namespace);
-    let events = events.list(&ListParams::default().fields(&fields).limit(MOST)).await?;
+    let events = events.list(&ListParams::default().fields(&fields).limit(MAX_EVENTS)).await?;
     Ok(latest(events.items, Timestamp::now()))
 }
 
 /// The newest message, if it is recent.
 fn latest(events: Vec<Event>, now: Timestamp) -> Option<String> {
-    let said = events.into_iter().filter_map(|event| {
+    let messages = events.into_iter().filter_map(|event| {
         let series = event.series.and_then(|series| series.last_observed_time);
         let at = series.or(event.event_time).map(|at| at.0);
         let at = at.max(event.last_timestamp.map(|at| at.0))?;
         Some((at, event.message?))
     });
-    let (at, message) = said.max_by_key(|(at, _)| *at)?;
-    (now.duration_since(at) < RECENT).then_some(message)
+    let (at, message) = messages.max_by_key(|(at, _)| *at)?;
+    (now.duration_since(at) < MAX_EVENT_AGE).then_some(message)
 }
 
 #[cfg(test)]
@@ -119,8 +121,8 @@ mod tests {
     fn uses_newest_recent_warning() {
         let events =
             || vec![event("2026-01-01T00:05:00Z", "new"), event("2026-01-01T00:00:00Z", "old")];
-        let said = |now: &str| latest(events(), now.parse().unwrap());
-        assert_eq!(said("2026-01-01T00:06:00Z").as_deref(), Some("new"));
-        assert_eq!(said("2026-01-01T01:00:00Z"), None);
+        let messages = |now: &str| latest(events(), now.parse().unwrap());
+        assert_eq!(messages("2026-01-01T00:06:00Z").as_deref(), Some("new"));
+        assert_eq!(messages("2026-01-01T01:00:00Z"), None);
     }
 }

@@ -1,8 +1,9 @@
 //! Fail points at which the operator exits once each, to test crash recovery.
 //!
-//! They are enabled only if [`FAIL_POINTS_VARIABLE`] names a directory that survives process
-//! restarts, such as an `emptyDir`. A file there marks each triggered point, so an operation
-//! crashes at every step and still completes. Tests read the points from the termination message.
+//! They are enabled only if [`crate::config::FAIL_POINTS_VARIABLE`] names a directory that survives
+//! process restarts, such as an `emptyDir`. A file there marks each triggered point, so an
+//! operation crashes at every step and still completes. Tests read the points from the termination
+//! message.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -37,12 +38,12 @@ impl Moment {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FailPoints {
-    folder: Option<PathBuf>,
+    dir: Option<PathBuf>,
 }
 
 impl FailPoints {
-    pub(crate) fn new(folder: Option<PathBuf>) -> Self {
-        Self { folder }
+    pub(crate) fn new(dir: Option<PathBuf>) -> Self {
+        Self { dir }
     }
 
     /// Exits if fail points are enabled and this one has not triggered yet. `step` is a name such
@@ -52,13 +53,13 @@ impl FailPoints {
         if !cfg!(debug_assertions) {
             return;
         }
-        let Some(folder) = &self.folder else { return };
+        let Some(dir) = &self.dir else { return };
         let point = format!("{step}-{}", moment.as_str());
-        if !is_due(folder, &point) {
+        if !is_due(dir, &point) {
             return;
         }
         tracing::warn!(point, "the operator ends itself at a fail point");
-        if let Err(error) = std::fs::write(TERMINATION_MESSAGE, passed(folder).join("\n")) {
+        if let Err(error) = std::fs::write(TERMINATION_MESSAGE, triggered(dir).join("\n")) {
             tracing::debug!(%error, "failed to write the termination message");
         }
         std::process::exit(EXIT_CODE);
@@ -67,20 +68,20 @@ impl FailPoints {
 
 /// Marks a point and returns whether this is its first hit. Returns `false` if marking fails, to
 /// avoid a crash loop.
-fn is_due(folder: &Path, point: &str) -> bool {
-    match File::options().write(true).create_new(true).open(folder.join(point)) {
+fn is_due(dir: &Path, point: &str) -> bool {
+    match File::options().write(true).create_new(true).open(dir.join(point)) {
         Ok(_) => true,
         Err(error) if error.kind() == ErrorKind::AlreadyExists => false,
         Err(error) => {
-            tracing::warn!(point, folder = %folder.display(), %error, "failed to remember a fail point");
+            tracing::warn!(point, dir = %dir.display(), %error, "failed to remember a fail point");
             false
         }
     }
 }
 
 /// Names of the points at which the process has died, this one included, sorted.
-fn passed(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn triggered(dir: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let mut names: Vec<String> =
         entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
@@ -93,17 +94,17 @@ mod tests {
 
     #[test]
     fn each_point_is_due_once_also_after_a_restart() {
-        let folder = tempfile::tempdir().unwrap();
-        assert!(is_due(folder.path(), "retire-within"));
-        assert!(!is_due(folder.path(), "retire-within"));
-        assert!(is_due(folder.path(), "intend-before"));
-        assert_eq!(passed(folder.path()), ["intend-before", "retire-within"]);
+        let dir = tempfile::tempdir().unwrap();
+        assert!(is_due(dir.path(), "retire-within"));
+        assert!(!is_due(dir.path(), "retire-within"));
+        assert!(is_due(dir.path(), "intend-before"));
+        assert_eq!(triggered(dir.path()), ["intend-before", "retire-within"]);
     }
 
     #[test]
     fn never_triggers_if_marker_cannot_be_written() {
-        let folder = tempfile::tempdir().unwrap();
-        assert!(!is_due(&folder.path().join("missing"), "retire-within"));
+        let dir = tempfile::tempdir().unwrap();
+        assert!(!is_due(&dir.path().join("missing"), "retire-within"));
     }
 
     #[test]

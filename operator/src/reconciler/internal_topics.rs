@@ -9,7 +9,7 @@ use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 use serde_json::Value;
 
-use crate::kubernetes::api::{self, ApiFailure, Namespaced};
+use crate::kubernetes::api::{self, KubeError, Namespaced};
 use crate::names;
 
 /// Endings of an application's internal topics, which begin with its id.
@@ -29,7 +29,7 @@ impl InternalTopics {
         client: &Client,
         namespace: &str,
         cluster: &str,
-    ) -> Result<Self, ApiFailure> {
+    ) -> Result<Self, KubeError> {
         let (connects, registries, apps) = tokio::try_join!(
             workloads::<Connect>(client, namespace, cluster),
             workloads::<SchemaRegistry>(client, namespace, cluster),
@@ -83,9 +83,9 @@ async fn workloads<K: Namespaced>(
     client: &Client,
     namespace: &str,
     cluster: &str,
-) -> Result<Vec<DynamicObject>, ApiFailure> {
+) -> Result<Vec<DynamicObject>, KubeError> {
     let mut found = Vec::new();
-    let listed = api::each::<K>(client, namespace, |object| {
+    let listed = api::for_each::<K>(client, namespace, |object| {
         if text(object, "clusterRef/name").as_deref() == Some(cluster) {
             found.push(object.clone());
         }

@@ -37,9 +37,9 @@ impl Written {
 /// A status write triggers a reconcile. For a busy app, that would find another lag and write
 /// again.
 #[derive(Debug, Default)]
-pub(crate) struct Pace(Mutex<HashMap<String, Instant>>);
+pub(crate) struct LagThrottle(Mutex<HashMap<String, Instant>>);
 
-impl Pace {
+impl LagThrottle {
     /// Keeps the lag of `before` in `status` if it changed recently.
     pub(crate) fn limit(
         &self,

@@ -34,28 +34,28 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::pause::is_requested as is_paused;
-use crate::kubernetes::api::{self, ApiFailure, Namespaced};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError, Namespaced};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::guarded::Guarded;
 use crate::kubernetes::inherit::Inherited;
-use crate::leader_election::installation::Keeper;
+use crate::leader_election::installation::Manager;
 use crate::metrics::Metrics;
 use crate::reconciler::context::Context;
 
 /// Maximum concurrent reconciles per kind.
 const CONCURRENCY: u16 = 16;
 /// Requeue delay without the leader lease, in which case the process is about to exit.
-const WITHOUT_LEASE: Duration = Duration::from_secs(5);
+const NO_LEASE_INTERVAL: Duration = Duration::from_secs(5);
 /// Requeue delay while another installation manages the namespace.
-const ELSEWHERE: Duration = Duration::from_secs(30);
+const FOREIGN_NAMESPACE_INTERVAL: Duration = Duration::from_secs(30);
 /// Resync interval for the work that continues during a pause.
-const PAUSED: Duration = Duration::from_secs(60);
+const PAUSED_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum backoff while the API server is unreachable.
-pub(crate) const UNREACHABLE: Duration = Duration::from_secs(5);
+pub(crate) const MAX_UNREACHABLE_BACKOFF: Duration = Duration::from_secs(5);
 /// Number of consecutive failures before they are reported in the status.
-const FAILURES_TO_TELL: u32 = 3;
+const FAILURES_TO_REPORT: u32 = 3;
 
-pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
+pub(crate) trait Reconcile: Namespaced + Send + Sync + 'static {
     type Status: Clone + PartialEq + Default + Serialize + Send + Sync;
     const KIND: &'static str;
     /// The field manager for server-side apply.
@@ -65,14 +65,18 @@ pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
     fn status(&self) -> Option<&Self::Status>;
     fn conditions(status: &Self::Status) -> &[Condition];
     /// Writes generation and conditions into a status.
-    fn seal(status: &mut Self::Status, generation: Option<i64>, conditions: Vec<Condition>);
+    fn set_conditions(
+        status: &mut Self::Status,
+        generation: Option<i64>,
+        conditions: Vec<Condition>,
+    );
     /// Runs the dereference, validate, build and apply steps.
     fn reconcile(
         object: &Self,
         ctx: &Context,
-    ) -> impl Future<Output = Result<Outcome<Self::Status>, ApiFailure>> + Send;
+    ) -> impl Future<Output = Result<Outcome<Self::Status>, KubeError>> + Send;
     /// Does the part of [`Self::reconcile`] that safety requires even while the object is paused.
-    fn while_paused(_: &Self, _: &Context) -> impl Future<Output = Result<(), ApiFailure>> + Send {
+    fn while_paused(_: &Self, _: &Context) -> impl Future<Output = Result<(), KubeError>> + Send {
         async { Ok(()) }
     }
 }
@@ -80,14 +84,14 @@ pub(crate) trait Reconciled: Namespaced + Send + Sync + 'static {
 #[derive(Debug)]
 pub(crate) enum Outcome<S> {
     /// The status to write and the requeue delay.
-    Found { verdict: Verdict, status: S, again: Option<Duration> },
+    Reconciled { health: Health, status: S, requeue: Option<Duration> },
     /// The object is being deleted, so no status is written.
-    Gone,
+    Deleted,
 }
 
 macro_rules! reconciled {
     ($kind:ident, $status:ident, $module:ident $(, while_paused = $paused:path)?) => {
-        impl crate::reconciler::Reconciled for $kind {
+        impl crate::reconciler::Reconcile for $kind {
             type Status = $status;
             const KIND: &'static str = stringify!($kind);
             const MANAGER: &'static str = concat!("vltava-operator-", stringify!($module));
@@ -98,7 +102,7 @@ macro_rules! reconciled {
             fn conditions(status: &Self::Status) -> &[crds::Condition] {
                 &status.conditions
             }
-            fn seal(
+            fn set_conditions(
                 status: &mut Self::Status,
                 generation: Option<i64>,
                 conditions: Vec<crds::Condition>,
@@ -109,13 +113,13 @@ macro_rules! reconciled {
             async fn reconcile(
                 object: &Self,
                 ctx: &crate::reconciler::context::Context,
-            ) -> Result<crate::reconciler::Outcome<Self::Status>, crate::kubernetes::api::ApiFailure> {
+            ) -> Result<crate::reconciler::Outcome<Self::Status>, crate::kubernetes::api::KubeError> {
                 reconcile(object, ctx).await
             }
             $(async fn while_paused(
                 object: &Self,
                 ctx: &crate::reconciler::context::Context,
-            ) -> Result<(), crate::kubernetes::api::ApiFailure> {
+            ) -> Result<(), crate::kubernetes::api::KubeError> {
                 $paused(object, ctx).await
             })?
         }
@@ -123,7 +127,7 @@ macro_rules! reconciled {
 }
 pub(crate) use reconciled;
 
-pub(crate) async fn run<K: Reconciled>(
+pub(crate) async fn run<K: Reconcile>(
     controller: Controller<Guarded<K>>,
     ctx: Arc<Context>,
     stop: CancellationToken,
@@ -133,29 +137,29 @@ pub(crate) async fn run<K: Reconciled>(
         .with_config(Config::default().concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop.cancelled_owned());
     let results = controller.run(
-        |object, ctx: Arc<Context>| async move { one::<K>(&object, &ctx).await },
+        |object, ctx: Arc<Context>| async move { reconcile_object::<K>(&object, &ctx).await },
         retry::<K>,
         ctx,
     );
-    follow(results, store, metrics).await;
+    run_to_completion(results, store, metrics).await;
 }
 
 /// Returns the requeue action for a failed reconcile.
-pub(crate) fn retry<K: Reconciled>(
+pub(crate) fn retry<K: Reconcile>(
     object: Arc<Guarded<K>>,
-    failure: &ApiFailure,
+    failure: &KubeError,
     ctx: Arc<Context>,
 ) -> Action {
-    Action::requeue(again(&ctx, &object.uid().unwrap_or_default(), failure).1)
+    Action::requeue(record_failure(&ctx, &object.uid().unwrap_or_default(), failure).1)
 }
 
 /// Logs a controller's errors and counts its objects, until it ends.
-pub(crate) async fn follow<K: Reconciled, T>(
-    results: impl Stream<Item = Result<T, Error<ApiFailure, watcher::Error>>>,
+pub(crate) async fn run_to_completion<K: Reconcile, T>(
+    results: impl Stream<Item = Result<T, Error<KubeError, watcher::Error>>>,
     store: Store<Guarded<K>>,
     metrics: Arc<Metrics>,
 ) {
-    let counting = object_counts::keep(store, metrics);
+    let counting = object_counts::publish(store, metrics);
     let running = results.for_each(|result| async {
         match result {
             Ok(_) | Err(Error::ObjectNotFound(_)) => {}
@@ -168,17 +172,17 @@ pub(crate) async fn follow<K: Reconciled, T>(
     }
 }
 
-pub(crate) async fn one<K: Reconciled>(
+pub(crate) async fn reconcile_object<K: Reconcile>(
     guard: &Guarded<K>,
     ctx: &Context,
-) -> Result<Action, ApiFailure> {
-    let began = Instant::now();
-    if !ctx.tenure.holds().await? {
+) -> Result<Action, KubeError> {
+    let started = Instant::now();
+    if !ctx.lease_check.holds().await? {
         tracing::warn!(kind = K::KIND, "another operator holds the lease: nothing is done");
-        return Ok(Action::requeue(WITHOUT_LEASE));
+        return Ok(Action::requeue(NO_LEASE_INTERVAL));
     }
     let namespace = guard.namespace().unwrap_or_default();
-    if let Keeper::Another(other) = ctx.installation.keeper(&namespace, false).await? {
+    if let Manager::Other(other) = ctx.installation.manager(&namespace, false).await? {
         tracing::warn!(
             kind = K::KIND,
             namespace,
@@ -186,73 +190,73 @@ pub(crate) async fn one<K: Reconciled>(
             "skipping reconcile: the operator in namespace {other} manages this namespace; \
              uninstall one of the two, or give them different namespaces to watch"
         );
-        return Ok(Action::requeue(ELSEWHERE));
+        return Ok(Action::requeue(FOREIGN_NAMESPACE_INTERVAL));
     }
     let object = match &guard.0 {
         Ok(object) => object,
         Err(invalid) => {
-            refuse::<K>(invalid, ctx).await?;
-            ctx.metrics.reconciled(K::KIND, "stalled", began.elapsed());
+            report_invalid::<K>(invalid, ctx).await?;
+            ctx.metrics.reconciled(K::KIND, "stalled", started.elapsed());
             return Ok(Action::await_change());
         }
     };
     let uid = object.uid().unwrap_or_default();
     if pause::is_requested(object) {
-        Inherited::of(object.meta()).scope(Box::pin(pause::hold(object, ctx))).await?;
+        Inherited::of(object.meta()).scope(Box::pin(pause::reconcile_paused(object, ctx))).await?;
         ctx.backoff.succeeded(&uid);
-        ctx.metrics.reconciled(K::KIND, "paused", began.elapsed());
-        return Ok(Action::requeue(PAUSED));
+        ctx.metrics.reconciled(K::KIND, "paused", started.elapsed());
+        return Ok(Action::requeue(PAUSED_INTERVAL));
     }
     let (result, action) = match reconcile(object, ctx).await {
-        Ok(Outcome::Gone) => {
+        Ok(Outcome::Deleted) => {
             ctx.backoff.succeeded(&uid);
             ("deleted", Action::await_change())
         }
-        Ok(Outcome::Found { verdict, status, again }) => {
+        Ok(Outcome::Reconciled { health, status, requeue }) => {
             ctx.backoff.succeeded(&uid);
-            write(object, ctx, &verdict, status).await?;
-            (word(&verdict), again.map_or_else(Action::await_change, Action::requeue))
+            write(object, ctx, &health, status).await?;
+            (state_label(&health), requeue.map_or_else(Action::await_change, Action::requeue))
         }
         Err(failure) => ("error", fail(object, ctx, &uid, &failure).await),
     };
-    ctx.metrics.reconciled(K::KIND, result, began.elapsed());
+    ctx.metrics.reconciled(K::KIND, result, started.elapsed());
     Ok(action)
 }
 
 /// Reconciles an object, and passes its inherited labels and annotations on to its objects.
-async fn reconcile<K: Reconciled>(
+async fn reconcile<K: Reconcile>(
     object: &K,
     ctx: &Context,
-) -> Result<Outcome<K::Status>, ApiFailure> {
+) -> Result<Outcome<K::Status>, KubeError> {
     let inherited = Inherited::of(object.meta());
     ctx.inherited.update(&ctx.client, (K::KIND, object.meta()), &inherited).await?;
     let problem = inherited.problem();
     let mut outcome = inherited.scope(Box::pin(K::reconcile(object, ctx))).await?;
-    if let Outcome::Found { verdict: verdict @ Verdict::Ready(..), .. } = &mut outcome
+    if let Outcome::Reconciled { health: health @ Health::Ready(..), .. } = &mut outcome
         && let Some(problem) = problem
     {
-        *verdict = problem;
+        *health = problem;
     }
     Ok(outcome)
 }
 
-fn word(verdict: &Verdict) -> &'static str {
-    match verdict {
-        Verdict::Ready(..) => "ready",
-        Verdict::Working(..) => "working",
-        Verdict::Stalled(..) => "stalled",
+fn state_label(health: &Health) -> &'static str {
+    match health {
+        Health::Ready(..) => "ready",
+        Health::Reconciling(..) => "working",
+        Health::Stalled(..) => "stalled",
     }
 }
 
 /// Requeues after an API failure, and reports it in the status if it persists.
-async fn fail<K: Reconciled>(object: &K, ctx: &Context, uid: &str, failure: &ApiFailure) -> Action {
-    let (failures, wait) = again(ctx, uid, failure);
+async fn fail<K: Reconcile>(object: &K, ctx: &Context, uid: &str, failure: &KubeError) -> Action {
+    let (failures, wait) = record_failure(ctx, uid, failure);
     tracing::warn!(
         kind = K::KIND, namespace = object.namespace(), name = object.name_any(), failures, error = %failure,
         "a reconcile failed"
     );
-    if (failure.is_refusal() || failures >= FAILURES_TO_TELL)
-        && let Err(error) = write_failure(object, ctx, &failure.verdict()).await
+    if (failure.is_rejection() || failures >= FAILURES_TO_REPORT)
+        && let Err(error) = write_failure(object, ctx, &failure.health()).await
     {
         // Do not count a second failure. The next reconcile reports it again.
         tracing::debug!(kind = K::KIND, name = object.name_any(), %error, "failed to report a failure");
@@ -262,57 +266,57 @@ async fn fail<K: Reconciled>(object: &K, ctx: &Context, uid: &str, failure: &Api
 
 /// Updates only the conditions. The rest comes from the live status, not the cache, since it
 /// records operations in progress.
-async fn write_failure<K: Reconciled>(
-    seen: &K,
+async fn write_failure<K: Reconcile>(
+    cached: &K,
     ctx: &Context,
-    verdict: &Verdict,
-) -> Result<(), ApiFailure> {
-    let Some(mut object) = read_again(seen, ctx).await? else { return Ok(()) };
+    health: &Health,
+) -> Result<(), KubeError> {
+    let Some(mut object) = read_uncached(cached, ctx).await? else { return Ok(()) };
     // Report the generation that was reconciled.
-    object.meta_mut().generation = seen.meta().generation;
+    object.meta_mut().generation = cached.meta().generation;
     let status = object.status().cloned().unwrap_or_default();
-    write(&object, ctx, verdict, status).await
+    write(&object, ctx, health, status).await
 }
 
 /// Reads an object without the cache. Returns `None` if it was deleted or replaced.
-async fn read_again<K: Reconciled>(seen: &K, ctx: &Context) -> Result<Option<K>, ApiFailure> {
-    let namespace = seen.namespace().unwrap_or_default();
-    let object = api::get::<K>(&ctx.client, &namespace, &seen.name_any()).await?;
-    Ok(object.filter(|object| object.uid() == seen.uid()))
+async fn read_uncached<K: Reconcile>(cached: &K, ctx: &Context) -> Result<Option<K>, KubeError> {
+    let namespace = cached.namespace().unwrap_or_default();
+    let object = api::get::<K>(&ctx.client, &namespace, &cached.name_any()).await?;
+    Ok(object.filter(|object| object.uid() == cached.uid()))
 }
 
 /// Records a failure and returns the count and delay. The delay stays short for API server outages,
 /// which end abruptly, and for conflicts, whose resolution causes no event.
-pub(crate) fn again(ctx: &Context, uid: &str, failure: &ApiFailure) -> (u32, Duration) {
+pub(crate) fn record_failure(ctx: &Context, uid: &str, failure: &KubeError) -> (u32, Duration) {
     let (failures, wait) = ctx.backoff.failed(uid);
-    (failures, if failure.code().is_some() { wait } else { wait.min(UNREACHABLE) })
+    (failures, if failure.code().is_some() { wait } else { wait.min(MAX_UNREACHABLE_BACKOFF) })
 }
 
 /// Writes the status if it changed, and publishes an Event if readiness changed.
-async fn write<K: Reconciled>(
+async fn write<K: Reconcile>(
     object: &K,
     ctx: &Context,
-    verdict: &Verdict,
+    health: &Health,
     mut status: K::Status,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let before = object.status().map(|s| K::conditions(s).to_vec()).unwrap_or_default();
     let generation = object.meta().generation;
-    let conditions = verdict.conditions(&before, generation, Time(Timestamp::now()));
-    let turned = turned(&before, &conditions);
-    K::seal(&mut status, generation, conditions);
+    let conditions = health.conditions(&before, generation, Time(Timestamp::now()));
+    let readiness_changed = readiness_changed(&before, &conditions);
+    K::set_conditions(&mut status, generation, conditions);
     if object.status() == Some(&status) {
         return Ok(());
     }
     api::apply_status(&ctx.client, K::MANAGER, object, &status).await?;
     ctx.metrics.wrote_status(K::KIND);
-    if turned {
-        publish(object, ctx, verdict).await;
+    if readiness_changed {
+        publish(object, ctx, health).await;
     }
     Ok(())
 }
 
 /// Whether `Ready` has another status or reason than before.
-fn turned(before: &[Condition], now: &[Condition]) -> bool {
+fn readiness_changed(before: &[Condition], now: &[Condition]) -> bool {
     let ready = |all: &[Condition]| {
         all.iter()
             .find(|c| c.type_ == ConditionType::Ready.as_str())
@@ -321,14 +325,14 @@ fn turned(before: &[Condition], now: &[Condition]) -> bool {
     ready(before) != ready(now)
 }
 
-pub(crate) async fn publish<K: Reconciled>(object: &K, ctx: &Context, verdict: &Verdict) {
+pub(crate) async fn publish<K: Reconcile>(object: &K, ctx: &Context, health: &Health) {
     let is_failure =
-        matches!(verdict, Verdict::Stalled(..) | Verdict::Working(Reason::ConnectorFailed, _));
+        matches!(health, Health::Stalled(..) | Health::Reconciling(Reason::ConnectorFailed, _));
     let type_ = if is_failure { EventType::Warning } else { EventType::Normal };
     let event = Event {
         type_,
-        reason: verdict.reason().as_str().to_owned(),
-        note: Some(verdict.message().chars().take(512).collect()),
+        reason: health.reason().as_str().to_owned(),
+        note: Some(health.message().chars().take(512).collect()),
         action: "Reconcile".to_owned(),
         secondary: None,
     };
@@ -336,21 +340,24 @@ pub(crate) async fn publish<K: Reconciled>(object: &K, ctx: &Context, verdict: &
         kind = K::KIND,
         namespace = object.namespace(),
         name = object.name_any(),
-        state = word(verdict),
+        state = state_label(health),
         reason = event.reason,
         "{}",
-        verdict.message()
+        health.message()
     );
     publish_event(object, ctx, &event).await;
 }
 
-pub(crate) async fn publish_event<K: Reconciled>(object: &K, ctx: &Context, event: &Event) {
+pub(crate) async fn publish_event<K: Reconcile>(object: &K, ctx: &Context, event: &Event) {
     ctx.events.publish(event, &object.object_ref(&())).await;
 }
 
 /// Sets the conditions of an object that fails to deserialize, as after a downgrade. Preserves the
 /// rest of the status, including unknown fields, which may record an operation in progress.
-async fn refuse<K: Reconciled>(invalid: &InvalidObject, ctx: &Context) -> Result<(), ApiFailure> {
+async fn report_invalid<K: Reconcile>(
+    invalid: &InvalidObject,
+    ctx: &Context,
+) -> Result<(), KubeError> {
     let meta = &invalid.metadata;
     let (Some(name), Some(namespace)) = (&meta.name, &meta.namespace) else { return Ok(()) };
     tracing::warn!(
@@ -360,22 +367,22 @@ async fn refuse<K: Reconciled>(invalid: &InvalidObject, ctx: &Context) -> Result
         error = invalid.error,
         "cannot deserialize an object"
     );
-    let verdict = Verdict::stalled(
+    let health = Health::stalled(
         Reason::InvalidSpec,
         format!("the object cannot be read: {}", invalid.error),
     );
-    let object = api::get_any::<K>(&ctx.client, namespace, name).await?;
+    let object = api::get_dynamic::<K>(&ctx.client, namespace, name).await?;
     let Some(object) = object.filter(|object| object.metadata.uid == meta.uid) else {
         return Ok(());
     };
-    let seen = object.data.get("status").cloned().unwrap_or_else(|| json!({}));
-    let before = seen.get("conditions").cloned().map(serde_json::from_value);
+    let cached = object.data.get("status").cloned().unwrap_or_else(|| json!({}));
+    let before = cached.get("conditions").cloned().map(serde_json::from_value);
     let before: Vec<Condition> = before.and_then(Result::ok).unwrap_or_default();
-    let mut status = seen.clone();
+    let mut status = cached.clone();
     status["observedGeneration"] = json!(meta.generation);
     status["conditions"] =
-        json!(verdict.conditions(&before, meta.generation, Time(Timestamp::now())));
-    if status == seen {
+        json!(health.conditions(&before, meta.generation, Time(Timestamp::now())));
+    if status == cached {
         return Ok(());
     }
     api::apply_status_by_name::<K, _>(&ctx.client, K::MANAGER, namespace, name, &status).await

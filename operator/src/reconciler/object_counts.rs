@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use kube::runtime::reflector::Store;
 
-use super::Reconciled;
+use super::Reconcile;
 use crate::kubernetes::conditions;
 use crate::kubernetes::guarded::Guarded;
 use crate::metrics::Metrics;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 
-pub(super) async fn keep<K: Reconciled>(
+pub(super) async fn publish<K: Reconcile>(
     store: Store<Guarded<K>>,
     metrics: Arc<Metrics>,
 ) -> Infallible {
@@ -29,7 +29,7 @@ pub(super) async fn keep<K: Reconciled>(
     }
 }
 
-fn state<K: Reconciled>(object: &Guarded<K>) -> &'static str {
+fn state<K: Reconcile>(object: &Guarded<K>) -> &'static str {
     let Ok(object) = &object.0 else { return "stalled" };
     let conditions = object.status().map(K::conditions).unwrap_or_default();
     if conditions::is_stalled(conditions) {

@@ -10,8 +10,8 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::{Reconciled, read_again};
-use crate::kubernetes::api::{self, ApiFailure};
+use super::{Reconcile, read_uncached};
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::PAUSED;
 use crate::reconciler::context::Context;
 
@@ -19,7 +19,7 @@ const CONDITION: &str = "Paused";
 
 /// Deletion overrides a pause. A User cannot be paused, because a guest could then keep permissions
 /// that the operator would withdraw.
-pub(crate) fn is_requested<K: Reconciled>(object: &K) -> bool {
+pub(crate) fn is_requested<K: Reconcile>(object: &K) -> bool {
     let value = object.annotations().get(PAUSED);
     value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
         && !api::is_deleted(object)
@@ -27,17 +27,22 @@ pub(crate) fn is_requested<K: Reconciled>(object: &K) -> bool {
 }
 
 /// Reports the pause, and does the work that a pause must not stop.
-pub(super) async fn hold<K: Reconciled>(seen: &K, ctx: &Context) -> Result<(), ApiFailure> {
-    let result = K::while_paused(seen, ctx).await;
-    report(seen, ctx).await.and(result)
+pub(super) async fn reconcile_paused<K: Reconcile>(
+    cached: &K,
+    ctx: &Context,
+) -> Result<(), KubeError> {
+    let result = K::while_paused(cached, ctx).await;
+    report(cached, ctx).await.and(result)
 }
 
-async fn report<K: Reconciled>(seen: &K, ctx: &Context) -> Result<(), ApiFailure> {
-    if seen.status().is_some_and(is_reported::<K>) {
+async fn report<K: Reconcile>(cached: &K, ctx: &Context) -> Result<(), KubeError> {
+    if cached.status().is_some_and(is_reported::<K>) {
         return Ok(());
     }
     // The cached status may lack an operation that the last reconcile began.
-    let Some(object) = read_again(seen, ctx).await?.filter(is_requested) else { return Ok(()) };
+    let Some(object) = read_uncached(cached, ctx).await?.filter(is_requested) else {
+        return Ok(());
+    };
     let status = object.status().cloned().unwrap_or_default();
     if is_reported::<K>(&status) {
         return Ok(());
@@ -58,6 +63,6 @@ async fn report<K: Reconciled>(seen: &K, ctx: &Context) -> Result<(), ApiFailure
     api::apply_status(&ctx.client, K::MANAGER, &object, &status).await
 }
 
-fn is_reported<K: Reconciled>(status: &K::Status) -> bool {
+fn is_reported<K: Reconcile>(status: &K::Status) -> bool {
     K::conditions(status).iter().any(|condition| condition.type_ == CONDITION)
 }

@@ -10,8 +10,8 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt as _};
 
 use crate::cluster_info::defaults;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::{self, Verdict};
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::{self, Health};
 use crate::reconciler::context::Context;
 use crate::reconciler::remote;
 use crate::reconciler::remote::Remote;
@@ -22,11 +22,11 @@ const GRACE: SignedDuration = SignedDuration::from_secs(20);
 
 /// How long to wait for all brokers of a new cluster, so that topics are not placed on only the
 /// first ones.
-const FIRST_START: SignedDuration = SignedDuration::from_mins(2);
+const INITIAL_WAIT: SignedDuration = SignedDuration::from_mins(2);
 
 /// The Cluster or RemoteCluster that a `clusterRef` names.
 #[derive(Clone, Debug)]
-pub(crate) struct ClusterFound {
+pub(crate) struct ResolvedCluster {
     /// The key of the operator's client. For a Cluster, it is the bootstrap address.
     pub(crate) address: String,
     /// Whether all brokers are serving and none is being changed.
@@ -39,17 +39,17 @@ pub(crate) struct ClusterFound {
     /// Whether it needs user action, possibly on another object.
     pub(crate) stalled: bool,
     /// The default replication factor.
-    pub(crate) copies: i32,
+    pub(crate) default_replicas: i32,
     /// For a RemoteCluster, its settings or the reason why it cannot be used.
-    pub(crate) remote: Option<Result<Arc<Remote>, Verdict>>,
+    pub(crate) remote: Option<Result<Arc<Remote>, Health>>,
 }
 
-impl ClusterFound {
+impl ResolvedCluster {
     pub(crate) async fn get(
         ctx: &Context,
         namespace: &str,
         name: &str,
-    ) -> Result<Option<Self>, ApiFailure> {
+    ) -> Result<Option<Self>, KubeError> {
         let found = api::get::<Cluster>(&ctx.client, namespace, name).await?;
         let Some(found) = found else { return Self::get_remote(ctx, namespace, name).await };
         let address = ctx.kafka.prepare(&ctx.client, namespace, name).await?;
@@ -63,7 +63,7 @@ impl ClusterFound {
             deleting: api::is_deleted(&found),
             reason: if is_hibernated { "hibernated".to_owned() } else { ready_reason(conditions) },
             stalled: conditions::is_stalled(conditions),
-            copies: defaults::copies_of_new_topics(&found.spec),
+            default_replicas: defaults::default_replication_factor(&found.spec),
             remote: None,
         }))
     }
@@ -72,14 +72,14 @@ impl ClusterFound {
         ctx: &Context,
         namespace: &str,
         name: &str,
-    ) -> Result<Option<Self>, ApiFailure> {
+    ) -> Result<Option<Self>, KubeError> {
         let Some(found) = remote::get(ctx, namespace, name).await? else { return Ok(None) };
         let remote = Box::pin(Remote::resolve(&found, ctx)).await?;
         let conditions = found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
         let ready = remote.is_ok() && conditions::is_ready(conditions, found.metadata.generation);
-        let waiting = |why: Verdict| {
-            let text = format!("waiting for RemoteCluster {name}: {}", why.message());
-            Verdict::working(Reason::ClusterNotReady, text)
+        let waiting = |cause: Health| {
+            let text = format!("waiting for RemoteCluster {name}: {}", cause.message());
+            Health::reconciling(Reason::ClusterNotReady, text)
         };
         Ok(Some(Self {
             address: remote::client_key(&found),
@@ -88,7 +88,7 @@ impl ClusterFound {
             deleting: api::is_deleted(&found),
             reason: ready_reason(conditions),
             stalled: false,
-            copies: 1,
+            default_replicas: 1,
             remote: Some(remote.map(Arc::new).map_err(waiting)),
         }))
     }
@@ -113,22 +113,22 @@ impl ClusterFound {
     }
 
     /// Checks that a tenant may use `name`, which comes from `field`.
-    pub(crate) fn check_prefix(&self, field: &str, name: &str) -> Result<(), Verdict> {
+    pub(crate) fn check_prefix(&self, field: &str, name: &str) -> Result<(), Health> {
         let prefix = self.prefix();
         if name.starts_with(prefix) {
             return Ok(());
         }
         let text = format!("{field}: {name} must begin with the tenant's prefix {prefix}");
-        Err(Verdict::stalled(Reason::InvalidSpec, text))
+        Err(Health::stalled(Reason::InvalidSpec, text))
     }
 
     /// Checks that the lag is known, which comes from the metrics of Vltava's brokers.
-    pub(crate) fn check_autoscaling(&self, spec: Option<&Autoscaling>) -> Result<(), Verdict> {
+    pub(crate) fn check_autoscaling(&self, spec: Option<&Autoscaling>) -> Result<(), Health> {
         if spec.is_none() || self.remote().is_none_or(|remote| remote.tenant.is_some()) {
             return Ok(());
         }
         let text = "spec.autoscaling is not supported with an external cluster: use KEDA";
-        Err(Verdict::stalled(Reason::Unsupported, text))
+        Err(Health::stalled(Reason::Unsupported, text))
     }
 }
 
@@ -152,7 +152,7 @@ fn is_stalled_intact(cluster: &Cluster) -> bool {
 /// Returns whether a broker is serving and the initial wait is over.
 fn serves(cluster: &Cluster, now: Timestamp) -> bool {
     let created = cluster.metadata.creation_timestamp.as_ref();
-    let is_new = created.is_some_and(|created| now.duration_since(created.0) < FIRST_START);
+    let is_new = created.is_some_and(|created| now.duration_since(created.0) < INITIAL_WAIT);
     !is_new && cluster.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
 }
 
@@ -163,48 +163,48 @@ pub(crate) fn ready_reason(conditions: &[Condition]) -> String {
 /// Returns the cluster if it exists and is ready.
 pub(crate) fn cluster_ready<'a, K: Resource>(
     object: &K,
-    cluster: Option<&'a ClusterFound>,
+    cluster: Option<&'a ResolvedCluster>,
     name: &str,
-) -> Result<&'a ClusterFound, Verdict> {
-    let cluster = cluster_there(object, cluster, name)?;
+) -> Result<&'a ResolvedCluster, Health> {
+    let cluster = cluster_exists(object, cluster, name)?;
     if cluster.ready { Ok(cluster) } else { Err(unready(name, cluster, None)) }
 }
 
 /// Returns the cluster if it exists and any broker is serving.
 pub(crate) fn cluster_serving<'a, K: Resource>(
     object: &K,
-    cluster: Option<&'a ClusterFound>,
+    cluster: Option<&'a ResolvedCluster>,
     name: &str,
-) -> Result<&'a ClusterFound, Verdict> {
-    let cluster = cluster_there(object, cluster, name)?;
+) -> Result<&'a ResolvedCluster, Health> {
+    let cluster = cluster_exists(object, cluster, name)?;
     if cluster.serves { Ok(cluster) } else { Err(unready(name, cluster, None)) }
 }
 
-/// Returns the verdict for an unready cluster. `why` describes the blocked operation.
-pub(crate) fn unready(name: &str, cluster: &ClusterFound, why: Option<&str>) -> Verdict {
-    let why = why.map(|why| format!("; until then: {why}")).unwrap_or_default();
-    let text = format!("waiting for Cluster {name}, which is not ready: {}{why}", cluster.reason);
-    Verdict::working(Reason::ClusterNotReady, text)
+/// Returns the health status for an unready cluster. `cause` describes the blocked operation.
+pub(crate) fn unready(name: &str, cluster: &ResolvedCluster, cause: Option<&str>) -> Health {
+    let cause = cause.map(|cause| format!("; until then: {cause}")).unwrap_or_default();
+    let text = format!("waiting for Cluster {name}, which is not ready: {}{cause}", cluster.reason);
+    Health::reconciling(Reason::ClusterNotReady, text)
 }
 
 /// Returns the cluster if it exists, so that running workloads continue during broker restarts.
-pub(crate) fn cluster_there<'a, K: Resource>(
+pub(crate) fn cluster_exists<'a, K: Resource>(
     object: &K,
-    cluster: Option<&'a ClusterFound>,
+    cluster: Option<&'a ResolvedCluster>,
     name: &str,
-) -> Result<&'a ClusterFound, Verdict> {
+) -> Result<&'a ResolvedCluster, Health> {
     let Some(cluster) = cluster else {
         let namespace = object.namespace().unwrap_or_default();
         let text = format!(
             "there is no Cluster {name} in namespace {namespace}: create it or correct spec.clusterRef.name"
         );
-        return Err(awaited(object, Reason::ClusterNotFound, text, Timestamp::now()));
+        return Err(missing_reference(object, Reason::ClusterNotFound, text, Timestamp::now()));
     };
-    if let Some(Err(verdict)) = &cluster.remote {
-        return Err(verdict.clone());
+    if let Some(Err(health)) = &cluster.remote {
+        return Err(health.clone());
     }
     if cluster.deleting {
-        return Err(Verdict::working(
+        return Err(Health::reconciling(
             Reason::ClusterNotReady,
             format!("Cluster {name} is being deleted"),
         ));
@@ -212,17 +212,18 @@ pub(crate) fn cluster_there<'a, K: Resource>(
     Ok(cluster)
 }
 
-/// Returns the verdict for a missing reference: waiting while the object is new, then stalled.
-pub(crate) fn awaited<K: Resource>(
+/// Returns the health status for a missing reference: waiting while the object is new, then
+/// stalled.
+pub(crate) fn missing_reference<K: Resource>(
     object: &K,
     reason: Reason,
     text: String,
     now: Timestamp,
-) -> Verdict {
+) -> Health {
     let created = object.meta().creation_timestamp.as_ref();
     match created {
-        Some(created) if now.duration_since(created.0) < GRACE => Verdict::working(reason, text),
-        _ => Verdict::stalled(reason, text),
+        Some(created) if now.duration_since(created.0) < GRACE => Health::reconciling(reason, text),
+        _ => Health::stalled(reason, text),
     }
 }
 
@@ -242,15 +243,20 @@ mod tests {
     #[test]
     fn a_young_object_waits_and_an_old_one_stalls() {
         let at = |text: &str| {
-            awaited(&topic(), Reason::ClusterNotFound, String::new(), text.parse().unwrap())
+            missing_reference(
+                &topic(),
+                Reason::ClusterNotFound,
+                String::new(),
+                text.parse().unwrap(),
+            )
         };
-        assert!(matches!(at("2026-01-01T00:00:10Z"), Verdict::Working(..)));
-        assert!(matches!(at("2026-01-01T00:00:20Z"), Verdict::Stalled(..)));
+        assert!(matches!(at("2026-01-01T00:00:10Z"), Health::Reconciling(..)));
+        assert!(matches!(at("2026-01-01T00:00:20Z"), Health::Stalled(..)));
     }
 
     #[test]
     fn unready_cluster_exists_but_is_not_ready() {
-        let found = ClusterFound {
+        let found = ResolvedCluster {
             remote: None,
             address: "a:1".into(),
             ready: false,
@@ -258,13 +264,13 @@ mod tests {
             deleting: false,
             reason: "PodsNotReady".into(),
             stalled: false,
-            copies: 1,
+            default_replicas: 1,
         };
-        assert!(cluster_there(&topic(), Some(&found), "demo").is_ok());
+        assert!(cluster_exists(&topic(), Some(&found), "demo").is_ok());
         assert!(cluster_serving(&topic(), Some(&found), "demo").is_ok());
-        let verdict = cluster_ready(&topic(), Some(&found), "demo").unwrap_err();
+        let health = cluster_ready(&topic(), Some(&found), "demo").unwrap_err();
         assert_eq!(
-            (verdict.reason(), verdict.message()),
+            (health.reason(), health.message()),
             (Reason::ClusterNotReady, "waiting for Cluster demo, which is not ready: PodsNotReady")
         );
     }

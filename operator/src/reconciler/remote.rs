@@ -9,12 +9,12 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::clients::remote_connection::{Connection, InvalidSecret};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::REMOTE_CLUSTER_KEY;
 use crate::pki::authority::secret_text;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::awaited;
+use crate::reconciler::references::missing_reference;
 use crate::workload::PodPlan;
 use crate::workload::credentials::mount_credentials;
 
@@ -37,9 +37,10 @@ impl Remote {
     pub(crate) async fn resolve(
         object: &RemoteCluster,
         ctx: &Context,
-    ) -> Result<Result<Self, Verdict>, ApiFailure> {
+    ) -> Result<Result<Self, Health>, KubeError> {
         let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
-        let missing = |reason, text| Ok(Err(awaited(object, reason, text, Timestamp::now())));
+        let missing =
+            |reason, text| Ok(Err(missing_reference(object, reason, text, Timestamp::now())));
         let mut secret_name = object.spec.secret_ref.as_ref().map(|secret| secret.name.clone());
         let mut tenant = None;
         if let Some(reference) = &object.spec.cluster_ref {
@@ -54,19 +55,19 @@ impl Remote {
             (secret_name, tenant) = (Some(tenant_user_name(&name)), Some(grant));
         }
         let mut secret = None;
-        if let Some(wanted) = &secret_name {
-            secret = api::get::<Secret>(&ctx.client, &namespace, wanted).await?;
+        if let Some(desired) = &secret_name {
+            secret = api::get::<Secret>(&ctx.client, &namespace, desired).await?;
             if secret.is_none() && tenant.is_some() {
-                let text = format!("waiting for User {wanted}");
-                return Ok(Err(Verdict::working(Reason::Applying, text)));
+                let text = format!("waiting for User {desired}");
+                return Ok(Err(Health::reconciling(Reason::Applying, text)));
             } else if secret.is_none() {
-                let text = format!("there is no Secret {wanted}: create it or correct secretRef");
+                let text = format!("there is no Secret {desired}: create it or correct secretRef");
                 return missing(Reason::InvalidSpec, text);
             }
         }
         Ok(Self::connect(object, secret.as_ref(), tenant, ctx).map_err(|error| {
             let text = format!("Secret {}: {error}", secret_name.unwrap_or_default());
-            Verdict::stalled(Reason::InvalidSpec, text)
+            Health::stalled(Reason::InvalidSpec, text)
         }))
     }
 
@@ -107,7 +108,7 @@ pub(crate) async fn get(
     ctx: &Context,
     namespace: &str,
     name: &str,
-) -> Result<Option<RemoteCluster>, ApiFailure> {
+) -> Result<Option<RemoteCluster>, KubeError> {
     match api::get(&ctx.client, namespace, name).await {
         Err(failure) if matches!(failure.code(), Some(403 | 404)) => Ok(None),
         result => result,
@@ -118,7 +119,7 @@ pub(crate) async fn get(
 pub(crate) async fn host(
     object: &RemoteCluster,
     ctx: &Context,
-) -> Result<Option<(Cluster, Tenant)>, ApiFailure> {
+) -> Result<Option<(Cluster, Tenant)>, KubeError> {
     let reference = object.spec.cluster_ref.as_ref();
     let Some(reference) = reference.filter(|it| ctx.config.watches(&it.namespace)) else {
         return Ok(None);

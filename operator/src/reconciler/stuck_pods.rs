@@ -5,9 +5,9 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
 use kube::ResourceExt as _;
 
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::context::Context;
-use crate::workload::{PodState, is_on_delete, is_unheard, main_container, pod_state};
+use crate::workload::{PodState, is_node_unreachable, is_on_delete, main_container, pod_state};
 
 const REVISION: &str = "controller-revision-hash";
 
@@ -17,7 +17,7 @@ pub(crate) async fn delete(
     namespace: &str,
     sets: &[&StatefulSet],
     pods: &[Pod],
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let stuck: Vec<&Pod> = sets.iter().filter_map(|set| next(set, pods)).collect();
     for pod in stuck {
         if ctx.may_act(namespace).await?.is_ok() {
@@ -39,11 +39,11 @@ fn next<'a>(set: &StatefulSet, pods: &'a [Pod]) -> Option<&'a Pod> {
         return None;
     }
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
-    let is_one_missing = i32::try_from(own.len()).is_ok_and(|there| there < replicas);
+    let is_one_missing = i32::try_from(own.len()).is_ok_and(|count| count < replicas);
     // The API server may be rejecting the missing pod because of its template, or because pods that
     // cannot start have exhausted a quota.
-    let may_go = |pod: &&Pod| is_stuck(set, pod) && !(is_one_missing && has_started(pod));
-    own.into_iter().filter(may_go).max_by_key(|pod| ordinal(pod))
+    let is_deletable = |pod: &&Pod| is_stuck(set, pod) && !(is_one_missing && has_started(pod));
+    own.into_iter().filter(is_deletable).max_by_key(|pod| ordinal(pod))
 }
 
 fn is_of_set(set: &StatefulSet, pod: &Pod) -> bool {
@@ -60,12 +60,12 @@ fn is_old(set: &StatefulSet, pod: &Pod) -> bool {
 /// unreachable node may still be healthy.
 fn is_stuck(set: &StatefulSet, pod: &Pod) -> bool {
     let status = set.status.as_ref();
-    let is_seen = status.is_some_and(|s| s.observed_generation == set.metadata.generation);
-    is_seen
+    let is_observed = status.is_some_and(|s| s.observed_generation == set.metadata.generation);
+    is_observed
         && !is_on_delete(set)
         && is_old(set, pod)
         && !api::is_deleted(pod)
-        && !is_unheard(pod)
+        && !is_node_unreachable(pod)
         && pod_state(pod) != PodState::Ready
 }
 

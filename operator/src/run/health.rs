@@ -79,14 +79,14 @@ mod tests {
             client.write_all(b"GET /livez HTTP/1.1\r\nHost:").await.unwrap();
             half_sent.push(client);
         }
-        let answer = transport::http::plain()
+        let response = transport::http::plain()
             .build()
             .unwrap()
             .get(format!("http://{address}/livez"))
             .send()
             .await
             .unwrap();
-        assert_eq!(answer.text().await.unwrap(), "ok\n");
+        assert_eq!(response.text().await.unwrap(), "ok\n");
         assert_eq!(half_sent[0].read(&mut [0]).await.unwrap_or(0), 0, "the oldest was closed");
     }
 }

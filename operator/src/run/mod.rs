@@ -244,9 +244,9 @@ async fn control_scope(
     webhook: Option<&WebhookServer>,
     stop: CancellationToken,
 ) -> Result<(), RunError> {
-    expect::<Cluster>(scope, "Cluster").await?;
-    expect::<StreamsApp>(scope, "StreamsApp").await?;
-    expect::<Rebalance>(scope, "Rebalance").await?;
+    require_crd::<Cluster>(scope, "Cluster").await?;
+    require_crd::<StreamsApp>(scope, "StreamsApp").await?;
+    require_crd::<Rebalance>(scope, "Rebalance").await?;
     let clusters = scope.controller::<Cluster>();
     let connects = scope.controller::<Connect>();
     let connectors = scope.controller::<Connector>();
@@ -301,9 +301,9 @@ async fn control_scope(
     for home in all_scopes {
         users = users.watches(home.api::<Cluster>(), any(), users_of(known.clone()));
     }
-    let keep = webhook.map(|webhook| {
-        let (place, serving) = (webhook.place.clone(), webhook.serving.clone());
-        webhook::keep(scope.client.clone(), place, known_clusters, serving)
+    let webhook_sync = webhook.map(|webhook| {
+        let (service_ref, serving) = (webhook.service_ref.clone(), webhook.serving.clone());
+        webhook::reconcile(scope.client.clone(), service_ref, known_clusters, serving)
     });
     let ctx = Arc::new(context(known_topics)?);
     let runs: [BoxFuture<'_, ()>; 11] = [
@@ -319,10 +319,10 @@ async fn control_scope(
         Box::pin(reconciler::run(rebalances, Arc::clone(&ctx), stop.clone())),
         Box::pin(reconciler::run(users, Arc::clone(&ctx), stop.clone())),
     ];
-    match keep {
-        Some(keep) => tokio::select! {
+    match webhook_sync {
+        Some(webhook_sync) => tokio::select! {
             _ = join_all(runs) => {}
-            () = forever(keep) => {}
+            () = forever(webhook_sync) => {}
         },
         None => drop(join_all(runs).await),
     }
@@ -356,7 +356,7 @@ async fn control_remote_clusters(scope: &Scope, ctx: Arc<Context>, stop: Cancell
 }
 
 /// Fails if the definition of a kind is missing.
-async fn expect<K: Namespaced>(scope: &Scope, kind: &'static str) -> Result<(), RunError> {
+async fn require_crd<K: Namespaced>(scope: &Scope, kind: &'static str) -> Result<(), RunError> {
     definitions::check::<K>(scope).await.map_err(|error| RunError::Definitions(kind, error))
 }
 

@@ -7,7 +7,7 @@ use crate::testing::FakeApi;
 async fn reconciles_each_listed_namespace_while_schema_registries_cannot_be_listed() {
     const TOPIC: &str = "/apis/vltava.dev/v1alpha1/namespaces/shop/topics/lines";
     let (api, ctx) = FakeApi::start().await;
-    api.refuse(&["/apis/vltava.dev/v1alpha1/namespaces/shop/schemaregistries".to_owned()]);
+    api.reject(&["/apis/vltava.dev/v1alpha1/namespaces/shop/schemaregistries".to_owned()]);
     let topic = json!({"apiVersion": crds::API_VERSION, "kind": "Topic",
         "metadata": {"name": "lines", "namespace": "shop", "uid": "u", "resourceVersion": "1"},
         "spec": {"clusterRef": {"name": "demo"}}});

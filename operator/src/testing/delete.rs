@@ -9,19 +9,19 @@ use super::{FakeApi, conflict, not_found};
 /// Deletes an object if the preconditions match, and its dependents unless they are orphaned.
 pub(super) fn delete(api: &FakeApi, path: &str, options: &Value) -> Response {
     let mut objects = api.objects.lock().unwrap();
-    let there = objects.get(path).map(|object| object["metadata"].clone()).unwrap_or_default();
-    let is_meant = |field: &str| {
-        let asked = &options["preconditions"][field];
-        there.is_null() || asked.is_null() || *asked == there[field]
+    let existing = objects.get(path).map(|object| object["metadata"].clone()).unwrap_or_default();
+    let is_target = |field: &str| {
+        let requested = &options["preconditions"][field];
+        existing.is_null() || requested.is_null() || *requested == existing[field]
     };
-    if !is_meant("uid") || !is_meant("resourceVersion") {
+    if !is_target("uid") || !is_target("resourceVersion") {
         return (StatusCode::CONFLICT, axum::Json(conflict())).into_response();
     }
     api.writes.lock().unwrap().push(format!("DELETE {path}"));
     let Some(gone) = objects.remove(path) else { return axum::Json(not_found()).into_response() };
     let is_owned = |object: &Value| {
         let owners = object["metadata"]["ownerReferences"].as_array();
-        owners.is_some_and(|owners| owners.iter().any(|owner| owner["uid"] == there["uid"]))
+        owners.is_some_and(|owners| owners.iter().any(|owner| owner["uid"] == existing["uid"]))
     };
     if options["propagationPolicy"] == "Orphan" {
         for object in objects.values_mut().filter(|object| is_owned(object)) {

@@ -34,9 +34,9 @@ pub(crate) struct FakeApi {
     terminating: Arc<AtomicBool>,
     lists: Arc<Mutex<Vec<String>>>,
     /// Paths of objects that are removed after being read.
-    going: Arc<Mutex<Vec<String>>>,
+    expiring: Arc<Mutex<Vec<String>>>,
     /// Paths for which creates and updates are rejected.
-    refused: Arc<Mutex<Vec<String>>>,
+    rejected: Arc<Mutex<Vec<String>>>,
     /// Notes of Events.
     notes: Arc<Mutex<Vec<String>>>,
     /// The error with which admission control rejects pods.
@@ -48,7 +48,7 @@ impl FakeApi {
         let api = Self::default();
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
-        let router = Router::new().fallback(answer).with_state(api.clone());
+        let router = Router::new().fallback(handle).with_state(api.clone());
         tokio::spawn(async move { axum::serve(listener, router).await });
         let config = kube::Config::new(format!("http://{address}").parse().unwrap());
         let client = kube::Client::try_from(config).unwrap();
@@ -86,7 +86,7 @@ impl FakeApi {
 
     /// Removes an object immediately after it is listed.
     pub(crate) fn remove_once_seen(&self, path: &str) {
-        self.going.lock().unwrap().push(path.to_owned());
+        self.expiring.lock().unwrap().push(path.to_owned());
     }
 
     /// Starts rejecting new objects, like a terminating namespace.
@@ -96,8 +96,8 @@ impl FakeApi {
 
     /// Rejects creates and updates of exactly these paths, like an exhausted quota. For nodes,
     /// NetworkPolicies and schema registry lists, rejects reads. TLSRoutes are reported as unknown.
-    pub(crate) fn refuse(&self, paths: &[String]) {
-        *self.refused.lock().unwrap() = paths.to_vec();
+    pub(crate) fn reject(&self, paths: &[String]) {
+        *self.rejected.lock().unwrap() = paths.to_vec();
     }
 
     /// Returns the paths listed since the last call.
@@ -116,11 +116,11 @@ impl FakeApi {
     }
 }
 
-async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Bytes) -> Response {
+async fn handle(State(api): State<FakeApi>, method: Method, uri: Uri, body: Bytes) -> Response {
     assert!(rbac::is_granted(&method, &uri), "the chart does not grant {method} {uri}");
     let path = uri.path().to_owned();
     let json = |value: Value| axum::Json(value).into_response();
-    let is_rejected = |path: &String| api.refused.lock().unwrap().contains(path);
+    let is_rejected = |path: &String| api.rejected.lock().unwrap().contains(path);
     if method == Method::GET {
         let may_be_forbidden = path.starts_with("/api/v1/nodes/")
             || path.ends_with("/schemaregistries")
@@ -134,7 +134,7 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
                 api.lists.lock().unwrap().push(path.clone());
                 let found = list(&api, &uri);
                 let is_listed = |gone: &mut String| gone.starts_with(&format!("{path}/"));
-                for gone in api.going.lock().unwrap().extract_if(.., is_listed) {
+                for gone in api.expiring.lock().unwrap().extract_if(.., is_listed) {
                     api.remove(&gone);
                 }
                 json(found)
@@ -163,8 +163,8 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
         Method::POST => format!("{path}/{}", sent["metadata"]["name"].as_str().unwrap_or_default()),
         _ => path,
     };
-    let there = api.get(&path);
-    if there.is_none() && api.terminating.load(Ordering::Relaxed) {
+    let existing = api.get(&path);
+    if existing.is_none() && api.terminating.load(Ordering::Relaxed) {
         return (StatusCode::FORBIDDEN, axum::Json(forbidden())).into_response();
     }
     if path.starts_with("/apis/gateway.networking.k8s.io/") && is_rejected(&path) {
@@ -173,16 +173,16 @@ async fn answer(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
     if is_rejected(&path) {
         return (StatusCode::FORBIDDEN, axum::Json(exceeded())).into_response();
     }
-    if immutable::is_changed(&path, there.as_ref(), &sent) {
+    if immutable::is_changed(&path, existing.as_ref(), &sent) {
         return (StatusCode::UNPROCESSABLE_ENTITY, axum::Json(invalid())).into_response();
     }
     // A replace carries the resource version that was read.
     let version = |object: &Value| object.pointer("/metadata/resourceVersion").cloned();
-    let is_stale = method == Method::PUT && there.as_ref().and_then(version) != version(&sent);
+    let is_stale = method == Method::PUT && existing.as_ref().and_then(version) != version(&sent);
     // An apply with a UID does not create the object either.
     let is_gone = api.get(path.strip_suffix("/status").unwrap_or(&path)).is_none();
     let is_stale = is_stale || (is_gone && sent["metadata"].get("uid").is_some());
-    if is_stale || (method == Method::POST && there.is_some()) {
+    if is_stale || (method == Method::POST && existing.is_some()) {
         return (StatusCode::CONFLICT, axum::Json(conflict())).into_response();
     }
     api.writes.lock().unwrap().push(path.clone());
@@ -235,7 +235,7 @@ fn list(api: &FakeApi, uri: &Uri) -> Value {
     let is_selected = |object: &Value| {
         let mut fields = fields.split(',').filter_map(|field| field.split_once('='));
         let at = |key: &str| object.pointer(&format!("/{}", key.replace('.', "/")));
-        fields.all(|(key, value)| at(key).is_some_and(|there| there == value))
+        fields.all(|(key, value)| at(key).is_some_and(|existing| existing == value))
     };
     let objects = api.objects.lock().unwrap();
     let prefix = format!("{}/", uri.path());

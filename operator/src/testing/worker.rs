@@ -46,7 +46,7 @@ impl FakeWorker {
         let worker = Self::default();
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let proxy = format!("http://{}", listener.local_addr().unwrap());
-        let router = Router::new().fallback(answer).with_state(worker.clone());
+        let router = Router::new().fallback(handle).with_state(worker.clone());
         tokio::spawn(async move { axum::serve(listener, router).await });
         let proxy = reqwest::Proxy::http(proxy).unwrap();
         let client = transport::http::plain().proxy(proxy).build().unwrap();
@@ -89,7 +89,7 @@ impl FakeWorker {
     }
 }
 
-async fn answer(
+async fn handle(
     State(worker): State<FakeWorker>,
     method: Method,
     uri: Uri,

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::server::{EVICT, PREVIEW, VALIDATE};
 use super::token;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::kubernetes::guarded::Guarded;
 use crate::pki::{self, Material, Serving};
 use crate::webhook::validation;
@@ -26,20 +26,20 @@ use crate::webhook::validation;
 /// Field manager. The name dates from when eviction was the only webhook.
 const MANAGER: &str = "vltava-operator-eviction";
 /// Interval for comparing Clusters with the applied configuration.
-const TICK: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval for reapplying the configuration and checking the certificate, to correct drift.
-const AGAIN: Duration = Duration::from_secs(300);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(300);
 /// Timeouts of the eviction webhook and of the preview webhook, which blocks the user.
-const RULING_TIMEOUT_S: i32 = 10;
-const FORECAST_TIMEOUT_S: i32 = 5;
+const EVICTION_TIMEOUT_S: i32 = 10;
+const PREVIEW_TIMEOUT_S: i32 = 5;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
+pub(crate) struct ServiceRef {
     pub(crate) namespace: String,
     pub(crate) name: String,
 }
 
-impl Place {
+impl ServiceRef {
     /// Host by which the API server calls the Service.
     fn host(&self) -> String {
         format!("{}.{}.svc", self.name, self.namespace)
@@ -47,26 +47,28 @@ impl Place {
 }
 
 /// Reconciles the configuration and the certificate until the task is dropped.
-pub(crate) async fn keep(
+pub(crate) async fn reconcile(
     client: Client,
-    place: Place,
+    service_ref: ServiceRef,
     clusters: Store<Guarded<Cluster>>,
     serving: Serving,
 ) {
     if clusters.wait_until_ready().await.is_err() {
         return;
     }
-    let mut told: Option<(BTreeSet<String>, Instant)> = None;
+    let mut last_sync: Option<(BTreeSet<String>, Instant)> = None;
     loop {
         let names = names(&clusters);
-        let due = told.as_ref().is_none_or(|(old, at)| *old != names || at.elapsed() > AGAIN);
+        let due = last_sync
+            .as_ref()
+            .is_none_or(|(old, at)| *old != names || at.elapsed() > RESYNC_INTERVAL);
         if due {
-            match tell(&client, &place, &names, &serving).await {
-                Ok(()) => told = Some((names, Instant::now())),
+            match sync(&client, &service_ref, &names, &serving).await {
+                Ok(()) => last_sync = Some((names, Instant::now())),
                 Err(failure) => tracing::warn!(%failure, "failed to reconcile the webhook"),
             }
         }
-        tokio::time::sleep(TICK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -84,34 +86,34 @@ fn names(clusters: &Store<Guarded<Cluster>>) -> BTreeSet<String> {
     all.collect()
 }
 
-async fn tell(
+async fn sync(
     client: &Client,
-    place: &Place,
+    service_ref: &ServiceRef,
     names: &BTreeSet<String>,
     serving: &Serving,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let now = Timestamp::now();
-    let found = pki::read(client, &place.namespace, &place.name).await?;
+    let found = pki::read(client, &service_ref.namespace, &service_ref.name).await?;
     let current = found.as_ref().filter(|material| !material.is_due(now));
-    let made = match current {
+    let generated = match current {
         Some(_) => None,
-        None => match Material::make(&place.host(), found.as_ref(), now) {
-            Ok(made) => Some(made),
+        None => match Material::generate(&service_ref.host(), found.as_ref(), now) {
+            Ok(generated) => Some(generated),
             Err(error) => {
                 tracing::error!(error = &error as &dyn std::error::Error, "no certificate");
                 return Ok(());
             }
         },
     };
-    let Some(material) = made.as_ref().or(current) else { return Ok(()) };
+    let Some(material) = generated.as_ref().or(current) else { return Ok(()) };
     // Publish the CA bundle before serving a new certificate. On first setup, serve before
     // registering.
-    let configuration = configuration(place, material, names);
+    let configuration = configuration(service_ref, material, names);
     if found.is_some() {
         apply(client, &configuration).await?;
     }
-    if let Some(made) = &made {
-        pki::write(client, &place.namespace, &place.name, made).await?;
+    if let Some(generated) = &generated {
+        pki::write(client, &service_ref.namespace, &service_ref.name, generated).await?;
     }
     if found.is_none() {
         apply(client, &configuration).await?;
@@ -122,47 +124,58 @@ async fn tell(
     Ok(())
 }
 
-async fn apply(client: &Client, object: &ValidatingWebhookConfiguration) -> Result<(), ApiFailure> {
+async fn apply(client: &Client, object: &ValidatingWebhookConfiguration) -> Result<(), KubeError> {
     let name = object.name_any();
     let api = Api::<ValidatingWebhookConfiguration>::all(client.clone());
     let params = PatchParams::apply(MANAGER).force();
     let result = api.patch(&name, &params, &Patch::Apply(object)).await;
     result
         .map(drop)
-        .map_err(|e| ApiFailure::new(format!("apply ValidatingWebhookConfiguration {name}"), e))
+        .map_err(|e| KubeError::new(format!("apply ValidatingWebhookConfiguration {name}"), e))
 }
 
 fn configuration(
-    place: &Place,
+    service_ref: &ServiceRef,
     material: &Material,
     clusters: &BTreeSet<String>,
 ) -> ValidatingWebhookConfiguration {
     let mut object = ValidatingWebhookConfiguration::default();
-    object.metadata.name = Some(place.name.clone());
+    object.metadata.name = Some(service_ref.name.clone());
     let mut webhooks = Vec::new();
     if !clusters.is_empty() {
-        webhooks.extend([eviction(place, material, clusters), edit(place, material, clusters)]);
+        webhooks.extend([
+            eviction(service_ref, material, clusters),
+            edit(service_ref, material, clusters),
+        ]);
     }
-    webhooks.push(validation(place, material));
+    webhooks.push(validation(service_ref, material));
     object.webhooks = Some(webhooks);
     object
 }
 
 /// Fails closed, but only for pods that match the condition.
-fn eviction(place: &Place, material: &Material, clusters: &BTreeSet<String>) -> ValidatingWebhook {
+fn eviction(
+    service_ref: &ServiceRef,
+    material: &Material,
+    clusters: &BTreeSet<String>,
+) -> ValidatingWebhook {
     ValidatingWebhook {
         name: "eviction.vltava.dev".to_owned(),
         failure_policy: Some("Fail".to_owned()),
         match_conditions: Some(vec![match_condition("is-a-broker", broker_of(clusters))]),
         rules: Some(vec![rule("", "v1", "CREATE", "pods/eviction")]),
         side_effects: "NoneOnDryRun".to_owned(),
-        timeout_seconds: Some(RULING_TIMEOUT_S),
-        ..asking(place, material, EVICT)
+        timeout_seconds: Some(EVICTION_TIMEOUT_S),
+        ..base_webhook(service_ref, material, EVICT)
     }
 }
 
 /// Fails open. Ignores changes to metadata and status.
-fn edit(place: &Place, material: &Material, clusters: &BTreeSet<String>) -> ValidatingWebhook {
+fn edit(
+    service_ref: &ServiceRef,
+    material: &Material,
+    clusters: &BTreeSet<String>,
+) -> ValidatingWebhook {
     let edited = "object.spec != oldObject.spec".to_owned();
     ValidatingWebhook {
         name: "preview.vltava.dev".to_owned(),
@@ -173,13 +186,13 @@ fn edit(place: &Place, material: &Material, clusters: &BTreeSet<String>) -> Vali
         ]),
         rules: Some(vec![rule("vltava.dev", "*", "UPDATE", "clusters")]),
         side_effects: "None".to_owned(),
-        timeout_seconds: Some(FORECAST_TIMEOUT_S),
-        ..asking(place, material, PREVIEW)
+        timeout_seconds: Some(PREVIEW_TIMEOUT_S),
+        ..base_webhook(service_ref, material, PREVIEW)
     }
 }
 
 /// Fails open. Ignores changes to metadata and status.
-fn validation(place: &Place, material: &Material) -> ValidatingWebhook {
+fn validation(service_ref: &ServiceRef, material: &Material) -> ValidatingWebhook {
     let edited = "request.operation == 'CREATE' || object.spec != oldObject.spec".to_owned();
     let rule = RuleWithOperations {
         operations: Some(["CREATE", "UPDATE"].map(str::to_owned).into()),
@@ -192,19 +205,19 @@ fn validation(place: &Place, material: &Material) -> ValidatingWebhook {
         match_conditions: Some(vec![match_condition("is-edited", edited)]),
         rules: Some(vec![rule]),
         side_effects: "None".to_owned(),
-        timeout_seconds: Some(FORECAST_TIMEOUT_S),
-        ..asking(place, material, VALIDATE)
+        timeout_seconds: Some(PREVIEW_TIMEOUT_S),
+        ..base_webhook(service_ref, material, VALIDATE)
     }
 }
 
-fn asking(place: &Place, material: &Material, path: &str) -> ValidatingWebhook {
+fn base_webhook(service_ref: &ServiceRef, material: &Material, path: &str) -> ValidatingWebhook {
     ValidatingWebhook {
         admission_review_versions: vec!["v1".to_owned()],
         client_config: WebhookClientConfig {
             ca_bundle: Some(ByteString(material.authorities.as_bytes().to_vec())),
             service: Some(ServiceReference {
-                name: place.name.clone(),
-                namespace: place.namespace.clone(),
+                name: service_ref.name.clone(),
+                namespace: service_ref.namespace.clone(),
                 path: Some(format!("{path}/{}", token::of(material))),
                 port: Some(443),
             }),
@@ -248,8 +261,8 @@ fn matches(clusters: &BTreeSet<String>, suffix: &str) -> String {
 mod tests {
     use super::*;
 
-    fn place() -> Place {
-        Place { namespace: "system".into(), name: "vltava-webhook".into() }
+    fn service_ref() -> ServiceRef {
+        ServiceRef { namespace: "system".into(), name: "vltava-webhook".into() }
     }
 
     fn material() -> Material {
@@ -264,17 +277,18 @@ mod tests {
     /// Replicas of different releases must derive the same token.
     #[test]
     fn path_ends_with_hash_of_key() {
-        let service = asking(&place(), &material(), EVICT).client_config.service.unwrap();
+        let service =
+            base_webhook(&service_ref(), &material(), EVICT).client_config.service.unwrap();
         assert_eq!(service.path.unwrap(), "/evict/ba7816bf8f01cfea414140de5dae2223");
     }
 
     #[test]
     fn matches_only_brokers_of_existing_clusters() {
-        let none = configuration(&place(), &material(), &BTreeSet::new());
+        let none = configuration(&service_ref(), &material(), &BTreeSet::new());
         let names: Vec<_> = none.webhooks.into_iter().flatten().map(|it| it.name).collect();
         assert_eq!(names, ["validate.vltava.dev"]);
         let clusters = BTreeSet::from(["shop/demo".to_owned(), "other/a.b".to_owned()]);
-        let object = configuration(&place(), &material(), &clusters);
+        let object = configuration(&service_ref(), &material(), &clusters);
         let webhook = &object.webhooks.unwrap()[0];
         assert_eq!(
             webhook.match_conditions.as_ref().unwrap()[0].expression,
@@ -285,7 +299,7 @@ mod tests {
     #[test]
     fn eviction_webhook_fails_closed_and_covers_dry_runs() {
         let clusters = BTreeSet::from(["shop/demo".to_owned()]);
-        let object = configuration(&place(), &material(), &clusters);
+        let object = configuration(&service_ref(), &material(), &clusters);
         let webhook = &object.webhooks.unwrap()[0];
         assert_eq!(webhook.failure_policy.as_deref(), Some("Fail"));
         assert_eq!(webhook.side_effects, "NoneOnDryRun");
@@ -297,7 +311,7 @@ mod tests {
     #[test]
     fn edit_webhook_fails_open() {
         let clusters = BTreeSet::from(["shop/demo".to_owned()]);
-        let object = configuration(&place(), &material(), &clusters);
+        let object = configuration(&service_ref(), &material(), &clusters);
         let webhook = &object.webhooks.unwrap()[1];
         assert_eq!(webhook.failure_policy.as_deref(), Some("Ignore"));
         assert_eq!(webhook.side_effects, "None");

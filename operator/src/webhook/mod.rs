@@ -12,7 +12,7 @@ mod server;
 mod token;
 mod validation;
 
-pub(crate) use configuration::keep;
+pub(crate) use configuration::reconcile;
 pub(crate) use review::Request;
 #[cfg(test)]
 pub(crate) use review::Review;

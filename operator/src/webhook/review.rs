@@ -34,7 +34,7 @@ struct Resource {
 }
 
 impl Request {
-    pub(crate) fn is_about(&self, group: &str, resource: &str, sub_resource: &str) -> bool {
+    pub(crate) fn targets(&self, group: &str, resource: &str, sub_resource: &str) -> bool {
         self.resource.group == group
             && self.resource.resource == resource
             && self.sub_resource == sub_resource
@@ -46,12 +46,12 @@ impl Request {
         if !warnings.is_empty() {
             response["warnings"] = json!(warnings);
         }
-        answer(&response)
+        review_with(&response)
     }
 
     /// Denies the request with a `metav1.Status` code and reason.
-    pub(crate) fn refuse(&self, code: u16, reason: &str, message: &str) -> Value {
-        answer(&json!({
+    pub(crate) fn deny(&self, code: u16, reason: &str, message: &str) -> Value {
+        review_with(&json!({
             "uid": self.uid,
             "allowed": false,
             "status": {"status": "Failure", "code": code, "reason": reason, "message": message},
@@ -59,7 +59,7 @@ impl Request {
     }
 }
 
-fn answer(response: &Value) -> Value {
+fn review_with(response: &Value) -> Value {
     json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response})
 }
 
@@ -78,9 +78,9 @@ mod tests {
     #[test]
     fn request_identifies_its_resource() {
         let request = request();
-        assert!(request.is_about("vltava.dev", "clusters", ""));
-        assert!(!request.is_about("vltava.dev", "clusters", "status"));
-        assert!(!request.is_about("", "clusters", ""));
+        assert!(request.targets("vltava.dev", "clusters", ""));
+        assert!(!request.targets("vltava.dev", "clusters", "status"));
+        assert!(!request.targets("", "clusters", ""));
         assert_eq!((request.operation.as_str(), request.dry_run), ("UPDATE", false));
     }
 
@@ -91,9 +91,9 @@ mod tests {
         assert_eq!(silent["response"], json!({"uid": "u", "allowed": true}));
         let telling = request.allow(&["brokers restart".to_owned()]);
         assert_eq!(telling["response"]["warnings"], json!(["brokers restart"]));
-        let refused = request.refuse(429, "TooManyRequests", "not yet");
-        assert_eq!(refused["kind"], "AdmissionReview");
-        assert_eq!(refused["response"]["status"]["code"], 429);
-        assert_eq!(refused["response"]["uid"], "u");
+        let rejected = request.deny(429, "TooManyRequests", "not yet");
+        assert_eq!(rejected["kind"], "AdmissionReview");
+        assert_eq!(rejected["response"]["status"]["code"], 429);
+        assert_eq!(rejected["response"]["uid"], "u");
     }
 }

@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use super::configuration::Place;
+use super::configuration::ServiceRef;
 use super::review::Review;
 use super::token;
 use crate::clients::kafka::KafkaClients;
@@ -24,7 +24,7 @@ use crate::config::extensions::Extensions;
 use crate::config::{OperatorConfig, WebhookConfig};
 use crate::metrics::Metrics;
 use crate::pki::{self, Serving};
-use crate::webhook::eviction::Judge;
+use crate::webhook::eviction::EvictionHandler;
 use crate::webhook::preview::Previewer;
 use crate::webhook::validation::Validator;
 
@@ -59,13 +59,13 @@ pub enum ServerError {
 pub(crate) struct WebhookServer {
     pub(crate) address: SocketAddr,
     pub(crate) serving: Serving,
-    pub(crate) place: Place,
+    pub(crate) service_ref: ServiceRef,
     /// Ends after shutdown, once the requests in progress are answered.
     pub(crate) task: JoinHandle<()>,
 }
 
 struct Shared {
-    judge: Judge,
+    eviction_handler: EvictionHandler,
     previewer: Previewer,
     validator: Validator,
     serving: Serving,
@@ -99,27 +99,33 @@ impl WebhookServer {
             http: http.clone(),
             kafka: KafkaClients::default(),
         };
-        let judge = Judge { client: client.clone(), http, kafka, metrics };
+        let eviction_handler = EvictionHandler { client: client.clone(), http, kafka, metrics };
         let router = routes().with_state(Arc::new(Shared {
-            judge,
+            eviction_handler,
             previewer,
             validator,
             serving: serving.clone(),
         }));
-        let place = Place { namespace: config.own_namespace.clone(), name: webhook.name.clone() };
-        tokio::spawn(follow(client.clone(), place.clone(), serving.clone(), stop.clone()));
+        let service_ref =
+            ServiceRef { namespace: config.own_namespace.clone(), name: webhook.name.clone() };
+        tokio::spawn(follow(client.clone(), service_ref.clone(), serving.clone(), stop.clone()));
         let secured = serving.clone();
         let handshake = move |stream| secured.clone().handshake(stream);
         let task =
             tokio::spawn(http_server::serve_secured(listener, handshake, router, LIMITS, stop));
-        Ok(Self { address, serving, place, task })
+        Ok(Self { address, serving, service_ref, task })
     }
 }
 
 /// Reads the certificate that the leader has written.
-async fn follow(client: Client, place: Place, serving: Serving, stop: CancellationToken) {
+async fn follow(
+    client: Client,
+    service_ref: ServiceRef,
+    serving: Serving,
+    stop: CancellationToken,
+) {
     loop {
-        match pki::read(&client, &place.namespace, &place.name).await {
+        match pki::read(&client, &service_ref.namespace, &service_ref.name).await {
             Ok(Some(material)) => {
                 if let Err(error) = serving.set(material) {
                     let error = &error as &dyn std::error::Error;
@@ -154,9 +160,9 @@ async fn evict(
 ) -> Json<Value> {
     if !token::is_in(&uri, &shared.serving) {
         // `kubectl drain` retries this status.
-        return Json(review.request.refuse(429, "TooManyRequests", token::MISSING));
+        return Json(review.request.deny(429, "TooManyRequests", token::MISSING));
     }
-    Json(shared.judge.answer(&review.request).await)
+    Json(shared.eviction_handler.handle(&review.request).await)
 }
 
 async fn preview(
@@ -168,7 +174,7 @@ async fn preview(
         let warning = format!("cannot preview this change: {}", token::MISSING);
         return Json(review.request.allow(&[warning]));
     }
-    Json(shared.previewer.answer(&review.request).await)
+    Json(shared.previewer.handle(&review.request).await)
 }
 
 async fn validate(
@@ -179,7 +185,7 @@ async fn validate(
     if !token::is_in(&uri, &shared.serving) {
         return Json(review.request.allow(&[]));
     }
-    Json(shared.validator.answer(&review.request).await)
+    Json(shared.validator.handle(&review.request).await)
 }
 
 #[cfg(test)]

@@ -22,6 +22,6 @@ pub(super) fn of(material: &Material) -> String {
 pub(super) fn is_in(uri: &Uri, serving: &Serving) -> bool {
     // Compare hashes, so that the response time reveals nothing about the token.
     let hash = |token: &str| digest(&SHA256, token.as_bytes()).as_ref().to_vec();
-    let given = uri.path().rsplit('/').next().unwrap_or_default();
-    serving.material().is_some_and(|material| hash(&of(&material)) == hash(given))
+    let provided = uri.path().rsplit('/').next().unwrap_or_default();
+    serving.material().is_some_and(|material| hash(&of(&material)) == hash(provided))
 }

@@ -24,13 +24,13 @@ pub(crate) struct Validator {
 }
 
 impl Validator {
-    pub(crate) async fn answer(&self, request: &Request) -> Value {
-        let problem = if request.is_about(crds::GROUP, "schemas", "") {
+    pub(crate) async fn handle(&self, request: &Request) -> Value {
+        let problem = if request.targets(crds::GROUP, "schemas", "") {
             self.schema_problem(request).await
         } else {
             pod_problem(&request.object["spec"], &request.old_object["spec"])
         };
-        problem.map_or_else(|| request.allow(&[]), |text| request.refuse(422, "Invalid", &text))
+        problem.map_or_else(|| request.allow(&[]), |text| request.deny(422, "Invalid", &text))
     }
 
     async fn schema_problem(&self, request: &Request) -> Option<String> {
@@ -46,11 +46,11 @@ fn pod_problem(spec: &Value, old: &Value) -> Option<String> {
     let mut changed = pods(spec).into_iter().filter(|pod| !existing.contains(pod));
     changed.find_map(|(path, pod)| {
         let settings = PodSettings::deserialize(pod).ok()?;
-        let verdict = match path.as_str() {
+        let health = match path.as_str() {
             "spec.pod" => PodExtras::of(Some(&settings)).err(),
             _ => PodExtras::with_shared_account(&path, Some(&settings)).err(),
         };
-        verdict.map(|verdict| verdict.message().to_owned())
+        health.map(|health| health.message().to_owned())
     })
 }
 

@@ -8,14 +8,14 @@ const PRIME: u64 = 0x0000_0100_0000_01b3;
 /// FNV-1a of the parts, each with its length, as 16 hexadecimal digits.
 pub(crate) fn of<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
     let mut hash = OFFSET;
-    let mut eat = |bytes: &[u8]| {
+    let mut update = |bytes: &[u8]| {
         for byte in bytes {
             hash = (hash ^ u64::from(*byte)).wrapping_mul(PRIME);
         }
     };
     for part in parts {
-        eat(&(part.len() as u64).to_be_bytes());
-        eat(part.as_bytes());
+        update(&(part.len() as u64).to_be_bytes());
+        update(part.as_bytes());
     }
     let mut text = String::with_capacity(16);
     let _ = write!(text, "{hash:016x}");

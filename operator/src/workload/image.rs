@@ -11,13 +11,13 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
 /// StatefulSet annotation with the image's source, `spec` or `default`. Older releases omit it.
-pub(crate) const IMAGE_FROM: &str = "vltava.dev/image-from";
+pub(crate) const IMAGE_SOURCE: &str = "vltava.dev/image-from";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Image {
     pub(crate) name: String,
     /// Whether the image is set in the spec.
-    pub(crate) is_named: bool,
+    pub(crate) is_explicit: bool,
 }
 
 impl Image {
@@ -29,30 +29,30 @@ impl Image {
         default: &str,
     ) -> Self {
         if let Some(name) = spec {
-            return Self { name: name.to_owned(), is_named: true };
+            return Self { name: name.to_owned(), is_explicit: true };
         }
-        let kept = live.into_iter().filter(|set| !names(set)).find_map(running);
-        Self { name: kept.unwrap_or(default).to_owned(), is_named: false }
+        let kept = live.into_iter().filter(|set| !has_explicit_image(set)).find_map(running);
+        Self { name: kept.unwrap_or(default).to_owned(), is_explicit: false }
     }
 
     /// Returns the annotation that records the image's source.
     pub(crate) fn annotation(&self) -> BTreeMap<String, String> {
-        BTreeMap::from([(IMAGE_FROM.to_owned(), self.source().to_owned())])
+        BTreeMap::from([(IMAGE_SOURCE.to_owned(), self.source().to_owned())])
     }
 
     pub(crate) fn source(&self) -> &'static str {
-        if self.is_named { "spec" } else { "default" }
+        if self.is_explicit { "spec" } else { "default" }
     }
 
     /// Returns whether the StatefulSet has this image but a different source annotation.
-    pub(crate) fn is_misnoted(&self, set: &StatefulSet) -> bool {
-        running(set) == Some(&self.name) && names(set) != self.is_named
+    pub(crate) fn has_stale_annotation(&self, set: &StatefulSet) -> bool {
+        running(set) == Some(&self.name) && has_explicit_image(set) != self.is_explicit
     }
 }
 
 /// Whether the image of a StatefulSet was named in the spec.
-fn names(set: &StatefulSet) -> bool {
-    set.annotations().get(IMAGE_FROM).is_some_and(|from| from == "spec")
+fn has_explicit_image(set: &StatefulSet) -> bool {
+    set.annotations().get(IMAGE_SOURCE).is_some_and(|from| from == "spec")
 }
 
 fn running(set: &StatefulSet) -> Option<&str> {
@@ -102,11 +102,12 @@ mod tests {
 
     #[test]
     fn annotates_image_source_only_once_running() {
-        let is_misnoted = |spec, set| Image::choose(spec, [&set], "v:2").is_misnoted(&set);
-        assert!(is_misnoted(Some("v:1"), set("v:1", None)));
-        assert!(!is_misnoted(Some("v:2"), set("v:1", None)));
-        assert!(!is_misnoted(None, set("v:1", None)));
-        assert!(is_misnoted(None, set("v:2", Some("spec"))));
-        assert!(!is_misnoted(Some("v:2"), set("v:2", Some("spec"))));
+        let has_stale_annotation =
+            |spec, set| Image::choose(spec, [&set], "v:2").has_stale_annotation(&set);
+        assert!(has_stale_annotation(Some("v:1"), set("v:1", None)));
+        assert!(!has_stale_annotation(Some("v:2"), set("v:1", None)));
+        assert!(!has_stale_annotation(None, set("v:1", None)));
+        assert!(has_stale_annotation(None, set("v:2", Some("spec"))));
+        assert!(!has_stale_annotation(Some("v:2"), set("v:2", Some("spec"))));
     }
 }

@@ -12,19 +12,19 @@ mod set;
 mod settings;
 mod template;
 
-pub(crate) use image::{IMAGE_FROM, Image, live_claims};
+pub(crate) use image::{IMAGE_SOURCE, Image, live_claims};
 pub(crate) use pods::{
-    PodState, is_being_evicted, is_unheard, is_unplaced, main_container, pod_state, pods_verdict,
-    running_since,
+    PodState, is_being_evicted, is_node_unreachable, is_unschedulable, main_container, pod_state,
+    pods_health, running_since,
 };
 pub(crate) use quantity::{
-    Quantities, format_bytes, same_quantities, same_resources, thousandths, whole_units,
+    Quantities, format_bytes, milli_units, same_quantities, same_resources, whole_units,
 };
 pub(crate) use service::{headless, service};
 pub(crate) use set::{SetState, StatefulSetPlan, budget, claim, claim_of, is_on_delete, set_state};
 pub(crate) use settings::PodExtras;
 pub(crate) use template::{
-    PodPlan, Probes, config_hash_of, config_volume, field, keeps_first_template, labels_volume,
+    PodPlan, Probes, config_hash_of, config_volume, field, keeps_legacy_template, labels_volume,
     mount, resources, variable,
 };
 

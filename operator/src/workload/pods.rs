@@ -6,7 +6,7 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::SetState;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{COMPONENT, EVICTING};
 
 /// Number of restarts after which a crash is no longer treated as a startup race.
@@ -73,7 +73,7 @@ pub(crate) fn main_container(pod: &Pod) -> Option<&ContainerStatus> {
 }
 
 /// Whether the scheduler has found no node for the pod.
-pub(crate) fn is_unplaced(pod: &Pod) -> bool {
+pub(crate) fn is_unschedulable(pod: &Pod) -> bool {
     let scheduled = pod.status.as_ref().and_then(|status| condition(status, "PodScheduled"));
     scheduled.is_some_and(|(state, _)| state == "False")
 }
@@ -87,7 +87,7 @@ pub(crate) fn running_since(pod: &Pod) -> Option<Timestamp> {
 /// Returns whether the pod is unready only because its node is unreachable. The kubelet last
 /// reported all containers ready, so the pod may still be healthy. See
 /// <https://kubernetes.io/docs/concepts/architecture/nodes/#node-controller>.
-pub(crate) fn is_unheard(pod: &Pod) -> bool {
+pub(crate) fn is_node_unreachable(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_none()
         && pod_state(pod) != PodState::Ready
         && main_container(pod).is_some()
@@ -106,7 +106,7 @@ fn container_state(container: &ContainerStatus) -> PodState {
     if let (Some(waiting), Some(reason)) = (waiting, reason) {
         let message = waiting.message.as_deref().unwrap_or_default();
         let text = match reason {
-            "CrashLoopBackOff" => format!("ended: {}", last_words(container)),
+            "CrashLoopBackOff" => format!("ended: {}", termination_cause(container)),
             _ if message.is_empty() => reason.to_owned(),
             // During backoff the kubelet repeats the last pull error. Treat both as one state.
             "ImagePullBackOff" => match message.split_once("ErrImagePull: ") {
@@ -119,7 +119,7 @@ fn container_state(container: &ContainerStatus) -> PodState {
         return if fails { PodState::Failing(text) } else { PodState::Waiting(text) };
     }
     if has_ended {
-        return PodState::Waiting(format!("ended: {}", last_words(container)));
+        return PodState::Waiting(format!("ended: {}", termination_cause(container)));
     }
     if container.ready {
         return PodState::Waiting("was ready when its node last reported".to_owned());
@@ -131,11 +131,11 @@ fn container_state(container: &ContainerStatus) -> PodState {
 /// writes that conflict with the user's edits.
 fn crashes(container: &ContainerStatus) -> String {
     let times = 1_u32 << container.restart_count.max(1).ilog2();
-    format!("has crashed {times} times or more: {}", last_words(container))
+    format!("has crashed {times} times or more: {}", termination_cause(container))
 }
 
 /// Returns the cause of the container's last termination.
-fn last_words(container: &ContainerStatus) -> String {
+fn termination_cause(container: &ContainerStatus) -> String {
     let ended = |state: &Option<k8s_openapi::api::core::v1::ContainerState>| {
         state.as_ref().and_then(|s| s.terminated.clone())
     };
@@ -159,18 +159,18 @@ fn condition<'a>(status: &'a PodStatus, type_: &str) -> Option<(&'a str, Option<
     Some((found.status.as_str(), found.message.as_deref()))
 }
 
-/// Returns the verdict for a StatefulSet's pods, or `None` if there are some and all are ready and
-/// up to date.
-pub(crate) fn pods_verdict(
+/// Returns the health status for a StatefulSet's pods, or `None` if there are some and all are
+/// ready and up to date.
+pub(crate) fn pods_health(
     what: &str,
     names: &[String],
     pods: &[Pod],
     set: SetState,
-) -> Option<Verdict> {
+) -> Option<Health> {
     if names.is_empty() {
         return Some(match pods {
-            [] => Verdict::ready("scaled to zero"),
-            _ => Verdict::working(Reason::Applying, format!("the {what} are stopping")),
+            [] => Health::ready("scaled to zero"),
+            _ => Health::reconciling(Reason::Applying, format!("the {what} are stopping")),
         });
     }
     let state =
@@ -180,18 +180,19 @@ pub(crate) fn pods_verdict(
     let head = format!("{} of {} {what} ready", set.ready.min(set.replicas), names.len());
     match waiting {
         Some((name, Some(PodState::Failing(text)))) => {
-            Some(Verdict::stalled(Reason::PodFailing, format!("{head}; pod {name} {text}")))
+            Some(Health::stalled(Reason::PodFailing, format!("{head}; pod {name} {text}")))
         }
         Some((name, Some(PodState::Waiting(text)))) => {
-            Some(Verdict::working(Reason::PodsNotReady, format!("{head}; pod {name} {text}")))
+            Some(Health::reconciling(Reason::PodsNotReady, format!("{head}; pod {name} {text}")))
         }
-        Some((name, _)) => Some(Verdict::working(
+        Some((name, _)) => Some(Health::reconciling(
             Reason::PodsNotReady,
             format!("{head}; pod {name} is about to be created"),
         )),
-        None if !set.rolled_out => {
-            Some(Verdict::working(Reason::PodsNotReady, format!("{head}; pods are being replaced")))
-        }
+        None if !set.rolled_out => Some(Health::reconciling(
+            Reason::PodsNotReady,
+            format!("{head}; pods are being replaced"),
+        )),
         None => None,
     }
 }
@@ -229,7 +230,7 @@ mod tests {
             status("istio-proxy", true, running), status("streams", false, unpulled.clone())]}));
         injected.labels_mut().insert(COMPONENT.to_owned(), "streams".to_owned());
         assert_eq!(pod_state(&injected), PodState::Failing("ErrImagePull".to_owned()));
-        assert!(running_since(&injected).is_none() && !is_unheard(&injected));
+        assert!(running_since(&injected).is_none() && !is_node_unreachable(&injected));
 
         let blocked =
             pod(serde_json::json!({"initContainerStatuses": [status("a", false, unpulled)]}));
@@ -238,7 +239,7 @@ mod tests {
         let main = status("broker", true, serde_json::json!({"running": {}}));
         degraded.status.as_mut().unwrap().container_statuses =
             serde_json::from_value(serde_json::json!([main])).unwrap();
-        assert!(running_since(&degraded).is_some() && !is_unheard(&degraded));
+        assert!(running_since(&degraded).is_some() && !is_node_unreachable(&degraded));
     }
 
     #[test]
@@ -260,8 +261,8 @@ mod tests {
                 "lastState": {"terminated": {"exitCode": 2, "reason": "Error"}}}]}))
         };
         assert!(matches!(pod_state(&crashed(3)), PodState::Waiting(_)));
-        let said = "has crashed 4 times or more: Error, exit code 2; see its log";
-        assert_eq!(pod_state(&crashed(4)), PodState::Failing(said.to_owned()));
+        let reported = "has crashed 4 times or more: Error, exit code 2; see its log";
+        assert_eq!(pod_state(&crashed(4)), PodState::Failing(reported.to_owned()));
         assert_eq!(pod_state(&crashed(7)), pod_state(&crashed(4)), "the status is not rewritten");
         assert_ne!(pod_state(&crashed(8)), pod_state(&crashed(4)));
     }
@@ -289,7 +290,7 @@ mod tests {
                     "name": "c", "image": "i", "imageID": "", "ready": container_is_ready,
                     "restartCount": 0, "state": {"running": {}}}]}))
         };
-        assert!(is_unheard(&marked(true)) && !is_unheard(&marked(false)));
+        assert!(is_node_unreachable(&marked(true)) && !is_node_unreachable(&marked(false)));
         assert!(
             matches!(pod_state(&marked(true)), PodState::Waiting(text) if text.contains("node"))
         );
@@ -302,8 +303,8 @@ mod tests {
             "name": "c", "image": "i", "imageID": "", "ready": false, "restartCount": 8,
             "state": {"waiting": {"reason": "CrashLoopBackOff"}},
             "lastState": {"terminated": {"exitCode": 1, "reason": "Error", "message": log}}}]}));
-        let said = "has crashed 8 times or more: Error: unknown broker property `log.retention.hour`: did you mean `log.retention.hours`?";
-        assert_eq!(pod_state(&pod), PodState::Failing(said.to_owned()));
+        let reported = "has crashed 8 times or more: Error: unknown broker property `log.retention.hour`: did you mean `log.retention.hours`?";
+        assert_eq!(pod_state(&pod), PodState::Failing(reported.to_owned()));
     }
 
     #[test]
@@ -314,10 +315,10 @@ mod tests {
                 "state": {"waiting": {"reason": reason, "message": message}}}]})))
         };
         let cause = "failed to resolve reference \"i\": not found";
-        let said = PodState::Failing(format!("ErrImagePull: {cause}"));
-        assert_eq!(state("ErrImagePull", cause), said);
-        let again = format!("Back-off pulling image \"i\": ErrImagePull: {cause}");
-        assert_eq!(state("ImagePullBackOff", &again), said);
+        let reported = PodState::Failing(format!("ErrImagePull: {cause}"));
+        assert_eq!(state("ErrImagePull", cause), reported);
+        let requeue = format!("Back-off pulling image \"i\": ErrImagePull: {cause}");
+        assert_eq!(state("ImagePullBackOff", &requeue), reported);
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub(crate) fn escaped(value: &str) -> String {
 }
 
 /// Describes the first entry that would not serialize to a single property line.
-pub(crate) fn not_one_line(config: &BTreeMap<String, String>) -> Option<String> {
+pub(crate) fn invalid_entry(config: &BTreeMap<String, String>) -> Option<String> {
     config.iter().find_map(|(key, value)| {
         if key.is_empty()
             || key.contains(['=', ':', '#', '!', '\\'])
@@ -58,9 +58,9 @@ mod tests {
 
     #[test]
     fn prevents_property_injection() {
-        assert_eq!(not_one_line(&config("log.retention.hours", "1")), None);
+        assert_eq!(invalid_entry(&config("log.retention.hours", "1")), None);
         for (key, value) in [("a", "1\nlog.dirs=/"), ("a=b", "1"), ("a b", "1"), ("", "1")] {
-            assert!(not_one_line(&config(key, value)).is_some(), "{key:?} {value:?}");
+            assert!(invalid_entry(&config(key, value)).is_some(), "{key:?} {value:?}");
         }
     }
 }

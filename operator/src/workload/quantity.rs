@@ -32,7 +32,7 @@ pub(crate) fn same_resources(a: &ResourceRequirements, b: &ResourceRequirements)
 /// Parses a quantity into whole units. Returns `None` if it is invalid or less than one.
 pub(crate) fn whole_units(text: &str) -> Option<u64> {
     // The cast saturates.
-    thousandths(text).map(|thousandths| (thousandths / 1e3) as u64).filter(|whole| *whole > 0)
+    milli_units(text).map(|milli_units| (milli_units / 1e3) as u64).filter(|whole| *whole > 0)
 }
 
 pub(crate) type Quantities = BTreeMap<String, Quantity>;
@@ -47,11 +47,11 @@ pub(crate) fn same_quantities(a: Option<&Quantities>, b: Option<&Quantities>) ->
 
 fn same_quantity(a: &str, b: &str) -> bool {
     a == b
-        || matches!((thousandths(a), thousandths(b)), (Some(a), Some(b)) if (a - b).abs() <= a.abs() * 1e-9)
+        || matches!((milli_units(a), milli_units(b)), (Some(a), Some(b)) if (a - b).abs() <= a.abs() * 1e-9)
 }
 
 /// Parses a quantity into thousandths of its unit.
-pub(crate) fn thousandths(text: &str) -> Option<f64> {
+pub(crate) fn milli_units(text: &str) -> Option<f64> {
     let (number, factor) =
         SUFFIXES.iter().find_map(|(suffix, f)| Some((text.strip_suffix(suffix)?, f)))?;
     number.parse::<f64>().ok().map(|n| n * factor)

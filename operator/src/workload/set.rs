@@ -137,19 +137,19 @@ pub(crate) fn is_on_delete(set: &StatefulSet) -> bool {
 }
 
 pub(crate) fn set_state(set: &StatefulSet) -> SetState {
-    let wanted = set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1);
+    let desired = set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1);
     let Some(status) = &set.status else { return SetState::NEW };
     let ready = status.ready_replicas.unwrap_or(0);
     let seen =
         set.metadata.generation.is_some() && status.observed_generation == set.metadata.generation;
     let one_template =
         status.update_revision.is_some() && status.current_revision == status.update_revision;
-    let all_there = status.replicas == wanted && ready == wanted;
+    let all_ready = status.replicas == desired && ready == desired;
     let keeps_pods = is_on_delete(set);
     SetState {
         replicas: status.replicas,
         ready,
-        rolled_out: all_there && (keeps_pods || (seen && one_template)),
+        rolled_out: all_ready && (keeps_pods || (seen && one_template)),
         keeps_pods: keeps_pods && seen,
         outdated: keeps_pods && seen && !one_template,
     }

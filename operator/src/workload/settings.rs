@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::mount;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
 use crate::workload::hash;
 
@@ -55,7 +55,7 @@ pub(crate) struct PodExtras {
 
 impl PodExtras {
     /// Checks a resource's `spec.pod`.
-    pub(crate) fn of(settings: Option<&PodSettings>) -> Result<Self, Verdict> {
+    pub(crate) fn of(settings: Option<&PodSettings>) -> Result<Self, Health> {
         Self::read(settings.cloned().unwrap_or_default())
             .map_err(|error| reject("spec.pod", &error))
     }
@@ -64,7 +64,7 @@ impl PodExtras {
     pub(crate) fn with_shared_account(
         path: &str,
         settings: Option<&PodSettings>,
-    ) -> Result<Self, Verdict> {
+    ) -> Result<Self, Health> {
         match Self::read(settings.cloned().unwrap_or_default()) {
             Ok(extras) if extras.account.annotations.is_empty() => Ok(extras),
             Ok(_) => Err(reject(path, &InvalidSetting::SharedAccount)),
@@ -120,7 +120,7 @@ impl PodExtras {
         (*self != Self::default()).then(|| serde_json::to_string(&all).unwrap_or_default())
     }
 
-    pub(crate) fn added_to(&self, mut template: PodTemplateSpec) -> PodTemplateSpec {
+    pub(crate) fn apply_to(&self, mut template: PodTemplateSpec) -> PodTemplateSpec {
         let metadata = template.metadata.get_or_insert_default();
         metadata.labels.get_or_insert_default().extend(self.labels.clone());
         metadata.annotations.get_or_insert_default().extend(self.annotations.clone());
@@ -172,8 +172,8 @@ fn mount_token(pod: &mut PodSpec, audience: &str) {
     }
 }
 
-fn reject(path: &str, error: &InvalidSetting) -> Verdict {
-    Verdict::stalled(Reason::InvalidSpec, format!("{path}{error}"))
+fn reject(path: &str, error: &InvalidSetting) -> Health {
+    Health::stalled(Reason::InvalidSpec, format!("{path}{error}"))
 }
 
 /// Converts untyped settings to a Kubernetes type, which would ignore unknown fields.
@@ -219,7 +219,7 @@ mod tests {
     use super::*;
     use crate::kubernetes::labels::ZONE;
 
-    fn extras(settings: Value) -> Result<PodExtras, Verdict> {
+    fn extras(settings: Value) -> Result<PodExtras, Health> {
         PodExtras::of(Some(&serde_json::from_value(settings).unwrap()))
     }
 
@@ -261,8 +261,8 @@ mod tests {
                 "spec.pod.serviceAccount.annotations needs",
             ),
         ] {
-            let refusal = extras(settings).unwrap_err();
-            assert!(refusal.message().starts_with(expected), "{}", refusal.message());
+            let rejection = extras(settings).unwrap_err();
+            assert!(rejection.message().starts_with(expected), "{}", rejection.message());
         }
     }
 }

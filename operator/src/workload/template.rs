@@ -18,7 +18,7 @@ use super::USER_ID;
 use crate::kubernetes::labels::{CONFIG_HASH, Labels, ZONE};
 
 /// Policy that uses the log tail when a process writes no termination message.
-const LAST_WORDS: &str = "FallbackToLogsOnError";
+const LOGS_ON_ERROR: &str = "FallbackToLogsOnError";
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Probes {
@@ -49,9 +49,9 @@ pub(crate) struct PodPlan<'a> {
     /// Seconds from SIGTERM to SIGKILL.
     pub(crate) grace_s: i64,
     /// Whether to add zone spreading and preferred node anti-affinity. Changing it restarts pods.
-    pub(crate) apart: bool,
+    pub(crate) spread_zones: bool,
     /// Whether a failed container's log tail is stored in the pod status for the operator.
-    pub(crate) last_words: bool,
+    pub(crate) logs_on_error: bool,
 }
 
 impl PodPlan<'_> {
@@ -61,10 +61,10 @@ impl PodPlan<'_> {
         labels.extend(self.extra_labels.clone());
         let hostname = "kubernetes.io/hostname";
         let mut spread = vec![self.spread(hostname)];
-        if self.apart {
+        if self.spread_zones {
             spread.insert(0, self.spread(ZONE));
         }
-        let affinity = self.apart.then(|| self.affinity(hostname));
+        let affinity = self.spread_zones.then(|| self.affinity(hostname));
         let scratch = Volume {
             name: "tmp".to_owned(),
             empty_dir: Some(EmptyDirVolumeSource {
@@ -148,7 +148,7 @@ impl PodPlan<'_> {
             image: Some(self.image),
             image_pull_policy: Some("IfNotPresent".to_owned()),
             args: Some(self.args),
-            termination_message_policy: self.last_words.then(|| LAST_WORDS.to_owned()),
+            termination_message_policy: self.logs_on_error.then(|| LOGS_ON_ERROR.to_owned()),
             env: Some(pod.into_iter().chain(self.env).collect()),
             ports: Some(self.ports.into_iter().map(port).collect()),
             // A broker is live during log recovery, so the 10-minute limit only catches a hung
@@ -169,9 +169,10 @@ pub(crate) fn config_hash_of(metadata: &ObjectMeta) -> Option<&str> {
     Some(metadata.annotations.as_ref()?.get(CONFIG_HASH)?)
 }
 
-/// Returns whether to keep the 0.1.0 template, which lacks [`PodPlan::last_words`]. An operator
-/// upgrade must not restart workers, so the template changes only with the image or configuration.
-pub(crate) fn keeps_first_template(
+/// Returns whether to keep the 0.1.0 template, which lacks [`PodPlan::termination_cause`]. An
+/// operator upgrade must not restart workers, so the template changes only with the image or
+/// configuration.
+pub(crate) fn keeps_legacy_template(
     live: Option<&PodTemplateSpec>,
     image: &str,
     config_hash: &str,
@@ -179,7 +180,7 @@ pub(crate) fn keeps_first_template(
     let is_unchanged = |live: &PodTemplateSpec| {
         let worker = live.spec.as_ref()?.containers.first()?;
         let hash = config_hash_of(live.metadata.as_ref()?)?;
-        let is_first = worker.termination_message_policy.as_deref() != Some(LAST_WORDS);
+        let is_first = worker.termination_message_policy.as_deref() != Some(LOGS_ON_ERROR);
         Some(is_first && hash == config_hash && worker.image.as_deref() == Some(image))
     };
     live.and_then(is_unchanged) == Some(true)

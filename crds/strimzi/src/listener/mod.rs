@@ -10,7 +10,7 @@ use self::addresses::{addresses, is_routed, routed_host};
 use self::peers::{has_peers, peers, source_ranges};
 use crate::fields::Fields;
 use crate::output::Output;
-use crate::report::Place;
+use crate::report::Location;
 
 const PLAINTEXT_PORT: i64 = 9092;
 const SCRAM_PORT: i64 = 9093;
@@ -43,7 +43,7 @@ pub(crate) fn translate(
     all: Vec<Fields<'_>>,
     cluster: &str,
     mode: SecurityMode,
-    place: &Place<'_>,
+    location: &Location<'_>,
 ) -> Listeners {
     let mut ports: Vec<_> = all.iter().filter_map(|one| one.peek("port").as_i64()).collect();
     ports.extend(RESERVED_PORTS);
@@ -58,7 +58,7 @@ pub(crate) fn translate(
             listener.take("tls");
             listener.take("networkPolicyPeers");
             listener.integer("port");
-            listener.place.note(format!("clients connect to {cluster}-kafka:{PLAINTEXT_PORT}"));
+            listener.location.note(format!("clients connect to {cluster}-kafka:{PLAINTEXT_PORT}"));
             continue;
         }
         let (type_, authentication) = match supported(&listener) {
@@ -83,9 +83,9 @@ pub(crate) fn translate(
         let is_built_in = type_ == "internal" && oauth.is_none() && certificate.is_none();
         if is_built_in && RESERVED_PORTS.contains(&port) {
             let port = if authentication == "tls" { MTLS_PORT } else { SCRAM_PORT };
-            listener.place.note(format!("clients connect to {cluster}-kafka:{port}"));
+            listener.location.note(format!("clients connect to {cluster}-kafka:{port}"));
             if from.is_empty() {
-                unrestricted.push(listener.place.clone());
+                unrestricted.push(listener.location.clone());
             }
             from.retain(|peer| !listeners.clients_from.contains(peer));
             listeners.clients_from.extend(from);
@@ -118,12 +118,12 @@ pub(crate) fn translate(
     let ports = format!("ports {SCRAM_PORT} and {MTLS_PORT}");
     let field = "spec.security.networkPolicy.clientsFrom";
     if !listeners.clients_from.is_empty() {
-        place.note(format!("{ports} share one list of peers, {field}"));
+        location.note(format!("{ports} share one list of peers, {field}"));
         for listener in unrestricted {
             listener.untranslated(format!("it admitted all pods; add its clients to {field}"));
         }
     } else if is_restricted && mode == SecurityMode::Required {
-        place.untranslated(format!("the built-in {ports} admit all pods; set {field}"));
+        location.untranslated(format!("the built-in {ports} admit all pods; set {field}"));
     }
     listeners
 }

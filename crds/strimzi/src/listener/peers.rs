@@ -29,10 +29,10 @@ pub(super) fn peers(listener: &mut Fields<'_>, mode: SecurityMode) -> Vec<Value>
 
 /// Translates a peer entirely or not at all, since omitting a condition would admit more clients.
 fn peer(peer: Fields<'_>) -> Option<Value> {
-    let place = peer.place.clone();
+    let location = peer.location.clone();
     let peer = Value::from(peer.into_entries());
     if serde_json::from_value::<crds::cluster::network::Peer>(peer.clone()).is_err() {
-        place.untranslated("a peer supports only matchLabels and ipBlock.cidr; rewrite it");
+        location.untranslated("a peer supports only matchLabels and ipBlock.cidr; rewrite it");
         return None;
     }
     Some(peer)

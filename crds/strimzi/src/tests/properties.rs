@@ -10,15 +10,15 @@ fn locations(root: &Value) -> Vec<(String, String)> {
     let report = crate::report::Report::default();
     let mut pending = vec![(root, String::new(), report.object(0))];
     let mut pointers = Vec::new();
-    while let Some((value, pointer, place)) = pending.pop() {
+    while let Some((value, pointer, location)) = pending.pop() {
         for (key, child) in value.as_object().into_iter().flatten() {
             let escaped = key.replace('~', "~0").replace('/', "~1");
-            pending.push((child, format!("{pointer}/{escaped}"), place.key(key)));
+            pending.push((child, format!("{pointer}/{escaped}"), location.key(key)));
         }
         for (index, child) in value.as_array().into_iter().flatten().enumerate() {
-            pending.push((child, format!("{pointer}/{index}"), place.index(index)));
+            pending.push((child, format!("{pointer}/{index}"), location.index(index)));
         }
-        place.note("");
+        location.note("");
         pointers.push(pointer);
     }
     let paths = report.into_findings().into_iter().map(|finding| finding.path);

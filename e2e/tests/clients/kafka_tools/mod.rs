@@ -121,12 +121,12 @@ fn compare(jvm: &mut Jvm, [kafka, vltava]: &[Cluster; 2], line: &str) -> Result<
         kafka.settle()?;
         vltava.settle()?;
     }
-    let wanted = normalize(kafka.anonymize(&stdout), mode)?;
+    let desired = normalize(kafka.anonymize(&stdout), mode)?;
     let actual = normalize(vltava.anonymize(&ours.stdout), mode)?;
-    let is_same = wanted == actual && code == expected && ours.status.code() == Some(expected);
+    let is_same = desired == actual && code == expected && ours.status.code() == Some(expected);
     Ok((!is_same).then(|| {
         format!(
-            "{line}\nKafka ({code}): {wanted:?}\n{stderr:.300}\nVltava ({}): {actual:?}\n{}",
+            "{line}\nKafka ({code}): {desired:?}\n{stderr:.300}\nVltava ({}): {actual:?}\n{}",
             ours.status, ours.stderr
         )
     }))

@@ -15,16 +15,16 @@ pub(super) const ALLOWED_URLS: &str = "-Dorg.apache.kafka.sasl.oauthbearer.allow
 pub(super) const TOKEN_KEY: &str = "key-of-delegation-tokens";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Make {
+pub(super) enum Vendor {
     Kafka,
     Vltava,
 }
 
 /// Runs a test against Kafka and Vltava concurrently, and returns the results in that order.
-pub(super) fn with_both<T: Send>(test: impl Fn(Make) -> Result<T> + Sync) -> Result<(T, T)> {
+pub(super) fn with_both<T: Send>(test: impl Fn(Vendor) -> Result<T> + Sync) -> Result<(T, T)> {
     std::thread::scope(|scope| {
-        let kafka = scope.spawn(|| test(Make::Kafka));
-        let ours = test(Make::Vltava);
+        let kafka = scope.spawn(|| test(Vendor::Kafka));
+        let ours = test(Vendor::Vltava);
         Ok((kafka.join().map_err(|_| anyhow!("the test of Kafka panicked"))??, ours?))
     })
 }
@@ -46,19 +46,19 @@ pub(super) struct Broker {
 }
 
 impl Broker {
-    pub(super) fn start(make: Make, folder: &Path, settings: &Settings<'_>) -> Result<Self> {
+    pub(super) fn start(make: Vendor, dir: &Path, settings: &Settings<'_>) -> Result<Self> {
         let first = vltava::free_ports(u16::try_from(settings.listeners.len())? + 1)?;
         let addresses: Vec<String> = (first..)
             .take(settings.listeners.len() + 1)
             .map(|port| format!("localhost:{port}"))
             .collect();
-        let file = folder.join("server.properties");
-        std::fs::write(&file, properties(folder, settings, &addresses))?;
+        let file = dir.join("server.properties");
+        std::fs::write(&file, properties(dir, settings, &addresses))?;
         let (command, ready) = match make {
-            Make::Kafka => (kafka(&file, settings.jwks)?, "Kafka Server started"),
-            Make::Vltava => (ours(&file)?, "the broker serves"),
+            Vendor::Kafka => (kafka(&file, settings.jwks)?, "Kafka Server started"),
+            Vendor::Vltava => (ours(&file)?, "the broker serves"),
         };
-        let server = Server::start(command, &folder.join("broker.log"))?.says(ready)?;
+        let server = Server::start(command, &dir.join("broker.log"))?.says(ready)?;
         Ok(Self { server, addresses })
     }
 }
@@ -83,7 +83,7 @@ fn kafka(file: &Path, jwks: &str) -> Result<Command> {
     Ok(command)
 }
 
-fn properties(folder: &Path, settings: &Settings<'_>, addresses: &[String]) -> String {
+fn properties(dir: &Path, settings: &Settings<'_>, addresses: &[String]) -> String {
     let listeners = settings.listeners.iter().chain(&[("CONTROLLER", "SASL_PLAINTEXT")]);
     let (urls, protocols): (Vec<String>, Vec<String>) = listeners
         .zip(addresses)
@@ -116,7 +116,7 @@ group.initial.rebalance.delay.ms=0
 log.cleaner.dedupe.buffer.size=2097152
 {lines}
 ",
-        data = folder.join("data").display(),
+        data = dir.join("data").display(),
         urls = urls.join(","),
         protocols = protocols.join(","),
         first = settings.listeners[0].0,

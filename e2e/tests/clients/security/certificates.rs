@@ -13,8 +13,8 @@ pub(super) const STORE_PASSWORD: &str = "password-of-the-key-store";
 pub(super) struct Certificates(PathBuf);
 
 impl Certificates {
-    pub(super) fn make(folder: &Path) -> Result<Self> {
-        let made = Self(folder.to_owned());
+    pub(super) fn make(dir: &Path) -> Result<Self> {
+        let made = Self(dir.to_owned());
         // Clients offer a certificate only if its issuer has a name that the broker asks for.
         for authority in ["ca", "other"] {
             made.openssl(&format!(

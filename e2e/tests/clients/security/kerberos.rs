@@ -10,9 +10,9 @@ use e2e::{process, vltava, wait};
 use serde_json::{Value, json};
 
 use super::DRIVERS;
-use super::brokers::{Broker, Make, PLAIN_MODULE, Settings, with_both};
+use super::brokers::{Broker, PLAIN_MODULE, Settings, Vendor, with_both};
 use super::certificates::{Certificates, STORE_PASSWORD};
-use super::site::client_keys;
+use super::deployment::client_keys;
 use crate::java::Java;
 
 const BROKER: &str = "kafka/localhost";
@@ -22,7 +22,7 @@ const ALICE: &str = "app-Alice/laptop";
 const STRAY: &str = "stray/laptop";
 const REJECTED: &str = "SASL authentication error";
 
-struct Site {
+struct Deployment {
     realm: Realm,
     broker: Broker,
     certificates: Certificates,
@@ -31,18 +31,21 @@ struct Site {
 #[test]
 fn kerberos_authentication_matches_kafka() -> Result<()> {
     with_both(|make| {
-        let folder = tempfile::tempdir()?;
-        let site = Site::start(make, folder.path())?;
-        site.admit_alice().and_then(|()| site.java()).with_context(|| format!("{make:?}"))?;
-        site.realm.kinit(ALICE)?;
-        site.kcat(&["-P", "-t", "orders"]).with_context(|| format!("{make:?}"))?;
-        if make == Make::Vltava {
-            site.python()?;
+        let dir = tempfile::tempdir()?;
+        let deployment = Deployment::start(make, dir.path())?;
+        deployment
+            .admit_alice()
+            .and_then(|()| deployment.java())
+            .with_context(|| format!("{make:?}"))?;
+        deployment.realm.kinit(ALICE)?;
+        deployment.kcat(&["-P", "-t", "orders"]).with_context(|| format!("{make:?}"))?;
+        if make == Vendor::Vltava {
+            deployment.python()?;
             // After SaslHandshake of version 0 the tokens are raw.
             let old = "-L -X api.version.request=false -X broker.version.fallback=0.10.0";
-            ensure!(site.kcat(&old.split(' ').collect::<Vec<_>>())?.contains("orders"));
-            site.change_the_brokers_key()?;
-            let log = site.broker.server.log();
+            ensure!(deployment.kcat(&old.split(' ').collect::<Vec<_>>())?.contains("orders"));
+            deployment.rotate_broker_key()?;
+            let log = deployment.broker.server.log();
             for cause in ["another service, web/localhost", "leaves / or @", "no key of version 2"]
             {
                 ensure!(log.contains(cause), "the log does not say `{cause}`");
@@ -53,11 +56,10 @@ fn kerberos_authentication_matches_kafka() -> Result<()> {
     .map(drop)
 }
 
-impl Site {
-    fn start(make: Make, folder: &Path) -> Result<Self> {
-        let realm =
-            Realm::start(folder, &[BROKER, "web/localhost", "admin", "nobody", ALICE, STRAY])?;
-        let certificates = Certificates::make(folder)?;
+impl Deployment {
+    fn start(make: Vendor, dir: &Path) -> Result<Self> {
+        let realm = Realm::start(dir, &[BROKER, "web/localhost", "admin", "nobody", ALICE, STRAY])?;
+        let certificates = Certificates::make(dir)?;
         let lines = format!(
             "ssl.keystore.type=PKCS12\nssl.keystore.location={}\nssl.keystore.password={STORE_PASSWORD}
 ssl.truststore.type=PEM\nssl.truststore.location={}
@@ -72,7 +74,7 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
         );
         let settings =
             Settings { listeners: &[("LOGINS", "SASL_SSL")], password: "pw", lines, jwks: "" };
-        Ok(Self { broker: Broker::start(make, folder, &settings)?, realm, certificates })
+        Ok(Self { broker: Broker::start(make, dir, &settings)?, realm, certificates })
     }
 
     /// Creates the topic with Vltava's CLI and the ACL with Kafka's, as the super user.
@@ -117,14 +119,14 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
     /// Uses cached tickets and Debian's Python, since the PyPI packages lack system GSSAPI.
     fn python(&self) -> Result<()> {
         let mut own = Command::new(std::env::var("KAFKA_PYTHON").context("no KAFKA_PYTHON")?);
-        let folder =
+        let dir =
             process::run(own.args(["-c", "import site; print(site.getsitepackages()[0])"]), "")?;
         for client in ["librdkafka", "kafka-python"] {
             let attempts = json!([{
                 "name": client, "broker": self.broker.addresses[0], "ca": self.certificates.path("ca.crt"), "mechanism": "GSSAPI",
             }]);
             let mut python = self.realm.command("/usr/bin/python3");
-            python.env("PYTHONPATH", folder.trim()).args([&format!("{DRIVERS}/logins.py"), client]);
+            python.env("PYTHONPATH", dir.trim()).args([&format!("{DRIVERS}/logins.py"), client]);
             let report = process::run(&mut python, &attempts.to_string())?;
             ensure!(report.trim() == format!("{client}\tok"), "{report}");
         }
@@ -151,7 +153,7 @@ sasl.kerberos.principal.to.local.rules=RULE:[2:$1@$0](app-.*@{REALM})s/app-(.*)@
     }
 
     /// The cached ticket uses the old key. The new key has a different encryption type.
-    fn change_the_brokers_key(&self) -> Result<()> {
+    fn rotate_broker_key(&self) -> Result<()> {
         self.realm.change_key(BROKER, "aes128-cts")?;
         self.kcat_is_rejected()?;
         self.realm.kinit(ALICE)?;

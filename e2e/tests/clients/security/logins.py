@@ -2,7 +2,7 @@
 
     logins.py CLIENT < ATTEMPTS
 
-ATTEMPTS is a JSON list, as `logins.rs` writes it. Prints a line for each: its name, a tab, and `ok` or the errors.
+ATTEMPTS is a JSON list, as `authentication.rs` writes it. Prints a line for each: its name, a tab, and `ok` or the errors.
 """
 
 import base64

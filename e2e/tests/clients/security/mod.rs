@@ -1,11 +1,11 @@
 //! Security tests. Apache Kafka and Vltava use the same `server.properties` and must respond alike.
 
+mod authentication;
+mod authorization;
 mod brokers;
 mod certificates;
+mod deployment;
 mod kerberos;
-mod logins;
-mod rights;
 mod secrets;
-mod site;
 
 const DRIVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/security");

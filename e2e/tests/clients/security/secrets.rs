@@ -12,35 +12,35 @@ use serde_json::json;
 
 use super::brokers::{PLAIN_MODULE, TOKEN_KEY};
 use super::certificates::STORE_PASSWORD;
-use super::site::{ADMIN_PASSWORD, PASSWORD, Site};
+use super::deployment::{ADMIN_PASSWORD, Deployment, PASSWORD};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 /// The common prefix of tokens signed by `provider.py`.
 const SIGNED_TOKEN: &str = "eyJhbGciOiAiUlMyNTYiLCAia2lkIjogIm9uZSJ9";
 
 /// Runs the workers against a used broker, then scans all their output for secrets.
-pub(super) fn none_is_shown(site: &Site, folder: &Path, token_hmac: &str) -> Result<()> {
+pub(super) fn ensure_no_leak(deployment: &Deployment, dir: &Path, token_hmac: &str) -> Result<()> {
     let (rest, schemas) = (vltava::free_address()?, vltava::free_address()?);
     let start = |name: &str, options: String| {
         let mut command = vltava::command([
             name,
             "--command-config",
-            &site.admin,
+            &deployment.admin,
             "--bootstrap",
-            &site.broker.addresses[0],
+            &deployment.broker.addresses[0],
         ])?;
-        command.args(options.split(' ')).current_dir(folder).env("RUST_LOG", "trace");
-        Server::start(command, &folder.join(format!("{name}.log")))
+        command.args(options.split(' ')).current_dir(dir).env("RUST_LOG", "trace");
+        Server::start(command, &dir.join(format!("{name}.log")))
     };
     let providers = "--set config.providers=file --set config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider";
     let worker = start("connect", format!("--rest-listen {rest} {providers}"))?.listens_on(rest)?;
     let registry = start("registry", format!("--listen {schemas}"))?.listens_on(schemas)?;
     let app = repository("examples/wordcount/app.yaml");
     let streams = start("streams", format!("--app {} --state-dir state", app.display()))?;
-    let answers = copy_a_line_as_alice(&format!("http://{rest}"), folder, site)?;
-    let configs = site.tool("kafka.admin.ConfigCommand", "--describe --all --broker 1")?;
+    let responses = copy_a_line_as_alice(&format!("http://{rest}"), dir, deployment)?;
+    let configs = deployment.tool("kafka.admin.ConfigCommand", "--describe --all --broker 1")?;
 
-    let key = std::fs::read_to_string(site.certificates.path("broker.key"))?;
+    let key = std::fs::read_to_string(deployment.certificates.path("broker.key"))?;
     let secrets = [
         PASSWORD,
         ADMIN_PASSWORD,
@@ -50,20 +50,19 @@ pub(super) fn none_is_shown(site: &Site, folder: &Path, token_hmac: &str) -> Res
         token_hmac,
         key.lines().nth(2).unwrap_or(&key),
     ];
-    let logs = [&site.broker.server, &worker, &registry, &streams].map(Server::log);
+    let logs = [&deployment.broker.server, &worker, &registry, &streams].map(Server::log);
     ensure!(
         logs.iter().all(|log| log.contains("DEBUG") || log.contains("TRACE")),
         "a log is not at its finest level"
     );
     for secret in secrets {
-        for text in logs.iter().chain([&answers, &configs]) {
+        for text in logs.iter().chain([&responses, &configs]) {
             let line = text.lines().find(|line| line.contains(secret));
             ensure!(line.is_none(), "{secret} is shown: {line:?}");
         }
         // The metadata, and Connect's topics.
         let mut grep = Command::new("grep");
-        let found =
-            process::try_run(grep.args(["-rlF", "--", secret]).arg(folder.join("data")), "")?;
+        let found = process::try_run(grep.args(["-rlF", "--", secret]).arg(dir.join("data")), "")?;
         ensure!(found.status.code() == Some(1), "{secret} is stored: {found:?}");
     }
     eprintln!(
@@ -75,7 +74,7 @@ pub(super) fn none_is_shown(site: &Site, folder: &Path, token_hmac: &str) -> Res
 }
 
 /// Runs a connector with separate credentials and returns its REST representation.
-fn copy_a_line_as_alice(url: &str, folder: &Path, site: &Site) -> Result<String> {
+fn copy_a_line_as_alice(url: &str, dir: &Path, deployment: &Deployment) -> Result<String> {
     let curl = |arguments: &[&str]| {
         let mut command = Command::new("curl");
         process::run(
@@ -83,9 +82,9 @@ fn copy_a_line_as_alice(url: &str, folder: &Path, site: &Site) -> Result<String>
             "",
         )
     };
-    std::fs::write(folder.join("line.txt"), "by a connector\n")?;
-    std::fs::write(folder.join("alice.properties"), format!("password={PASSWORD}\n"))?;
-    let password = format!("${{file:{}:password}}", folder.join("alice.properties").display());
+    std::fs::write(dir.join("line.txt"), "by a connector\n")?;
+    std::fs::write(dir.join("alice.properties"), format!("password={PASSWORD}\n"))?;
+    let password = format!("${{file:{}:password}}", dir.join("alice.properties").display());
     let login = format!("{PLAIN_MODULE} required username=alice password=\"{password}\";");
     let config = json!({"connector.class": "FileStreamSource", "file": "line.txt", "topic": "orders", "producer.override.sasl.jaas.config": login});
     let put =
@@ -97,9 +96,9 @@ fn copy_a_line_as_alice(url: &str, folder: &Path, site: &Site) -> Result<String>
         "--from-beginning",
         "--exit",
         "--command-config",
-        &site.admin,
+        &deployment.admin,
         "-b",
-        &site.broker.addresses[0],
+        &deployment.broker.addresses[0],
     ];
     wait::until("its line", DEADLINE, || {
         ensure!(vltava::run(&consume, "")?.contains("by a connector"), "it is not there");

@@ -81,15 +81,16 @@ impl Group {
     }
 
     /// Fails unless all tasks of a source have committed the end of their input.
-    pub(super) fn check_committed(&self, asked: &Worker, pipeline: usize) -> Result<()> {
+    pub(super) fn check_committed(&self, requested: &Worker, pipeline: usize) -> Result<()> {
         let (key, end) = match self.input {
             Input::Files => ("position", json!(self.file("in", pipeline).metadata()?.len())),
             Input::Tables(_) => ("incrementing", json!(self.lines - 1)),
         };
-        let answer = asked.ask("GET", &format!("/connectors/source-{pipeline}/offsets"), None)?;
-        let offsets = answer["offsets"].as_array().context("no offsets")?;
+        let response =
+            requested.request("GET", &format!("/connectors/source-{pipeline}/offsets"), None)?;
+        let offsets = response["offsets"].as_array().context("no offsets")?;
         let at_end = offsets.iter().filter(|one| one["offset"][key] == end);
-        ensure!(at_end.count() == self.topics(pipeline).len(), "{answer}");
+        ensure!(at_end.count() == self.topics(pipeline).len(), "{response}");
         Ok(())
     }
 }

@@ -69,7 +69,7 @@ impl Group {
         Ok(command)
     }
 
-    fn kafkas_worker(&self) -> Result<Worker> {
+    fn kafka_worker(&self) -> Result<Worker> {
         let classpath = std::env::var("KAFKA_CLASSPATH")
             .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test`")?;
         let (rest, broker) = (vltava::free_address()?, self.broker);
@@ -88,7 +88,7 @@ impl Group {
     fn run(&self, command: Command, rest: SocketAddr) -> Result<Worker> {
         let log = self.dir.path().join(format!("worker-{}.log", rest.port()));
         let worker = Worker { server: Server::start(command, &log)?.listens_on(rest)?, rest };
-        wait::until("a healthy worker", DEADLINE, || worker.ask("GET", "/health", None))
+        wait::until("a healthy worker", DEADLINE, || worker.request("GET", "/health", None))
             .with_context(|| worker.server.log())?;
         Ok(worker)
     }
@@ -127,8 +127,8 @@ impl Group {
     /// Returns the task states by connector.
     fn until_shared(&self, workers: &[&Worker]) -> Result<BTreeMap<String, Vec<Value>>> {
         let total: usize = (0..self.pipelines).map(|n| self.topics(n).len() + 1).sum();
-        let tasks_by = |asked: &Worker| {
-            let all = asked.ask("GET", "/connectors?expand=status", None)?;
+        let tasks_by = |requested: &Worker| {
+            let all = requested.request("GET", "/connectors?expand=status", None)?;
             let all = all.as_object().context("no connectors")?.iter();
             let of = |one: &Value| one["status"]["tasks"].as_array().cloned().unwrap_or_default();
             let tasks: BTreeMap<_, _> = all.map(|(name, one)| (name.clone(), of(one))).collect();
@@ -159,18 +159,18 @@ fn numbers_of(topic: &str, text: &str) -> Result<Vec<usize>> {
 }
 
 impl Worker {
-    fn ask(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
+    fn request(&self, method: &str, path: &str, body: Option<&Value>) -> Result<Value> {
         let mut curl = Command::new("curl");
         curl.args(["-sS", "--fail-with-body", "--noproxy", "*", "-X", method]);
         if let Some(body) = body {
             curl.args(["-H", "Content-Type: application/json", "--data-binary", &body.to_string()]);
         }
-        let answer = process::run(curl.arg(format!("http://{}{path}", self.rest)), "")?;
-        Ok(serde_json::from_str(&answer).unwrap_or_default())
+        let response = process::run(curl.arg(format!("http://{}{path}", self.rest)), "")?;
+        Ok(serde_json::from_str(&response).unwrap_or_default())
     }
 
     /// Retries, since the response is 409 during a rebalance.
     fn put(&self, path: &str, body: Option<&Value>) -> Result<()> {
-        wait::until(path, DEADLINE, || self.ask("PUT", path, body)).map(drop)
+        wait::until(path, DEADLINE, || self.request("PUT", path, body)).map(drop)
     }
 }

@@ -28,7 +28,7 @@ fn responses_match_kafka_worker() -> Result<()> {
     for group in &groups {
         std::fs::write(group.dir.path().join("in.txt"), "a\nb\nc\n")?;
     }
-    let (kafkas, ours) = (groups[0].kafkas_worker()?, groups[1].worker(free_address()?)?);
+    let (kafkas, ours) = (groups[0].kafka_worker()?, groups[1].worker(free_address()?)?);
     for request in requests()? {
         let compare = || request.compare(&request.send(&kafkas)?, &request.send(&ours)?);
         // A state may take a moment to show.
@@ -74,11 +74,11 @@ impl Request<'_> {
         }
         curl.arg(format!("http://{}{path}", worker.rest));
         wait::until("a final answer", DEADLINE, || {
-            let answer = process::run(&mut curl, "")?.replace(&worker.rest.to_string(), "worker");
-            let (body, last) = answer.rsplit_once('\n').unwrap_or(("", &answer));
+            let response = process::run(&mut curl, "")?.replace(&worker.rest.to_string(), "worker");
+            let (body, last) = response.rsplit_once('\n').unwrap_or(("", &response));
             let (code, location) = last.split_once(' ').unwrap_or((last, ""));
             let is_early = code == "500" || (code == "409" && !body.contains("already exists"));
-            ensure!(!is_early, "{answer}");
+            ensure!(!is_early, "{response}");
             let body = serde_json::from_str(body).unwrap_or_else(|_| json!(body));
             Ok(json!({ "code": code, "location": location, "body": body }))
         })

@@ -37,7 +37,7 @@ impl Victims {
 fn leader_of(workers: &[Worker]) -> Result<usize> {
     let path = "/connectors/source-0/resume?forward=false";
     wait::until("one leader", DEADLINE, || {
-        let leads = |n: &usize| workers[*n].ask("PUT", path, None).is_ok();
+        let leads = |n: &usize| workers[*n].request("PUT", path, None).is_ok();
         let leaders: Vec<usize> = (0..workers.len()).filter(leads).collect();
         ensure!(leaders.len() == 1, "the leaders are {leaders:?}");
         Ok(leaders[0])

@@ -9,7 +9,7 @@ use super::{Group, Worker};
 #[test]
 fn connectors_move_from_kafkas_worker_to_ours_and_back() -> Result<()> {
     let mut group = Group::start(1)?;
-    let kafkas = group.kafkas_worker()?;
+    let kafkas = group.kafka_worker()?;
     group.append(10)?;
     group.create_pipeline(&kafkas, 0)?;
     group.until_copied()?;
@@ -26,7 +26,7 @@ fn connectors_move_from_kafkas_worker_to_ours_and_back() -> Result<()> {
     copy_more(&mut group)?;
 
     // The Vltava worker leads.
-    let kafkas = group.kafkas_worker()?;
+    let kafkas = group.kafka_worker()?;
     add_pipelines(&mut group, &kafkas, &ours)?;
     ours.server.terminate()?;
     group.until_shared(&[&kafkas])?;

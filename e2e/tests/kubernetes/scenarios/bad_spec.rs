@@ -16,7 +16,8 @@ fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
         let brokers = &scenario.brokers;
         let before = brokers.pods()?;
         brokers.apply(3, &[], &["num.partitions: 'plenty'"])?;
-        scenario.step("it is rejected", || brokers.until_says("InvalidSpec", "num.partitions"))?;
+        scenario
+            .step("it is rejected", || brokers.wait_for_reason("InvalidSpec", "num.partitions"))?;
         ensure!(before == brokers.pods()?, "a broker was stopped for an invalid value");
 
         let patch = |image: Option<&str>| {
@@ -25,11 +26,12 @@ fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
             scenario.namespace.kubectl(&["patch", "vcl/bad-spec", "--type=merge", "-p", &patch], "")
         };
         patch(Some("Not-An-Image"))?;
-        let message = scenario.step("it fails", || brokers.until_says("PodFailing", "pod "))?;
+        let message =
+            scenario.step("it fails", || brokers.wait_for_reason("PodFailing", "pod "))?;
         eprintln!("{message}");
         let bad = before.iter().find(|pod| message.contains(&pod.name));
         let bad = bad.context("no pod of ours is named")?.name.clone();
-        scenario.hurts(&bad, OFTEN);
+        scenario.allow_restarts(&bad, OFTEN);
         // The update must not proceed to the next broker.
         std::thread::sleep(std::time::Duration::from_secs(20));
         let others = |pods: Vec<e2e::kubectl::Pod>| {
@@ -38,7 +40,7 @@ fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
         ensure!(others(before) == others(brokers.pods()?), "more than one pod was touched");
         scenario.step("it is corrected to something else again", || {
             for pod in &others(brokers.pods()?) {
-                scenario.hurts(&pod.name, 1);
+                scenario.allow_restarts(&pod.name, 1);
             }
             patch(None)?;
             brokers.wait_until_ready(3)

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use e2e::kubectl::kubectl;
 use e2e::scenario::Scenario;
 
-use super::emptied::emptied;
+use super::volume_checks::replace_volume;
 use crate::operator;
 
 /// Long enough for a rolling update to reach the broker.
@@ -23,24 +23,25 @@ fn rolling_update_does_not_finalize_deleted_claim() -> Result<()> {
         let delete = ["delete", "pvc", "data-deleted-claim-1", "--wait=false"];
         scenario.namespace.kubectl(&delete, "")?;
         brokers.apply(3, &[], &["num.partitions: '2'"])?;
-        let says = "PersistentVolumeClaim data-deleted-claim-1 was deleted";
-        let message = scenario
-            .step("the status explains what to do", || brokers.until_says("VolumeLost", says))?;
+        let ready_condition = "PersistentVolumeClaim data-deleted-claim-1 was deleted";
+        let message = scenario.step("the status explains what to do", || {
+            brokers.wait_for_reason("VolumeLost", ready_condition)
+        })?;
         eprintln!("{message}");
         std::thread::sleep(WATCHED);
         ensure!(before == brokers.pods()?, "a pod was replaced or restarted");
-        let refused = evict(scenario)?;
-        ensure!(refused.contains("was deleted"), "{refused}");
+        let rejected = evict(scenario)?;
+        ensure!(rejected.contains("was deleted"), "{rejected}");
         ensure!(scenario.claim(1).uid()? == uid, "the claim is gone");
 
         // An administrator requests a replacement volume, and the update continues.
         for pod in &before {
-            scenario.hurts(&pod.name, 1);
+            scenario.allow_restarts(&pod.name, 1);
         }
         // The pod is replaced with its volume, and possibly again for the new configuration.
-        scenario.hurts(&brokers.pod_name(1), 2);
-        let asks = || scenario.claim(1).ask_to_replace();
-        scenario.step("replaced on request, and rolled", || emptied(scenario, 1, asks))
+        scenario.allow_restarts(&brokers.pod_name(1), 2);
+        let requests = || scenario.claim(1).request_replacement();
+        scenario.step("replaced on request, and rolled", || replace_volume(scenario, 1, requests))
     })
 }
 
@@ -51,6 +52,6 @@ fn evict(scenario: &Scenario<'_>) -> Result<String> {
     let eviction = format!(
         r#"{{"apiVersion":"policy/v1","kind":"Eviction","metadata":{{"name":"{pod}","namespace":"{namespace}"}}}}"#
     );
-    let answer = kubectl(["create", "--raw", &path, "--filename", "-"], &eviction);
-    answer.map_or_else(|refused| Ok(format!("{refused:#}")), |let_go| anyhow::bail!("{let_go}"))
+    let response = kubectl(["create", "--raw", &path, "--filename", "-"], &eviction);
+    response.map_or_else(|rejected| Ok(format!("{rejected:#}")), |let_go| anyhow::bail!("{let_go}"))
 }

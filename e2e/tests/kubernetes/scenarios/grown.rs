@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use e2e::scenario::Scenario;
 use e2e::wait;
 
-use super::emptied::emptied;
+use super::volume_checks::replace_volume;
 use crate::operator;
 
 const DEADLINE: Duration = Duration::from_secs(240);
@@ -30,7 +30,7 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
         vltava(scenario, &first, &read)?;
         let offsets = committed(scenario)?;
         // Its configuration changes with the number of brokers.
-        scenario.hurts(&first, 1);
+        scenario.allow_restarts(&first, 1);
         scenario.step("1 to 3, with a topic and a group", || {
             brokers.scale(3)?;
             brokers.wait_until_ready(3)
@@ -43,10 +43,12 @@ fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
         })?;
 
         // Restarts for the replacement, and possibly before it, to rediscover its peers afterwards.
-        scenario.hurts(&first, 2);
+        scenario.allow_restarts(&first, 2);
         let cluster_id = cluster_id(scenario)?;
-        let asks = || scenario.claim(0).ask_to_replace();
-        scenario.step("the first broker's volume is replaced", || emptied(scenario, 0, asks))?;
+        let requests = || scenario.claim(0).request_replacement();
+        scenario.step("the first broker's volume is replaced", || {
+            replace_volume(scenario, 0, requests)
+        })?;
         ensure!(cluster_id == self::cluster_id(scenario)?, "it is another cluster");
         ensure!(committed(scenario)? == offsets, "a group has lost its offsets: {offsets}");
 

@@ -28,7 +28,7 @@ fn three_brokers_hibernate_and_wake_under_load() -> Result<()> {
         until_health(namespace, "vcl/demo", "Healthy")?;
         patch(namespace, "vcl/demo", json!({"hibernate": false}))?;
         brokers.wait_until_ready(3)?;
-        checker.finish()?.is_well()
+        checker.finish()?.ensure_passed()
     })
 }
 

@@ -4,7 +4,7 @@
 use anyhow::Result;
 use e2e::scenario::Scenario;
 
-use super::emptied::emptied;
+use super::volume_checks::replace_volume;
 use crate::operator;
 use crate::operator::fail_points::FailPoints;
 
@@ -28,19 +28,19 @@ fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
     Scenario::run("lost-volume", 3, |scenario| {
         scenario.at_most_offline(1);
         let brokers = &scenario.brokers;
-        scenario.hurts(&brokers.pod_name(1), 1);
-        let asks = || scenario.claim(1).ask_to_replace();
-        scenario.step("replaced on request", || emptied(scenario, 1, asks))?;
+        scenario.allow_restarts(&brokers.pod_name(1), 1);
+        let requests = || scenario.claim(1).request_replacement();
+        scenario.step("replaced on request", || replace_volume(scenario, 1, requests))?;
 
         // Killed once with its disk, and again when the operator deletes the lost claim.
-        scenario.hurts(&brokers.pod_name(2), 2);
+        scenario.allow_restarts(&brokers.pod_name(2), 2);
         scenario.step("a volume is lost", || scenario.claim(2).lose())?;
         let message = scenario.step("the status explains what to do", || {
-            brokers.until_says("VolumeLost", "whenLost: Replace")
+            brokers.wait_for_reason("VolumeLost", "whenLost: Replace")
         })?;
         eprintln!("{message}");
         let allows = || brokers.apply_with(3, &[], &[], &REPLACE);
-        scenario.step("replaced by policy", || emptied(scenario, 2, allows))
+        scenario.step("replaced by policy", || replace_volume(scenario, 2, allows))
     })
 }
 
@@ -50,9 +50,10 @@ fn the_operator_dies_at_every_step_of_replacing_a_volume() -> Result<()> {
     Scenario::run("volume-operator", 3, |scenario| {
         scenario.at_most_offline(1);
         let fail_points = FailPoints::install()?;
-        scenario.hurts(&scenario.brokers.pod_name(0), 1);
-        let asks = || scenario.claim(0).ask_to_replace();
-        scenario.step("replaced by operators that die", || emptied(scenario, 0, asks))?;
+        scenario.allow_restarts(&scenario.brokers.pod_name(0), 1);
+        let requests = || scenario.claim(0).request_replacement();
+        scenario
+            .step("replaced by operators that die", || replace_volume(scenario, 0, requests))?;
         fail_points.died_at(&STEPS)?;
         fail_points.remove()
     })

@@ -10,7 +10,7 @@ use e2e::scenario::Scenario;
 use crate::operator;
 
 /// How long it stays off after the control plane has noticed.
-const LASTS: Duration = Duration::from_secs(60);
+const DURATION: Duration = Duration::from_secs(60);
 
 #[test]
 fn a_node_is_switched_off_and_on_again() -> Result<()> {
@@ -22,12 +22,13 @@ fn a_node_is_switched_off_and_on_again() -> Result<()> {
             nodes.into_iter().min_by_key(|(_, pods)| pods.len()).context("no brokers")?;
         eprintln!("{node} goes, with {pods:?}");
         for pod in &pods {
-            scenario.hurts(pod, 1);
+            scenario.allow_restarts(pod, 1);
         }
         let off = Off::switch(&node)?;
         scenario.step("NotReady", || off.wait_until_not_ready())?;
-        scenario.step("the status reports it", || brokers.until_says("PodsNotReady", &pods[0]))?;
-        std::thread::sleep(LASTS);
+        scenario
+            .step("the status reports it", || brokers.wait_for_reason("PodsNotReady", &pods[0]))?;
+        std::thread::sleep(DURATION);
         scenario.step("the node is back", || off.switch_on())?;
         scenario.step("all is well again", || brokers.wait_until_ready(3))
     })

@@ -7,7 +7,7 @@ use e2e::scenario::Scenario;
 
 use crate::operator;
 
-const LASTS: Duration = Duration::from_secs(300);
+const DURATION: Duration = Duration::from_secs(300);
 const EVERY: Duration = Duration::from_secs(20);
 
 #[test]
@@ -19,12 +19,12 @@ fn a_pod_is_killed_every_20_s_for_5_minutes() -> Result<()> {
         let begun = Instant::now();
         for (round, name) in (0u32..).zip(names.iter().cycle()) {
             let at = EVERY * round;
-            if at >= LASTS {
+            if at >= DURATION {
                 break;
             }
             std::thread::sleep(at.saturating_sub(begun.elapsed()));
             eprintln!("{:.0} s: {name} is killed", begun.elapsed().as_secs_f64());
-            scenario.hurts(name, 1);
+            scenario.allow_restarts(name, 1);
             brokers.kill(name)?;
         }
         scenario.step("all is well again", || brokers.wait_until_ready(3))

@@ -51,7 +51,7 @@ fn moves_to_a_pool_with_two_volumes_and_replaces_them() -> Result<()> {
         let claims = ["pvc/data-pool-move-4", "pvc/data-1-pool-move-4"];
         let uid = |claim| anyhow::Ok(namespace.object(claim)?["metadata"]["uid"].take());
         let old = [uid(claims[0])?, uid(claims[1])?];
-        scenario.hurts(&pod, 1);
+        scenario.allow_restarts(&pod, 1);
         scenario.step("replace both volumes of broker 4", || {
             namespace.kubectl(&["annotate", claims[1], "vltava.dev/replace-volume=true"], "")?;
             wait::until("new claims", DEADLINE, || {
@@ -85,7 +85,7 @@ fn adds_restarts_and_removes_dedicated_controllers() -> Result<()> {
         let mut pool = json!({"name": "quorum", "role": "controller", "replicas": 3, "storage": {"size": "1Gi"}});
         // The brokers restart for the controllers' addresses, and the controllers for a new label.
         for id in 0..6 {
-            scenario.hurts(&brokers.pod_name(id), 1);
+            scenario.allow_restarts(&brokers.pod_name(id), 1);
         }
         scenario.step("add 3 controllers", || update(scenario, json!({"pools": [pool]})))?;
         expect_voters(scenario, [3, 4, 5])?;
@@ -143,7 +143,7 @@ fn replaces_its_controller_hibernates_and_rejects_invalid_edits() -> Result<()> 
             ("/spec/pools/1/extraVolumes", json!([storage]), "spec.pools[1].extraVolumes"),
             ("/spec/pools/1/role", json!("broker"), "spec.pools[1].role"),
         ] {
-            let message = namespace.refused(&["apply", "-f", "-"], &with(pointer, value)?)?;
+            let message = namespace.rejected(&["apply", "-f", "-"], &with(pointer, value)?)?;
             ensure!(message.contains(path), "{message}");
         }
         Ok(())

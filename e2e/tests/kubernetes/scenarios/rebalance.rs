@@ -23,7 +23,7 @@ const BROKERS: [i32; 4] = [0, 1, 2, 3];
 fn moves_are_proposed_approved_and_made() -> Result<()> {
     operator::installed()?;
     Scenario::run("rebalanced", BROKERS.len(), |scenario| {
-        scenario.step("an imbalance", || emptied(scenario))?;
+        scenario.step("an imbalance", || drain_broker(scenario))?;
         let before = scenario.admin().placement()?;
         ensure!(before.share(EMPTY) == 0, "broker {EMPTY} is not empty: {before:?}");
         apply(scenario, false)?;
@@ -47,10 +47,10 @@ fn moves_are_proposed_approved_and_made() -> Result<()> {
 }
 
 /// Drains a broker without removing it.
-fn emptied(scenario: &Scenario<'_>) -> Result<()> {
+fn drain_broker(scenario: &Scenario<'_>) -> Result<()> {
     wait::until("an empty broker", DEADLINE, || {
-        let answer = scenario.admin().post(&format!("/safety/evacuate?brokers={EMPTY}"))?;
-        ensure!(answer["left"] == 0 && answer["moving"] == 0, "{answer}");
+        let response = scenario.admin().post(&format!("/safety/evacuate?brokers={EMPTY}"))?;
+        ensure!(response["left"] == 0 && response["moving"] == 0, "{response}");
         Ok(())
     })
 }
@@ -74,8 +74,8 @@ fn proposed(scenario: &Scenario<'_>) -> Result<u64> {
     })?;
     let status = &object["status"];
     ensure!(status["phase"] == "Proposed", "{status}");
-    let said = condition(&object, "Ready").context("no condition Ready")?;
-    ensure!(said["reason"] == "ProposalReady", "{said}");
+    let message = condition(&object, "Ready").context("no condition Ready")?;
+    ensure!(message["reason"] == "ProposalReady", "{message}");
     let listed = status["proposal"]["partitions"].as_array().context("no moves are listed")?;
     let to = |one: &Value| one["to"].as_array().is_some_and(|to| to.contains(&EMPTY.into()));
     ensure!(!listed.is_empty() && listed.iter().all(to), "{status}");

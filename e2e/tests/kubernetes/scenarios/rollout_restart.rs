@@ -22,7 +22,7 @@ fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
         let before = brokers.pods()?;
         for pod in &before {
             // Brokers that restarted before the second request restart twice.
-            scenario.hurts(&pod.name, 2);
+            scenario.allow_restarts(&pod.name, 2);
         }
         let selector = format!("vltava.dev/cluster={NAME}");
         let restart = || {

@@ -93,7 +93,7 @@ fn upgrade(namespace: &Namespace, release: &Path) -> Result<()> {
     }
     namespace.wait_until_ready()?;
     append_and_count(namespace, &book, &book.repeat(3))?;
-    checker.finish()?.is_well()
+    checker.finish()?.ensure_passed()
 }
 
 fn pods(namespace: &Namespace) -> Result<Vec<Vec<Pod>>> {

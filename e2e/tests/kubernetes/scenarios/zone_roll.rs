@@ -27,7 +27,7 @@ fn brokers_of_a_zone_roll_together() -> Result<()> {
         scenario.one_zone_offline(zones.clone());
         let before = brokers.pods()?;
         for pod in &before {
-            scenario.hurts(&pod.name, 1);
+            scenario.allow_restarts(&pod.name, 1);
         }
         let together = format!("maxUnavailable: {TOGETHER}");
         scenario.step("a roll by zones", || {

@@ -36,8 +36,8 @@ pub(super) fn rotate_password(
     let no_overlap = r#"{"spec": {"rotation": {"overlapSeconds": 0}}}"#;
     namespace.kubectl(&["patch", &object, "--type=merge", "--patch", no_overlap], "")?;
     wait::until("the old password to be rejected", DEADLINE, || {
-        let refusal = list(&old).err().map(|error| error.to_string()).unwrap_or_default();
-        ensure!(refusal.contains("invalid credentials"), "it is not: {refusal}");
+        let rejection = list(&old).err().map(|error| error.to_string()).unwrap_or_default();
+        ensure!(rejection.contains("invalid credentials"), "it is not: {rejection}");
         Ok(())
     })?;
     list(&new).map(drop)

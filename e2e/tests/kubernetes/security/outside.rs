@@ -27,7 +27,7 @@ pub(super) struct Outside<'a> {
     node: String,
     gateway: IpAddr,
     forwarded_port: u16,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl<'a> Outside<'a> {
@@ -35,13 +35,7 @@ impl<'a> Outside<'a> {
         kubectl(["apply", "-f", "-"], gateway::TLS_ROUTES)?;
         let node = node::control_plane()?;
         let gateway = node::add_address(&node, FIRST_ADDRESS)?;
-        Ok(Self {
-            namespace,
-            node,
-            gateway,
-            forwarded_port: free_ports(3)?,
-            folder: TempDir::new()?,
-        })
+        Ok(Self { namespace, node, gateway, forwarded_port: free_ports(3)?, dir: TempDir::new()? })
     }
 
     pub(super) fn listeners(&self) -> Value {
@@ -71,8 +65,8 @@ impl<'a> Outside<'a> {
             let user = User::of(self.namespace, listener);
             let login = json!({"type": "scram-sha-512"});
             user.apply(NAME, &json!({"authentication": login, "listener": listener, "reads": [TOPIC], "writes": [TOPIC]}))?;
-            std::fs::write(self.folder.path().join("ca.crt"), user.secret("ca.crt")?)?;
-            std::fs::write(self.folder.path().join("keys"), user.secret("librdkafka.properties")?)?;
+            std::fs::write(self.dir.path().join("ca.crt"), user.secret("ca.crt")?)?;
+            std::fs::write(self.dir.path().join("keys"), user.secret("librdkafka.properties")?)?;
             for partition in ["0", "1", "2"] {
                 self.kcat(&["-P", "-p", partition], listener).with_context(|| listener)?;
             }
@@ -97,7 +91,7 @@ impl<'a> Outside<'a> {
             "kcat",
         ]);
         command.args(["-F", "keys", "-X", "ssl.ca.location=ca.crt", "-m", "30", "-t", TOPIC]);
-        process::run(command.args(arguments).current_dir(self.folder.path()), input)
+        process::run(command.args(arguments).current_dir(self.dir.path()), input)
     }
 
     /// Runs the commands that the Cluster's status gives.
@@ -110,8 +104,8 @@ impl<'a> Outside<'a> {
         let start = |(number, line): (usize, &Value)| {
             let mut command = Command::new("kubectl");
             command.args(text(line).split(' ').skip(1));
-            Server::start(command, &self.folder.path().join(format!("forward-{number}.log")))?
-                .says("Forwarding from")
+            Server::start(command, &self.dir.path().join(format!("forward-{number}.log")))?
+                .ready_condition("Forwarding from")
         };
         commands.enumerate().map(start).collect()
     }

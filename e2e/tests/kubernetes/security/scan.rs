@@ -19,13 +19,13 @@ pub(super) struct Scan {
     secrets: BTreeMap<String, String>,
     output: String,
     operator_log: Server,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl Scan {
     pub(super) fn begin() -> Result<Self> {
         operator::log_everything()?;
-        let folder = TempDir::new()?;
+        let dir = TempDir::new()?;
         let mut follow = Command::new("kubectl");
         follow.args([
             "--namespace=vltava-system",
@@ -34,12 +34,12 @@ impl Scan {
             "--all-pods",
             "deployment/vltava",
         ]);
-        let operator_log = Server::start(follow, &folder.path().join("operator.log"))?;
-        Ok(Self { secrets: BTreeMap::new(), output: String::new(), operator_log, _folder: folder })
+        let operator_log = Server::start(follow, &dir.path().join("operator.log"))?;
+        Ok(Self { secrets: BTreeMap::new(), output: String::new(), operator_log, _dir: dir })
     }
 
     /// Records passwords, and from each private key a line without public material.
-    pub(super) fn note_secrets(&mut self, namespace: &Namespace) -> Result<()> {
+    pub(super) fn record_secrets(&mut self, namespace: &Namespace) -> Result<()> {
         for entry in namespace.kubectl(&["get", "secrets", "--output", ALL_KEYS], "")?.split('§') {
             let mut lines = entry.lines();
             let Some((place, stored)) = lines.next().and_then(|line| line.rsplit_once(' ')) else {
@@ -55,7 +55,7 @@ impl Scan {
         Ok(())
     }
 
-    pub(super) fn note_output(&mut self, namespace: &Namespace) -> Result<()> {
+    pub(super) fn record_output(&mut self, namespace: &Namespace) -> Result<()> {
         for command in [
             "get vltava,configmaps,statefulsets,pods,services,events --output=yaml",
             "logs --selector=app.kubernetes.io/component --tail=-1",
@@ -66,7 +66,7 @@ impl Scan {
         Ok(())
     }
 
-    pub(super) fn finds_nothing(self) -> Result<()> {
+    pub(super) fn ensure_no_leak(self) -> Result<()> {
         let log = self.operator_log.log();
         operator::upgrade()?;
         ensure!(

@@ -103,11 +103,11 @@ pub(super) fn wait_for_state(
 
 fn running_tasks(namespace: &Namespace, pod: &str) -> Result<Vec<String>> {
     let path = format!("/api/v1/namespaces/{}/pods/{pod}:9644/proxy/status", namespace.name());
-    let answer = namespace.kubectl(&["get", "--raw", &path, "--request-timeout=5s"], "")?;
-    let status: Value = serde_json::from_str(&answer).with_context(|| answer.clone())?;
+    let response = namespace.kubectl(&["get", "--raw", &path, "--request-timeout=5s"], "")?;
+    let status: Value = serde_json::from_str(&response).with_context(|| response.clone())?;
     let tasks = status["tasks"].as_array().filter(|tasks| !tasks.is_empty());
     let tasks = tasks.filter(|_| status["state"] == "RUNNING");
-    let tasks = tasks.with_context(|| format!("{pod} runs no task: {answer}"))?;
-    ensure!(tasks.iter().all(|task| task["restoring"] == false), "{pod} restores: {answer}");
+    let tasks = tasks.with_context(|| format!("{pod} runs no task: {response}"))?;
+    ensure!(tasks.iter().all(|task| task["restoring"] == false), "{pod} restores: {response}");
     Ok(tasks.iter().map(|task| task["id"].to_string()).collect())
 }

@@ -87,7 +87,7 @@ fn change(namespace: &Namespace) -> Result<()> {
     step("other resources", 2, &|| {
         replace_workers(namespace, || app::run_from_manual(namespace, "kubectl patch"))
     })?;
-    were_replaced_in_turn(namespace)
+    were_replaced_sequentially(namespace)
 }
 
 fn field(namespace: &Namespace, ordinal: u32, pointer: &str) -> Result<String> {
@@ -103,8 +103,9 @@ fn node_of(namespace: &Namespace, ordinal: u32) -> Result<String> {
 /// Evicts the app's pods only: the one broker may be on the same node.
 fn drain(node: &str) -> Result<()> {
     let selector = format!("--pod-selector=vltava.dev/streams-app={NAME}");
-    let said = kubectl(["drain", node, &selector, "--delete-emptydir-data", "--timeout=120s"], "")?;
-    ensure!(said.contains(&format!("pod/{NAME}-streams-1 evicted")), "{said}");
+    let message =
+        kubectl(["drain", node, &selector, "--delete-emptydir-data", "--timeout=120s"], "")?;
+    ensure!(message.contains(&format!("pod/{NAME}-streams-1 evicted")), "{message}");
     Ok(())
 }
 
@@ -121,7 +122,7 @@ fn replace_workers(namespace: &Namespace, change: impl Fn() -> Result<String>) -
 }
 
 /// Kubernetes replaces the last pod first. UTC RFC 3339 timestamps sort lexically.
-fn were_replaced_in_turn(namespace: &Namespace) -> Result<()> {
+fn were_replaced_sequentially(namespace: &Namespace) -> Result<()> {
     let started = wait::until("worker 1 to be shown as running", DEADLINE, || {
         field(namespace, 1, "/status/containerStatuses/0/state/running/startedAt")
     })?;

@@ -28,8 +28,8 @@ spec:
 fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
     operator::installed()?;
     Namespace::run("dashboard", |namespace| {
-        let folder = repository("examples/dashboard");
-        namespace.apply_dir(&folder)?;
+        let temporary = repository("examples/dashboard");
+        namespace.apply_dir(&temporary)?;
         namespace.apply(USER)?;
         namespace.wait_until_ready()?;
         app::wait_for_state(namespace, "shop", 2, TASKS)?;
@@ -43,7 +43,7 @@ fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
         let (trusted, own) = (save("ca.crt")?, save("keystore.pem")?);
 
         let mut orders = String::new();
-        for more in [&std::fs::read_to_string(folder.join(INPUT))?, LATER_ORDER] {
+        for more in [&std::fs::read_to_string(temporary.join(INPUT))?, LATER_ORDER] {
             let file = format!("/var/lib/vltava/files/{INPUT}");
             namespace.exec("connect", &["file", "append", &file], more)?;
             orders.push_str(more);
@@ -56,7 +56,7 @@ fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
                 let _forward = Server::start(forward, &log)?.listens_on(address)?;
                 let url = format!("https://localhost:{}", address.port());
                 let arguments = [&*url, "--cacert", &trusted, "--cert", &own];
-                dashboard::wait_until_it_shows(&arguments, &orders)?;
+                dashboard::wait_for_orders(&arguments, &orders)?;
             }
         }
         Ok(())

@@ -8,7 +8,7 @@ use super::*;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Serves one request like a secured worker. Returns whether it used TLS.
-async fn answer(listener: &TcpListener, acceptor: &Acceptor) -> bool {
+async fn response(listener: &TcpListener, acceptor: &Acceptor) -> bool {
     let mut stream = acceptor.accept(listener.accept().await.unwrap().0).await.unwrap().stream;
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
@@ -38,7 +38,7 @@ async fn uses_tls_on_demand_or_directly_when_all_workers_require_it() {
         let rest = plain.with_login(Some(https.clone()), is_https_only);
         let serve = async {
             for is_tls in requests {
-                assert_eq!(answer(&listener, &acceptor).await, *is_tls);
+                assert_eq!(response(&listener, &acceptor).await, *is_tls);
             }
         };
         let both = async { tokio::join!(rest.worker(&url), serve).0 };

@@ -10,7 +10,7 @@ use k8s_openapi::jiff::Timestamp;
 use super::login::Login;
 use crate::clients::access;
 use crate::clients::remote_connection::Connection;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::names;
 use crate::pki::authority::Authority;
 
@@ -65,21 +65,26 @@ impl KafkaClients {
         client: &kube::Client,
         namespace: &str,
         name: &str,
-    ) -> Result<String, ApiFailure> {
+    ) -> Result<String, KubeError> {
         let address = names::cluster::bootstrap(name, namespace);
         let is_fresh = || self.lock().get(&address).is_some_and(Entry::is_fresh);
         if !is_fresh() {
             let (authority, is_tls) = access::credentials(client, namespace, name).await?;
             // The Cluster controller may have pushed newer credentials meanwhile.
             if !is_fresh() {
-                self.log_in(&address, authority.as_ref(), is_tls);
+                self.set_credentials(&address, authority.as_ref(), is_tls);
             }
         }
         Ok(address)
     }
 
     /// Sets a cluster's CA. With `is_tls`, broker connections use it too.
-    pub(crate) fn log_in(&self, address: &str, authority: Option<&Authority>, is_tls: bool) {
+    pub(crate) fn set_credentials(
+        &self,
+        address: &str,
+        authority: Option<&Authority>,
+        is_tls: bool,
+    ) {
         let now = Timestamp::now();
         let mut entries = self.lock();
         let entry = entry(&mut entries, address);
@@ -115,7 +120,7 @@ impl KafkaClients {
     }
 
     /// Returns a cluster's client. Requires [`Self::prepare`] or [`Self::connect`], which
-    /// [`crate::reconciler::references::ClusterFound`] calls.
+    /// [`crate::reconciler::references::ResolvedCluster`] calls.
     pub(crate) fn client(&self, address: &str) -> Client {
         let mut entries = self.lock();
         let Entry { login, is_tls, client, .. } = entry(&mut entries, address);

@@ -15,51 +15,51 @@ pub(crate) use self::clients::KafkaClients;
 pub(crate) use self::login::{OPERATOR_NAME, client_properties, operator_subject};
 use crate::config::AppProblem;
 use crate::config::app_library::{AppLibrary, ResetFailure};
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 
 /// Total timeout of an operation.
-const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum KafkaFailure {
+pub(crate) enum KafkaError {
     /// The broker rejected the request. Not retriable.
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
     /// A retriable failure.
     #[error("{0}")]
-    Later(String),
+    Retriable(String),
 }
 
-impl From<ClientError> for KafkaFailure {
+impl From<ClientError> for KafkaError {
     fn from(error: ClientError) -> Self {
         match error {
             ClientError::Api(error) => error.into(),
-            other => Self::Later(other.to_string()),
+            other => Self::Retriable(other.to_string()),
         }
     }
 }
 
-impl From<ApiError> for KafkaFailure {
+impl From<ApiError> for KafkaError {
     fn from(error: ApiError) -> Self {
         if error.code.is_retriable() {
-            Self::Later(error.to_string())
+            Self::Retriable(error.to_string())
         } else {
-            Self::Refused(error.to_string())
+            Self::Rejected(error.to_string())
         }
     }
 }
 
-impl From<ApiFailure> for KafkaFailure {
-    fn from(failure: ApiFailure) -> Self {
-        Self::Later(failure.describe())
+impl From<KubeError> for KafkaError {
+    fn from(failure: KubeError) -> Self {
+        Self::Retriable(failure.describe())
     }
 }
 
-impl From<ResetFailure> for KafkaFailure {
+impl From<ResetFailure> for KafkaError {
     fn from(failure: ResetFailure) -> Self {
         match failure {
-            ResetFailure::Later(text) => Self::Later(text),
-            ResetFailure::Refused(text) => Self::Refused(text),
+            ResetFailure::Later(text) => Self::Retriable(text),
+            ResetFailure::Refused(text) => Self::Rejected(text),
         }
     }
 }
@@ -105,9 +105,9 @@ impl From<KeyChange> for ConfigOp {
 }
 
 impl KafkaClients {
-    pub(crate) async fn cluster(&self, address: &str) -> Result<ClusterInfo, KafkaFailure> {
+    pub(crate) async fn cluster(&self, address: &str) -> Result<ClusterInfo, KafkaError> {
         let admin = self.admin(address);
-        let cluster = within(admin.describe_cluster()).await?;
+        let cluster = with_timeout(admin.describe_cluster()).await?;
         Ok(ClusterInfo {
             id: cluster.cluster_id.unwrap_or_default(),
             brokers: cluster.brokers.iter().map(|b| b.id).collect(),
@@ -119,10 +119,10 @@ impl KafkaClients {
         &self,
         address: &str,
         name: &str,
-    ) -> Result<Option<LiveTopic>, KafkaFailure> {
+    ) -> Result<Option<LiveTopic>, KafkaError> {
         let admin = self.admin(address);
         let names = [name.to_owned()];
-        let described = within(admin.describe_topics(&names)).await?;
+        let described = with_timeout(admin.describe_topics(&names)).await?;
         let Some(topic) = described.into_iter().next() else { return Ok(None) };
         if let Some(error) = topic.error {
             let missing = error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
@@ -146,8 +146,8 @@ impl KafkaClients {
         &self,
         address: &str,
         names: &[String],
-    ) -> Result<Vec<String>, KafkaFailure> {
-        let described = within(self.admin(address).describe_topics(names)).await?;
+    ) -> Result<Vec<String>, KafkaError> {
+        let described = with_timeout(self.admin(address).describe_topics(names)).await?;
         let missing = described.into_iter().filter(|topic| {
             topic.error.as_ref().is_some_and(|e| e.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         });
@@ -159,8 +159,11 @@ impl KafkaClients {
         address: &str,
         name: &str,
         total: i32,
-    ) -> Result<(), KafkaFailure> {
-        first(within(self.admin(address).create_partitions(&[(name.to_owned(), total)])).await?)
+    ) -> Result<(), KafkaError> {
+        single_result(
+            with_timeout(self.admin(address).create_partitions(&[(name.to_owned(), total)]))
+                .await?,
+        )
     }
 
     pub(crate) async fn alter_topic(
@@ -168,14 +171,14 @@ impl KafkaClients {
         address: &str,
         name: &str,
         changes: Vec<(String, KeyChange)>,
-    ) -> Result<(), KafkaFailure> {
+    ) -> Result<(), KafkaError> {
         let changes = changes.into_iter().map(|(key, change)| (key, change.into())).collect();
-        within(self.admin(address).alter_topic_configs(name, changes)).await
+        with_timeout(self.admin(address).alter_topic_configs(name, changes)).await
     }
 
     /// Deletes a topic. Succeeds if it does not exist.
-    pub(crate) async fn delete_topic(&self, address: &str, name: &str) -> Result<(), KafkaFailure> {
-        let results = within(self.admin(address).delete_topics(&[name.to_owned()])).await?;
+    pub(crate) async fn delete_topic(&self, address: &str, name: &str) -> Result<(), KafkaError> {
+        let results = with_timeout(self.admin(address).delete_topics(&[name.to_owned()])).await?;
         match results.into_iter().next() {
             Some((_, Err(e))) if e.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => Err(e.into()),
             _ => Ok(()),
@@ -190,9 +193,14 @@ impl KafkaClients {
         application_id: &str,
         spec: &serde_json::Value,
         keeps_state: bool,
-    ) -> Result<Vec<AppProblem>, KafkaFailure> {
-        within(library.check_partitions(&self.admin(address), application_id, spec, keeps_state))
-            .await
+    ) -> Result<Vec<AppProblem>, KafkaError> {
+        with_timeout(library.check_partitions(
+            &self.admin(address),
+            application_id,
+            spec,
+            keeps_state,
+        ))
+        .await
     }
 
     /// See [`AppLibrary::reset`].
@@ -202,8 +210,8 @@ impl KafkaClients {
         library: &dyn AppLibrary,
         application_id: &str,
         versions: &[serde_json::Value],
-    ) -> Result<(), KafkaFailure> {
-        within(library.reset(&self.admin(address), application_id, versions)).await
+    ) -> Result<(), KafkaError> {
+        with_timeout(library.reset(&self.admin(address), application_id, versions)).await
     }
 
     /// Adds a voter to the metadata quorum. Idempotent.
@@ -214,11 +222,11 @@ impl KafkaClients {
         directory_id: &str,
         host: &str,
         port: u16,
-    ) -> Result<(), KafkaFailure> {
+    ) -> Result<(), KafkaError> {
         let voter = raft_voter(id, directory_id)?;
         let admin = self.admin(address);
-        let order = admin.add_raft_voter(&voter, host, port);
-        within(unless(order, ErrorCode::DUPLICATE_VOTER)).await
+        let operation = admin.add_raft_voter(&voter, host, port);
+        with_timeout(ignore_error(operation, ErrorCode::DUPLICATE_VOTER)).await
     }
 
     /// Removes a voter from the metadata quorum. Idempotent.
@@ -227,19 +235,19 @@ impl KafkaClients {
         address: &str,
         id: i32,
         directory_id: &str,
-    ) -> Result<(), KafkaFailure> {
+    ) -> Result<(), KafkaError> {
         let voter = raft_voter(id, directory_id)?;
         let admin = self.admin(address);
-        let order = admin.remove_raft_voter(&voter);
-        within(unless(order, ErrorCode::VOTER_NOT_FOUND)).await
+        let operation = admin.remove_raft_voter(&voter);
+        with_timeout(ignore_error(operation, ErrorCode::VOTER_NOT_FOUND)).await
     }
 
     async fn overrides(
         &self,
         admin: &Admin,
         names: &[String],
-    ) -> Result<BTreeMap<String, String>, KafkaFailure> {
-        let described = within(admin.describe_topic_configs(names)).await?;
+    ) -> Result<BTreeMap<String, String>, KafkaError> {
+        let described = with_timeout(admin.describe_topic_configs(names)).await?;
         let Some((_, entries)) = described.into_iter().next() else { return Ok(BTreeMap::new()) };
         let own = entries?.into_iter().filter(client::ConfigEntry::is_of_topic);
         Ok(own.map(|e| (e.name, e.value.unwrap_or_default())).collect())
@@ -247,10 +255,10 @@ impl KafkaClients {
 }
 
 /// Counts the partitions of all topics whose names begin with `prefix`.
-pub(crate) async fn partitions(admin: &Admin, prefix: &str) -> Result<i32, KafkaFailure> {
-    let names = within(admin.list_topics()).await?.into_iter().map(|topic| topic.name);
+pub(crate) async fn partitions(admin: &Admin, prefix: &str) -> Result<i32, KafkaError> {
+    let names = with_timeout(admin.list_topics()).await?.into_iter().map(|topic| topic.name);
     let names: Vec<_> = names.filter(|name| name.starts_with(prefix)).collect();
-    let topics = within(admin.describe_topics(&names)).await?;
+    let topics = with_timeout(admin.describe_topics(&names)).await?;
     Ok(count(Some(topics.iter().map(|topic| topic.partitions.len()).sum())))
 }
 
@@ -259,39 +267,40 @@ fn count(number: Option<usize>) -> i32 {
 }
 
 /// Runs an operation with a timeout.
-pub(crate) async fn within<T, E: Into<KafkaFailure>>(
-    order: impl Future<Output = Result<T, E>>,
-) -> Result<T, KafkaFailure> {
-    match tokio::time::timeout(ORDER_TIMEOUT, order).await {
+pub(crate) async fn with_timeout<T, E: Into<KafkaError>>(
+    operation: impl Future<Output = Result<T, E>>,
+) -> Result<T, KafkaError> {
+    match tokio::time::timeout(OPERATION_TIMEOUT, operation).await {
         Ok(result) => result.map_err(Into::into),
-        Err(_) => {
-            Err(KafkaFailure::Later(format!("no answer within {} s", ORDER_TIMEOUT.as_secs())))
-        }
+        Err(_) => Err(KafkaError::Retriable(format!(
+            "no answer within {} s",
+            OPERATION_TIMEOUT.as_secs()
+        ))),
     }
 }
 
 /// Treats an "already done" error as success.
-async fn unless(
-    order: impl Future<Output = Result<(), ClientError>>,
+async fn ignore_error(
+    operation: impl Future<Output = Result<(), ClientError>>,
     done: ErrorCode,
 ) -> Result<(), ClientError> {
-    match order.await {
+    match operation.await {
         Err(ClientError::Api(error)) if error.code == done => Ok(()),
         result => result,
     }
 }
 
-fn raft_voter(id: i32, directory_id: &str) -> Result<RaftVoter, KafkaFailure> {
-    let directory_id = directory_id
-        .parse()
-        .map_err(|_| KafkaFailure::Later(format!("node {id} has not reported its directory id")))?;
+fn raft_voter(id: i32, directory_id: &str) -> Result<RaftVoter, KafkaError> {
+    let directory_id = directory_id.parse().map_err(|_| {
+        KafkaError::Retriable(format!("node {id} has not reported its directory id"))
+    })?;
     Ok(RaftVoter { id, directory_id })
 }
 
 /// Returns the result of a single-topic request.
-fn first(results: Vec<(String, Result<(), ApiError>)>) -> Result<(), KafkaFailure> {
+fn single_result(results: Vec<(String, Result<(), ApiError>)>) -> Result<(), KafkaError> {
     match results.into_iter().next() {
         Some((_, result)) => result.map_err(Into::into),
-        None => Err(KafkaFailure::Later("the broker's response is empty".to_owned())),
+        None => Err(KafkaError::Retriable("the broker's response is empty".to_owned())),
     }
 }

@@ -6,17 +6,17 @@
 mod live;
 mod responses;
 
-pub(crate) use live::{KnownCluster, LiveBrokers, Witnesses};
+pub(crate) use live::{KnownCluster, LiveBrokers, VerifiedHosts};
 #[cfg(test)]
-pub(crate) use responses::ProposedMoveAnswer;
+pub(crate) use responses::PlannedMove;
 pub(crate) use responses::{
-    BandwidthAnswer, FeatureAnswer, FeaturesAnswer, MovesAnswer, Obstacle, ProposalAnswer,
-    QuorumAnswer, QuorumMember, ReplicasAnswer, RestartAnswer,
+    BandwidthResponse, FeatureLevel, FeaturesResponse, MovesResponse, Obstacle, ProposalResponse,
+    QuorumMember, QuorumResponse, ReplicasResponse, RestartResponse,
 };
 
 /// A read-only query.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Question {
+pub(crate) enum Query {
     /// Whether these brokers can stop together now.
     Restart(Vec<i32>),
     /// The replicas remaining on these brokers.
@@ -32,35 +32,35 @@ pub(crate) enum Question {
     /// The registered, unfenced brokers.
     Registered,
     /// A topic's replica counts.
-    Copies(String),
+    ReplicaCounts(String),
     /// Whether an unready broker is recovering its log.
     Recovery(i32),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
-    Restart(RestartAnswer),
-    Replicas(ReplicasAnswer),
-    Quorum(QuorumAnswer),
-    Proposal(ProposalAnswer),
-    Bandwidth(BandwidthAnswer),
-    Features(FeaturesAnswer),
+pub(crate) enum Response {
+    Restart(RestartResponse),
+    Replicas(ReplicasResponse),
+    Quorum(QuorumResponse),
+    Proposal(ProposalResponse),
+    Bandwidth(BandwidthResponse),
+    Features(FeaturesResponse),
     Registered(Vec<i32>),
     /// `None` if there is no such topic.
-    Copies(Option<Copies>),
+    ReplicaCounts(Option<ReplicaCounts>),
     Recovery(bool),
 }
 
 /// Replica counts of a topic's partitions, including replicas being added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Copies {
-    pub(crate) fewest: usize,
+pub(crate) struct ReplicaCounts {
+    pub(crate) min: usize,
     pub(crate) most: usize,
 }
 
 /// An idempotent command for the brokers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Order {
+pub(crate) enum Command {
     /// Move leaders off these brokers.
     Drain(Vec<i32>),
     /// Plan the next moves off these brokers.
@@ -70,11 +70,11 @@ pub(crate) enum Order {
     /// Plan the next moves towards a topic's replication factor.
     Resize { topic: String, replicas: i32 },
     /// Set the throttle in bytes per second, per broker and direction. `None` removes it.
-    Limit(Option<u64>),
+    SetThrottle(Option<u64>),
     /// Raise the levels of all features to the highest that the brokers support.
     RaiseFeatures,
     /// Cancel the moves off these brokers.
-    StopMoves(Vec<i32>),
+    CancelMoves(Vec<i32>),
     /// Make a caught-up observer a voter.
     AddVoter { id: i32, directory_id: String },
     /// Make a voter an observer.
@@ -84,19 +84,19 @@ pub(crate) enum Order {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Done {
-    Moves(MovesAnswer),
+pub(crate) enum CommandResult {
+    Moves(MovesResponse),
     Done,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum SafetyFailure {
+pub(crate) enum SafetyError {
     /// The active controller rejected the request for now.
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
     /// The command's target does not exist.
     #[error("{0}")]
-    NoSuch(String),
+    NotFound(String),
     /// There is no active controller, and every possible candidate is accounted for.
     #[error("{0}")]
     Leaderless(String),
@@ -105,7 +105,7 @@ pub(crate) enum SafetyFailure {
     Unknown(String),
 }
 
-impl SafetyFailure {
+impl SafetyError {
     /// Returns the failure for a response of the wrong type, which indicates a bug.
     pub(crate) fn mismatched() -> Self {
         Self::Unknown("the response does not match the request".to_owned())
@@ -114,26 +114,26 @@ impl SafetyFailure {
 
 /// Access to the brokers, abstracted for tests.
 pub(crate) trait Brokers {
-    fn ask(
-        &self,
-        question: &Question,
-    ) -> impl Future<Output = Result<Answer, SafetyFailure>> + Send;
+    fn query(&self, query: &Query) -> impl Future<Output = Result<Response, SafetyError>> + Send;
     /// Returns whether a responding broker's release rejects writes to topics with fewer replicas
     /// than `min.insync.replicas`.
-    fn are_strict(&self) -> bool {
+    fn enforce_min_isr(&self) -> bool {
         false
     }
-    fn order(&self, order: &Order) -> impl Future<Output = Result<Done, SafetyFailure>> + Send;
+    fn execute(
+        &self,
+        command: &Command,
+    ) -> impl Future<Output = Result<CommandResult, SafetyError>> + Send;
 }
 
 /// Sets the throttle and then starts moves. None start if the throttle cannot be set.
-pub(crate) async fn begin_limited(
+pub(crate) async fn start_throttled(
     brokers: &impl Brokers,
     limit: Option<u64>,
-    order: &Order,
-) -> Result<Done, SafetyFailure> {
+    command: &Command,
+) -> Result<CommandResult, SafetyError> {
     if limit.is_some() {
-        brokers.order(&Order::Limit(limit)).await?;
+        brokers.execute(&Command::SetThrottle(limit)).await?;
     }
-    brokers.order(order).await
+    brokers.execute(command).await
 }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 /// `GET /safety/restart?brokers=1,2`: whether these brokers can stop together now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct RestartAnswer {
+pub(crate) struct RestartResponse {
     /// Defaults to `false`.
     pub(crate) safe: bool,
     /// The obstacles to stopping.
@@ -32,7 +32,7 @@ pub(crate) struct Obstacle {
 /// `GET /safety/replicas?brokers=3,4`: the replicas remaining on these brokers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplicasAnswer {
+pub(crate) struct ReplicasResponse {
     /// Required: a missing number must not read as "nothing is left".
     pub(crate) replicas: u64,
     #[serde(default)]
@@ -63,7 +63,7 @@ pub(crate) struct ReplicasAnswer {
 /// `POST /safety/evacuate` and `POST /safety/spread`: reassignment progress.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct MovesAnswer {
+pub(crate) struct MovesResponse {
     #[serde(default)]
     pub(crate) planned: u64,
     /// Required, like the remaining counts, so that missing numbers do not mean "done".
@@ -78,7 +78,7 @@ pub(crate) struct MovesAnswer {
 /// `GET /safety/bandwidth`: the cluster-wide per-broker reassignment throttle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct BandwidthAnswer {
+pub(crate) struct BandwidthResponse {
     /// Null if none is set. Required: a missing one must not read as "there was none".
     #[serde(deserialize_with = "Option::deserialize")]
     pub(crate) bytes_per_second: Option<i64>,
@@ -86,14 +86,14 @@ pub(crate) struct BandwidthAnswer {
 
 /// `GET /safety/features`: the finalized feature levels.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(crate) struct FeaturesAnswer {
+pub(crate) struct FeaturesResponse {
     /// Required: missing ones must not read as "all are as high as they can be".
-    pub(crate) features: Vec<FeatureAnswer>,
+    pub(crate) features: Vec<FeatureLevel>,
 }
 
 /// A feature that all brokers have to support.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(crate) struct FeatureAnswer {
+pub(crate) struct FeatureLevel {
     pub(crate) name: String,
     pub(crate) level: i16,
     /// The highest level that the active controller supports.
@@ -103,14 +103,14 @@ pub(crate) struct FeatureAnswer {
 /// `GET /safety/spread`: the moves that would balance the brokers.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ProposalAnswer {
+pub(crate) struct ProposalResponse {
     /// Required: a missing number must not read as "nothing to do".
     pub(crate) moves: u64,
     #[serde(default)]
     pub(crate) bytes: u64,
     /// The first planned moves.
     #[serde(default)]
-    pub(crate) partitions: Vec<ProposedMoveAnswer>,
+    pub(crate) partitions: Vec<PlannedMove>,
     #[serde(default)]
     pub(crate) blocked: Vec<Obstacle>,
     /// Notes about missing information.
@@ -120,7 +120,7 @@ pub(crate) struct ProposalAnswer {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
-pub(crate) struct ProposedMoveAnswer {
+pub(crate) struct PlannedMove {
     pub(crate) topic: String,
     pub(crate) partition: i32,
     pub(crate) from: Vec<i32>,
@@ -130,7 +130,7 @@ pub(crate) struct ProposedMoveAnswer {
 /// `GET /safety/quorum`: the quorum's members and their lag.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct QuorumAnswer {
+pub(crate) struct QuorumResponse {
     /// The active controller, or -1.
     pub(crate) leader: Option<i32>,
     /// The committed end offset of the metadata log.
@@ -162,7 +162,7 @@ impl QuorumMember {
 /// The body of a non-200 response.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct Refusal {
+pub(super) struct ErrorBody {
     pub(super) message: String,
     /// With 503: the node to ask instead.
     pub(super) controller: Option<i32>,
@@ -178,14 +178,14 @@ mod tests {
 
     #[test]
     fn deserializes_responses() {
-        let restart: RestartAnswer = read(serde_json::json!({
+        let restart: RestartResponse = read(serde_json::json!({
             "safe": true, "brokers": [1], "leaders": {"1": 12}, "controller": 2,
             "reasons": [{"kind": "partition", "topic": "t", "partition": 0, "message": "m"}],
             "unavoidable": [{"topic": "u", "partition": 1, "message": "m"}]}))
         .unwrap();
         assert_eq!((restart.safe, restart.controller), (true, Some(2)));
         assert_eq!(restart.reasons[0].topic.as_deref(), Some("t"));
-        let quorum: QuorumAnswer = read(serde_json::json!({
+        let quorum: QuorumResponse = read(serde_json::json!({
             "leader": 2, "epoch": 5, "highWatermark": 10, "observers": [],
             "voters": [{"id": 0, "directoryId": "d", "logEndOffset": 10, "lag": 0, "lastCaughtUpMs": 12},
                        {"id": 1, "directoryId": "e", "logEndOffset": null, "lag": null, "lastCaughtUpMs": null}]}))
@@ -193,7 +193,7 @@ mod tests {
         assert_eq!((quorum.voters[0].directory_id.as_str(), quorum.high_watermark), ("d", 10));
         assert_eq!((quorum.voters[0].lag, quorum.voters[1].lag), (Some(0), None));
         assert_eq!((quorum.voters[0].age(), quorum.voters[1].age()), (12, u64::MAX));
-        let moves: MovesAnswer = read(serde_json::json!({
+        let moves: MovesResponse = read(serde_json::json!({
             "planned": 1, "moving": 2, "left": 3, "bytesLeft": 4, "blocked": []}))
         .unwrap();
         assert_eq!((moves.moving, moves.left, moves.bytes_left), (2, 3, 4));
@@ -201,14 +201,14 @@ mod tests {
 
     #[test]
     fn missing_fields_never_mean_safe_or_done() {
-        assert!(!read::<RestartAnswer>(serde_json::json!({})).unwrap().safe);
-        assert!(read::<ReplicasAnswer>(serde_json::json!({"leaders": 0})).is_none());
-        let old: ReplicasAnswer = read(serde_json::json!({"replicas": 0})).unwrap();
+        assert!(!read::<RestartResponse>(serde_json::json!({})).unwrap().safe);
+        assert!(read::<ReplicasResponse>(serde_json::json!({"leaders": 0})).is_none());
+        let old: ReplicasResponse = read(serde_json::json!({"replicas": 0})).unwrap();
         assert_eq!((old.behind, old.sole, old.unelectable), (None, None, None));
-        assert!(read::<MovesAnswer>(serde_json::json!({"planned": 0})).is_none());
-        assert!(read::<BandwidthAnswer>(serde_json::json!({})).is_none());
-        assert!(read::<FeaturesAnswer>(serde_json::json!({})).is_none());
-        let none = read::<BandwidthAnswer>(serde_json::json!({"bytesPerSecond": null})).unwrap();
+        assert!(read::<MovesResponse>(serde_json::json!({"planned": 0})).is_none());
+        assert!(read::<BandwidthResponse>(serde_json::json!({})).is_none());
+        assert!(read::<FeaturesResponse>(serde_json::json!({})).is_none());
+        let none = read::<BandwidthResponse>(serde_json::json!({"bytesPerSecond": null})).unwrap();
         assert_eq!(none.bytes_per_second, None);
     }
 }

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::super::security_stage::Stage;
-use super::{Identity, Noted};
+use super::{Identity, Recorded};
 use crate::names::cluster as names;
 
 const CLUSTER_ID: &str = "clusterId";
 const VOTERS: &str = "voters";
 /// Key that marks the cluster as bootstrapped. Read by broker containers.
-pub(crate) const FOUNDED: &str = "founded";
+pub(crate) const BOOTSTRAPPED: &str = "founded";
 const METADATA_OFFSET: &str = "metadataOffset";
-const VOTERS_NOW: &str = "votersNow";
+const CURRENT_VOTERS: &str = "votersNow";
 const BROKERS: &str = "brokers";
 const POOLS: &str = "pools";
 const STRICT: &str = "strictMinimum";
@@ -33,12 +33,12 @@ impl Identity {
         let is_true = |key: &str| data.get(key).is_some_and(|value| value == TRUE);
         let list = |key: &str| data.get(key).and_then(|text| ids(text)).unwrap_or_default();
         let offset = data.get(METADATA_OFFSET).and_then(|text| text.parse().ok());
-        let noted = Noted {
+        let recorded = Recorded {
             // Any value forbids bootstrapping, since the container treats an unknown one as an
             // error.
-            founded: data.contains_key(FOUNDED),
+            bootstrapped: data.contains_key(BOOTSTRAPPED),
             metadata_offset: offset.unwrap_or(0),
-            voters: list(VOTERS_NOW),
+            voters: list(CURRENT_VOTERS),
             brokers: list(BROKERS),
             members: data
                 .get(POOLS)
@@ -49,29 +49,31 @@ impl Identity {
             limited: is_true(LIMITED),
             security: data.get(SECURITY).map(|text| Stage::read(text)),
         };
-        Some(Self { cluster_id, voters, noted })
+        Some(Self { cluster_id, voters, recorded })
     }
 
     fn data(&self) -> Data {
-        let noted = &self.noted;
+        let recorded = &self.recorded;
         let all = [
             (CLUSTER_ID, Some(self.cluster_id.clone())),
             (VOTERS, Some(text(&self.voters))),
-            (FOUNDED, noted.founded.then(|| TRUE.to_owned())),
+            (BOOTSTRAPPED, recorded.bootstrapped.then(|| TRUE.to_owned())),
             (
                 METADATA_OFFSET,
-                (noted.metadata_offset > 0).then(|| noted.metadata_offset.to_string()),
+                (recorded.metadata_offset > 0).then(|| recorded.metadata_offset.to_string()),
             ),
-            (VOTERS_NOW, Some(text(&noted.voters)).filter(|text| !text.is_empty())),
-            (BROKERS, Some(text(&noted.brokers)).filter(|text| !text.is_empty())),
+            (CURRENT_VOTERS, Some(text(&recorded.voters)).filter(|text| !text.is_empty())),
+            (BROKERS, Some(text(&recorded.brokers)).filter(|text| !text.is_empty())),
             (
                 POOLS,
-                serde_json::to_string(&noted.members).ok().filter(|_| !noted.members.is_empty()),
+                serde_json::to_string(&recorded.members)
+                    .ok()
+                    .filter(|_| !recorded.members.is_empty()),
             ),
-            (STRICT, noted.strict.then(|| TRUE.to_owned())),
-            (REPLICATED, noted.replicated.then(|| TRUE.to_owned())),
-            (LIMITED, noted.limited.then(|| TRUE.to_owned())),
-            (SECURITY, noted.security.map(Stage::text)),
+            (STRICT, recorded.strict.then(|| TRUE.to_owned())),
+            (REPLICATED, recorded.replicated.then(|| TRUE.to_owned())),
+            (LIMITED, recorded.limited.then(|| TRUE.to_owned())),
+            (SECURITY, recorded.security.map(Stage::text)),
         ];
         all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
     }
@@ -87,12 +89,12 @@ impl Identity {
 
     /// Returns the keys to set or remove to bring `config_map` up to date.
     pub(crate) fn changes(&self, config_map: &ConfigMap) -> BTreeMap<String, Option<String>> {
-        let (wanted, none) = (self.data(), Data::new());
-        let there = config_map.data.as_ref().unwrap_or(&none);
+        let (desired, none) = (self.data(), Data::new());
+        let existing = config_map.data.as_ref().unwrap_or(&none);
         let own = [
-            FOUNDED,
+            BOOTSTRAPPED,
             METADATA_OFFSET,
-            VOTERS_NOW,
+            CURRENT_VOTERS,
             BROKERS,
             POOLS,
             STRICT,
@@ -100,11 +102,11 @@ impl Identity {
             LIMITED,
             SECURITY,
         ];
-        let gone = own.into_iter().filter(|key| there.contains_key(*key));
-        let gone = gone.filter(|key| !wanted.contains_key(*key));
+        let gone = own.into_iter().filter(|key| existing.contains_key(*key));
+        let gone = gone.filter(|key| !desired.contains_key(*key));
         let mut changes: BTreeMap<String, Option<String>> =
             gone.map(|key| (key.to_owned(), None)).collect();
-        let set = wanted.into_iter().filter(|(key, value)| there.get(key) != Some(value));
+        let set = desired.into_iter().filter(|(key, value)| existing.get(key) != Some(value));
         changes.extend(set.map(|(key, value)| (key, Some(value))));
         changes
     }

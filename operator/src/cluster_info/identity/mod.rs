@@ -6,10 +6,10 @@
 //! while the metadata log holds the current voters. A new cluster's voters are its first 1, 3 or 5
 //! dedicated controllers, or brokers if it has none (see [`voter_count`]).
 //!
-//! A cluster is bootstrapped once. [`Noted::founded`] is set when its active controller first
-//! responds, and containers read it at startup. From then on, a broker with an empty volume joins
-//! instead of creating a second cluster with the same ID. Bootstrapping again requires that nothing
-//! is left, or that a user accepts total data loss.
+//! A cluster is bootstrapped once. [`Recorded::bootstrapped`] is set when its active controller
+//! first responds, and containers read it at startup. From then on, a broker with an empty volume
+//! joins instead of creating a second cluster with the same ID. Bootstrapping again requires that
+//! nothing is left, or that a user accepts total data loss.
 
 mod config_map;
 mod recorded;
@@ -18,12 +18,12 @@ use crds::Reason;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PodSpec};
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 use crate::workload::KAFKA_PORT;
 
-pub(crate) use config_map::FOUNDED;
-pub(crate) use recorded::Noted;
+pub(crate) use config_map::BOOTSTRAPPED;
+pub(crate) use recorded::Recorded;
 
 /// Broker flags from which the identity can be recovered.
 const CLUSTER_ID_FLAG: &str = "--cluster-id=";
@@ -37,26 +37,28 @@ pub(crate) struct Identity {
     /// IDs of the initial voters.
     pub(crate) voters: Vec<i32>,
     /// Facts recorded since creation.
-    pub(crate) noted: Noted,
+    pub(crate) recorded: Recorded,
 }
 
 /// The result of an identity lookup.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Known {
+pub(crate) enum IdentityState {
     /// Already persisted.
-    Written(Identity),
+    Persisted(Identity),
     /// Must be persisted before any other change.
     New(Identity),
     /// Must overwrite the persisted identity, since nothing else of the cluster remains.
-    Anew(Identity),
+    Recreated(Identity),
     /// A single broker that predates identities has not reported its cluster ID yet.
     Pending,
 }
 
-impl Known {
+impl IdentityState {
     pub(crate) fn identity(&self) -> Option<&Identity> {
         match self {
-            Self::Written(identity) | Self::New(identity) | Self::Anew(identity) => Some(identity),
+            Self::Persisted(identity) | Self::New(identity) | Self::Recreated(identity) => {
+                Some(identity)
+            }
             Self::Pending => None,
         }
     }
@@ -64,7 +66,7 @@ impl Known {
 
 /// The evidence for an identity lookup.
 #[derive(Debug)]
-pub(crate) struct Traces<'a> {
+pub(crate) struct Evidence<'a> {
     pub(crate) config_map: Option<&'a ConfigMap>,
     pub(crate) sets: &'a [StatefulSet],
     /// Ids of the brokers that have a volume.
@@ -72,57 +74,62 @@ pub(crate) struct Traces<'a> {
     /// The cluster ID in the status.
     pub(crate) cluster_id: Option<&'a str>,
     /// The desired nodes that may vote.
-    pub(crate) wanted: &'a [i32],
+    pub(crate) desired: &'a [i32],
     /// A new id, should one be needed.
     pub(crate) random_id: &'a str,
 }
 
 /// Finds the identity, or creates one for a new cluster.
-pub(crate) fn find(cluster: &str, traces: &Traces<'_>) -> Result<Known, Verdict> {
-    let first = || traces.wanted.iter().copied().take(voter_count(traces.wanted.len())).collect();
-    if let Some(config_map) = traces.config_map {
+pub(crate) fn find(cluster: &str, evidence: &Evidence<'_>) -> Result<IdentityState, Health> {
+    let first =
+        || evidence.desired.iter().copied().take(voter_count(evidence.desired.len())).collect();
+    if let Some(config_map) = evidence.config_map {
         let mut written = Identity::read(config_map).ok_or_else(|| unreadable(cluster))?;
-        if !traces.sets.is_empty() || !traces.volumes.is_empty() {
-            written.noted.founded |= written.has_lost_a_volume(traces.volumes);
-            return Ok(Known::Written(written));
+        if !evidence.sets.is_empty() || !evidence.volumes.is_empty() {
+            written.recorded.bootstrapped |= written.has_lost_a_volume(evidence.volumes);
+            return Ok(IdentityState::Persisted(written));
         }
-        let anew = Identity {
+        let recreated = Identity {
             cluster_id: written.cluster_id.clone(),
             voters: first(),
-            noted: Noted::default(),
+            recorded: Recorded::default(),
         };
-        return Ok(if written == anew { Known::Written(written) } else { Known::Anew(anew) });
+        return Ok(if written == recreated {
+            IdentityState::Persisted(written)
+        } else {
+            IdentityState::Recreated(recreated)
+        });
     }
-    if let Some(mut identity) = traces.sets.iter().find_map(of_set) {
-        identity.noted.founded = identity.has_lost_a_volume(traces.volumes);
-        return Ok(Known::New(identity));
+    if let Some(mut identity) = evidence.sets.iter().find_map(of_set) {
+        identity.recorded.bootstrapped = identity.has_lost_a_volume(evidence.volumes);
+        return Ok(IdentityState::New(identity));
     }
-    let is_single = !traces.volumes.is_empty() && traces.volumes.iter().all(|id| *id == 0);
-    if !traces.sets.is_empty() || is_single {
+    let is_single = !evidence.volumes.is_empty() && evidence.volumes.iter().all(|id| *id == 0);
+    if !evidence.sets.is_empty() || is_single {
         // The cluster predates identities, so it has one broker.
-        let known = traces.cluster_id.map(|id| Identity {
+        let known = evidence.cluster_id.map(|id| Identity {
             cluster_id: id.to_owned(),
             voters: vec![0],
-            noted: Noted::default(),
+            recorded: Recorded::default(),
         });
-        return Ok(known.map_or(Known::Pending, Known::New));
+        return Ok(known.map_or(IdentityState::Pending, IdentityState::New));
     }
-    if !traces.volumes.is_empty() {
+    if !evidence.volumes.is_empty() {
         return Err(missing(cluster));
     }
-    let cluster_id = traces.random_id.to_owned();
-    Ok(Known::New(Identity { cluster_id, voters: first(), noted: Noted::default() }))
+    let cluster_id = evidence.random_id.to_owned();
+    Ok(IdentityState::New(Identity { cluster_id, voters: first(), recorded: Recorded::default() }))
 }
 
-fn unreadable(cluster: &str) -> Verdict {
+fn unreadable(cluster: &str) -> Health {
     let name = names::identity(cluster);
     let text = format!(
         "ConfigMap {name} does not hold clusterId and voters as it was created: restore it, or delete it while a broker's StatefulSet is there"
     );
-    Verdict::stalled(Reason::IdentityLost, text)
+    Health::stalled(Reason::IdentityLost, text)
 }
 
-fn missing(cluster: &str) -> Verdict {
+fn missing(cluster: &str) -> Health {
     let name = names::identity(cluster);
     let text = format!(
         "the volumes of a cluster exist, but ConfigMap {name}, which identifies the cluster, is \
@@ -132,7 +139,7 @@ fn missing(cluster: &str) -> Verdict {
          --from-literal=founded=true, and --from-literal=security=disabled if it was open; or \
          delete the volumes to start over"
     );
-    Verdict::stalled(Reason::IdentityLost, text)
+    Health::stalled(Reason::IdentityLost, text)
 }
 
 /// Recovers the identity from a broker's arguments.
@@ -140,12 +147,12 @@ fn of_set(set: &StatefulSet) -> Option<Identity> {
     let args = set.spec.as_ref()?.template.spec.as_ref()?.containers.first()?.args.as_ref()?;
     let cluster_id = args.iter().find_map(|arg| arg.strip_prefix(CLUSTER_ID_FLAG))?;
     let voters = voters_of(args)?;
-    Some(Identity { cluster_id: cluster_id.to_owned(), voters, noted: Noted::default() })
+    Some(Identity { cluster_id: cluster_id.to_owned(), voters, recorded: Recorded::default() })
 }
 
 /// Returns the recorded facts, or none if the ConfigMap is missing or invalid.
-pub(crate) fn recorded(config_map: Option<&ConfigMap>) -> Noted {
-    config_map.and_then(Identity::read).unwrap_or_default().noted
+pub(crate) fn recorded(config_map: Option<&ConfigMap>) -> Recorded {
+    config_map.and_then(Identity::read).unwrap_or_default().recorded
 }
 
 /// Parses the initial voters from a broker's arguments.
@@ -170,36 +177,40 @@ impl Identity {
     /// but a later one exists.
     fn has_lost_a_volume(&self, volumes: &[i32]) -> bool {
         let is_gone = |id: &i32| !volumes.contains(id) && volumes.iter().any(|later| later > id);
-        self.noted.brokers.is_empty() && self.voters.iter().any(is_gone)
+        self.recorded.brokers.is_empty() && self.voters.iter().any(is_gone)
     }
 
     /// Returns the last recorded voters.
-    pub(crate) fn voters_now(&self) -> Vec<i32> {
-        if self.noted.voters.is_empty() { self.voters.clone() } else { self.noted.voters.clone() }
+    pub(crate) fn current_voters(&self) -> Vec<i32> {
+        if self.recorded.voters.is_empty() {
+            self.voters.clone()
+        } else {
+            self.recorded.voters.clone()
+        }
     }
 
     /// Returns the identity for a new bootstrap by broker `id` alone, with an empty disk.
-    pub(crate) fn bootstrapped_again_by(&self, id: i32) -> Self {
-        let noted = Noted {
-            brokers: self.noted.brokers.clone(),
-            members: self.noted.members.clone(),
-            replicated: self.noted.replicated,
-            security: self.noted.security,
-            ..Noted::default()
+    pub(crate) fn rebootstrapped_by(&self, id: i32) -> Self {
+        let recorded = Recorded {
+            brokers: self.recorded.brokers.clone(),
+            members: self.recorded.members.clone(),
+            replicated: self.recorded.replicated,
+            security: self.recorded.security,
+            ..Recorded::default()
         };
-        Self { cluster_id: self.cluster_id.clone(), voters: vec![id], noted }
+        Self { cluster_id: self.cluster_id.clone(), voters: vec![id], recorded }
     }
 
     /// Returns the initial voters to pass to broker `id`. A sole initial voter gets the current
     /// voters instead, since an older release would otherwise bootstrap again on an empty disk.
     /// Brokers with data use the voters in their log.
     fn voters_for(&self, id: i32) -> Vec<i32> {
-        let others: Vec<i32> = self.noted.voters.iter().copied().filter(|v| *v != id).collect();
+        let others: Vec<i32> = self.recorded.voters.iter().copied().filter(|v| *v != id).collect();
         if self.voters == [id] && !others.is_empty() { others } else { self.voters.clone() }
     }
 
     /// Returns whether broker `id` would look for other voters when starting with an empty disk.
-    pub(crate) fn names_others_to(&self, id: i32) -> bool {
+    pub(crate) fn has_other_voters_for(&self, id: i32) -> bool {
         self.voters_for(id) != [id]
     }
 
@@ -227,7 +238,7 @@ impl Identity {
         ];
         let mut all = voters.clone();
         all.extend(controllers.iter().filter(|controller| !voters.contains(controller)));
-        args.extend((self.noted.founded && all != voters).then(|| flag(&all)));
+        args.extend((self.recorded.bootstrapped && all != voters).then(|| flag(&all)));
         args
     }
 }

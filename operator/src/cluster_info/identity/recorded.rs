@@ -5,9 +5,9 @@ use crate::cluster_info::security_stage::Stage;
 
 /// Recorded facts about a cluster. They are safeguards, not required for progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Noted {
+pub(crate) struct Recorded {
     /// Whether the cluster has been bootstrapped, which must not happen twice.
-    pub(crate) founded: bool,
+    pub(crate) bootstrapped: bool,
     /// Lower bound on the metadata log's end offset. A broker with less is out of date.
     pub(crate) metadata_offset: u64,
     /// The current voters, if they differ from the initial ones.

@@ -7,32 +7,32 @@ use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod};
 use kube::{Api, Resource as _, ResourceExt};
 
 use super::build::Children;
-use super::claims::{self, Refused};
+use super::claims::{self, FailedClaim};
 use super::dereference::Live;
 use super::update_strategy;
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::cluster_info::identity::Identity;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::ZONE;
 use crate::names::cluster as names;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::children::scale;
 use crate::reconciler::context::Context;
-use crate::workload::IMAGE_FROM;
+use crate::workload::IMAGE_SOURCE;
 
 /// Writes the identity ConfigMap and returns it, unless it was just deleted. This must precede all
 /// other changes, including when the cluster is bootstrapped again.
 pub(crate) async fn write_identity(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<Option<ConfigMap>, ApiFailure> {
-    let Some(identity) = wanted.identity() else { return Ok(None) };
-    let identity = Identity { noted: wanted.noted.clone(), ..identity.clone() };
+) -> Result<Option<ConfigMap>, KubeError> {
+    let Some(identity) = desired.identity() else { return Ok(None) };
+    let identity = Identity { recorded: desired.recorded.clone(), ..identity.clone() };
     match &live.identity {
-        Some(there) => api::set_data(&ctx.client, there, &identity.changes(there)).await,
+        Some(existing) => api::set_data(&ctx.client, existing, &identity.changes(existing)).await,
         None => {
-            let object = identity.config_map(&wanted.name, &wanted.namespace);
+            let object = identity.config_map(&desired.name, &desired.namespace);
             api::create(&ctx.client, Cluster::MANAGER, &object).await.map(Some)
         }
     }
@@ -43,7 +43,7 @@ pub(crate) async fn apply(
     ctx: &Context,
     live: &Live,
     children: Children,
-) -> Result<Option<Refused>, ApiFailure> {
+) -> Result<Option<FailedClaim>, KubeError> {
     children.shared.apply(ctx, Cluster::MANAGER).await?;
     Ok(claims::apply(ctx, live, children.claims).await)
 }
@@ -63,25 +63,25 @@ pub(crate) async fn repair_replicas(ctx: &Context, object: &Cluster, live: &Live
 
 /// Repairs the non-template fields of StatefulSets, which are otherwise applied only on restart:
 /// the owner (removed by `--cascade=orphan`), the explicit-image marker and the update strategy.
-pub(crate) async fn repair_sets(ctx: &Context, wanted: &Wanted, live: &Live) {
+pub(crate) async fn repair_sets(ctx: &Context, desired: &Desired, live: &Live) {
     for set in &live.sets {
         if api::is_deleted(set) {
             continue;
         }
-        if let Err(error) = mend(ctx, wanted, set).await {
+        if let Err(error) = repair_set(ctx, desired, set).await {
             tracing::warn!(set = set.name_any(), %error, "failed to correct a StatefulSet");
         }
     }
 }
 
-async fn mend(ctx: &Context, wanted: &Wanted, set: &StatefulSet) -> Result<(), ApiFailure> {
-    api::adopt(&ctx.client, set, &wanted.as_owner()).await?;
-    update_strategy::end(&ctx.client, set).await?;
+async fn repair_set(ctx: &Context, desired: &Desired, set: &StatefulSet) -> Result<(), KubeError> {
+    api::adopt(&ctx.client, set, &desired.as_owner()).await?;
+    update_strategy::restore_on_delete(&ctx.client, set).await?;
     let name = set.name_any();
-    let broker = wanted.brokers.iter().find(|b| names::broker(&wanted.name, b.id) == name);
+    let broker = desired.brokers.iter().find(|b| names::broker(&desired.name, b.id) == name);
     match broker {
-        Some(broker) if broker.image.is_misnoted(set) => {
-            api::annotate(&ctx.client, set, IMAGE_FROM, broker.image.source()).await
+        Some(broker) if broker.image.has_stale_annotation(set) => {
+            api::annotate(&ctx.client, set, IMAGE_SOURCE, broker.image.source()).await
         }
         _ => Ok(()),
     }
@@ -100,12 +100,12 @@ pub(crate) async fn copy_zones(ctx: &Context, live: &Live) {
     }
 }
 
-async fn copy_zone(ctx: &Context, pod: &Pod, node: &str) -> Result<(), ApiFailure> {
+async fn copy_zone(ctx: &Context, pod: &Pod, node: &str) -> Result<(), KubeError> {
     let zone = match Api::<Node>::all(ctx.client.clone()).get_opt(node).await {
         Ok(found) => found.and_then(|mut node| node.labels_mut().remove(ZONE)),
         // A namespace-scoped operator cannot read nodes.
         Err(kube::Error::Api(status)) if status.code == 403 => None,
-        Err(error) => return Err(ApiFailure::new(format!("read Node {node}"), error)),
+        Err(error) => return Err(KubeError::new(format!("read Node {node}"), error)),
     };
     // An empty label unblocks the broker and prevents further node lookups.
     api::label(&ctx.client, pod, ZONE, zone.as_deref().unwrap_or_default()).await

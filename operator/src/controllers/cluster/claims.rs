@@ -6,17 +6,17 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 
 use super::dereference::Live;
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::cluster_info::members::node_id;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
-use crate::reconciler::{Reconciled as _, volumes};
+use crate::reconciler::{Reconcile as _, volumes};
 
 /// A claim that failed to apply. It does not block pod changes or other claims.
 #[derive(Debug)]
-pub(crate) struct Refused {
-    failure: ApiFailure,
+pub(crate) struct FailedClaim {
+    failure: KubeError,
     /// Whether the claim does not exist yet, so its broker cannot start.
     is_missing: bool,
 }
@@ -24,11 +24,11 @@ pub(crate) struct Refused {
 /// Fails if a broker's claim belongs to someone else.
 pub(super) async fn check_owners(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<(), ApiFailure> {
-    let (owner, namespace) = (wanted.as_owner(), &wanted.namespace);
-    for volume in wanted.ids().into_iter().flat_map(|id| wanted.claims(live, id).missing) {
+) -> Result<(), KubeError> {
+    let (owner, namespace) = (desired.as_owner(), &desired.namespace);
+    for volume in desired.ids().into_iter().flat_map(|id| desired.claims(live, id).missing) {
         api::get_owned::<PersistentVolumeClaim>(&ctx.client, &owner, namespace, &volume).await?;
     }
     Ok(())
@@ -40,61 +40,63 @@ pub(super) async fn apply(
     ctx: &Context,
     live: &Live,
     claims: Vec<PersistentVolumeClaim>,
-) -> Option<Refused> {
-    let claims: Vec<_> = claims.into_iter().map(|claim| as_seen(claim, live)).collect();
-    let mut refused = Vec::new();
+) -> Option<FailedClaim> {
+    let claims: Vec<_> = claims.into_iter().map(|claim| with_observed_uid(claim, live)).collect();
+    let mut rejected = Vec::new();
     for (claim, failure) in api::apply_each(&ctx.client, Cluster::MANAGER, &claims).await {
         let result = match live.claim(&claim.name_any()) {
-            Some(there) => volumes::correct(ctx, Cluster::MANAGER, there, claim, failure).await,
+            Some(existing) => {
+                volumes::correct(ctx, Cluster::MANAGER, existing, claim, failure).await
+            }
             None => Err(failure),
         };
         let is_missing = claim.uid().is_none();
-        refused.extend(result.err().map(|failure| Refused { failure, is_missing }));
+        rejected.extend(result.err().map(|failure| FailedClaim { failure, is_missing }));
     }
-    refused.into_iter().min_by_key(|refused| !refused.is_missing)
+    rejected.into_iter().min_by_key(|rejected| !rejected.is_missing)
 }
 
-/// Adds the claims that differ from their pool's storage settings to the verdict.
-pub(super) fn report(wanted: &Wanted, live: &Live, mut verdict: Verdict) -> Verdict {
-    for pool in wanted.pools.iter() {
+/// Adds the claims that differ from their pool's storage settings to the health status.
+pub(super) fn report(desired: &Desired, live: &Live, mut health: Health) -> Health {
+    for pool in desired.pools.iter() {
         for (index, storage) in pool.volumes.iter().enumerate() {
             let is_selected = |claim: &&PersistentVolumeClaim| {
                 node_id(*claim).is_some_and(|id| {
-                    wanted.members().get(id) == pool.member.as_ref()
-                        && wanted.volumes(id).get(index) == claim.metadata.name.as_ref()
+                    desired.members().get(id) == pool.member.as_ref()
+                        && desired.volumes(id).get(index) == claim.metadata.name.as_ref()
                 })
             };
             let claims: Vec<_> = live.claims.iter().filter(is_selected).cloned().collect();
-            verdict = volumes::report(&claims, storage, verdict);
+            health = volumes::report(&claims, storage, health);
         }
     }
-    verdict
+    health
 }
 
 /// Sets the observed UID, so that the apply cannot silently recreate a concurrently deleted claim.
-fn as_seen(mut claim: PersistentVolumeClaim, live: &Live) -> PersistentVolumeClaim {
+fn with_observed_uid(mut claim: PersistentVolumeClaim, live: &Live) -> PersistentVolumeClaim {
     claim.metadata.uid = live.claim(&claim.name_any()).and_then(ResourceExt::uid);
     claim
 }
 
-impl Refused {
-    /// Merges this failure into the overall verdict. A failed creation is reported immediately,
+impl FailedClaim {
+    /// Merges this failure into the overall status. A failed creation is reported immediately,
     /// since it blocks a broker. A failed update, such as a resize, is reported once everything
     /// else has converged.
-    pub(super) fn with(&self, rest: Verdict) -> Verdict {
+    pub(super) fn merge_into(&self, rest: Health) -> Health {
         let failure = self.failure.describe();
         let text = match &rest {
-            Verdict::Ready(..) => failure,
+            Health::Ready(..) => failure,
             _ if !self.is_missing => return rest,
             // Both problems require user action.
-            Verdict::Stalled(reason, text) => {
-                return Verdict::stalled(*reason, format!("{text}; {failure}"));
+            Health::Stalled(reason, text) => {
+                return Health::stalled(*reason, format!("{text}; {failure}"));
             }
-            Verdict::Working(_, text) => format!("{failure}; {text}"),
+            Health::Reconciling(_, text) => format!("{failure}; {text}"),
         };
-        match self.failure.is_refusal() {
-            true => Verdict::stalled(Reason::ApiError, text),
-            false => Verdict::working(Reason::ApiError, text),
+        match self.failure.is_rejection() {
+            true => Health::stalled(Reason::ApiError, text),
+            false => Health::reconciling(Reason::ApiError, text),
         }
     }
 }

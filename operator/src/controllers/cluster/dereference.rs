@@ -9,14 +9,14 @@ use kube::{Client, ResourceExt as _};
 use crate::clients::access;
 use crate::cluster_info::identity;
 use crate::cluster_info::members::{Member, broker_id};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::names::cluster as names;
 
 /// Maximum number of initial voters.
-const MAX_FIRST_VOTERS: i32 = 5;
+const MAX_INITIAL_VOTERS: i32 = 5;
 
 /// How long a pod may keep terminating after its grace period.
-const MAX_ENDING: SignedDuration = SignedDuration::from_mins(1);
+const MAX_TERMINATION: SignedDuration = SignedDuration::from_mins(1);
 
 /// A cluster's live state. Does not implement `Debug`, since it holds a private key.
 #[derive(Default)]
@@ -50,7 +50,7 @@ impl Live {
 }
 
 /// Reads the live state of an up-to-date Cluster object.
-pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Live, ApiFailure> {
+pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Live, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let labels = names::labels(&name).query();
     let identity_name = names::identity(&name);
@@ -75,10 +75,10 @@ pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Liv
     }
     let mut unlabelled = Vec::new();
     if sets.is_empty() {
-        let noted = identity::recorded(identity.as_ref());
+        let recorded = identity::recorded(identity.as_ref());
         // Check by name before concluding that nothing is left of the cluster.
-        for id in (0..MAX_FIRST_VOTERS).chain(noted.brokers) {
-            for volume in names::volumes(&name, id, noted.members.extra_volumes(id)) {
+        for id in (0..MAX_INITIAL_VOTERS).chain(recorded.brokers) {
+            for volume in names::volumes(&name, id, recorded.members.extra_volumes(id)) {
                 if claims.iter().any(|claim| claim.metadata.name.as_ref() == Some(&volume)) {
                     continue;
                 }
@@ -98,7 +98,7 @@ async fn claim(
     cluster: &str,
     namespace: &str,
     name: &str,
-) -> Result<Option<PersistentVolumeClaim>, ApiFailure> {
+) -> Result<Option<PersistentVolumeClaim>, KubeError> {
     let claim = api::get::<PersistentVolumeClaim>(client, namespace, name).await?;
     Ok(claim.filter(|claim| names::labels(cluster).owned_by(None).owns(claim)))
 }
@@ -129,10 +129,10 @@ pub(crate) fn leftover(object: &Cluster, live: &Live, now: Timestamp) -> Option<
             "{text}; if the node of its pod is permanently lost, delete the Node"
         ));
     }
-    let goes = |pod: &&Pod| {
+    let is_terminating = |pod: &&Pod| {
         let deleted = pod.metadata.deletion_timestamp.as_ref();
-        deleted.is_none_or(|deleted| now.duration_since(deleted.0) < MAX_ENDING)
+        deleted.is_none_or(|deleted| now.duration_since(deleted.0) < MAX_TERMINATION)
     };
-    let pod = live.pods.iter().find(goes)?;
+    let pod = live.pods.iter().find(is_terminating)?;
     Some(wait_for(format!("pod {}", pod.name_any())))
 }

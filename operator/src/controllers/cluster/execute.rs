@@ -7,141 +7,143 @@ use kube::ResourceExt as _;
 
 use super::dereference::Live;
 use super::plan::Action;
-use super::validate::Wanted;
+use super::validate::Desired;
 use super::{bootstrap, build};
-use crate::clients::safety::{Brokers, Done, Order, SafetyFailure, begin_limited};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::safety::{Brokers, Command, CommandResult, SafetyError, start_throttled};
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::EVICTING;
 use crate::names::cluster as names;
 use crate::reconciler::context::Context;
 use crate::reconciler::fail_point::Moment;
 use crate::reconciler::{
-    Reconciled as _, children, {self},
+    Reconcile as _, children, {self},
 };
 use crate::workload::is_being_evicted;
 
 /// Executes an action and returns the brokers' result. The outer error is from the API server.
-pub(crate) async fn perform(
+pub(crate) async fn execute(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     brokers: &impl Brokers,
     action: &Action,
-) -> Result<Result<Done, SafetyFailure>, ApiFailure> {
-    if !matches!(action, Action::Intend(_))
-        && let Err(why) = ctx.may_act(&wanted.namespace).await?
+) -> Result<Result<CommandResult, SafetyError>, KubeError> {
+    if !matches!(action, Action::RecordIntent(_))
+        && let Err(cause) = ctx.may_act(&desired.namespace).await?
     {
-        return Ok(Err(SafetyFailure::Refused(why)));
+        return Ok(Err(SafetyError::Rejected(cause)));
     }
     match action {
-        Action::Intend(_) => {}
+        Action::RecordIntent(_) => {}
         Action::Create(ids) => {
             for id in ids {
-                apply_set(ctx, wanted, *id).await?;
+                apply_set(ctx, desired, *id).await?;
             }
         }
-        Action::Replace(ids) => {
-            if let Some(pod) = evicted(ctx, wanted, ids).await? {
-                return Ok(Err(SafetyFailure::Refused(format!("pod {pod} is being evicted"))));
+        Action::Restart(ids) => {
+            if let Some(pod) = evicted(ctx, desired, ids).await? {
+                return Ok(Err(SafetyError::Rejected(format!("pod {pod} is being evicted"))));
             }
-            if let Some(claim) = deleted_since(ctx, wanted, live, ids).await? {
+            if let Some(claim) = deleted_since(ctx, desired, live, ids).await? {
                 let text = format!("PersistentVolumeClaim {claim} has just been deleted");
-                return Ok(Err(SafetyFailure::Refused(text)));
+                return Ok(Err(SafetyError::Rejected(text)));
             }
             for (nth, id) in ids.iter().enumerate() {
                 if nth > 0 {
                     ctx.fail_points.reach(action.name(), Moment::Within);
                 }
-                apply_set(ctx, wanted, *id).await?;
+                apply_set(ctx, desired, *id).await?;
             }
         }
-        Action::Order(order @ (Order::Spread | Order::Evacuate(_) | Order::Resize { .. })) => {
-            return Ok(begin_limited(brokers, wanted.bandwidth, order).await);
+        Action::Command(
+            command @ (Command::Spread | Command::Evacuate(_) | Command::Resize { .. }),
+        ) => {
+            return Ok(start_throttled(brokers, desired.bandwidth, command).await);
         }
-        Action::Order(order) => return Ok(brokers.order(order).await),
-        Action::Retire(id) => {
-            if let Err(failure) = unregister(ctx, wanted, brokers, *id).await? {
+        Action::Command(command) => return Ok(brokers.execute(command).await),
+        Action::Decommission(id) => {
+            if let Err(failure) = unregister(ctx, desired, brokers, *id).await? {
                 return Ok(Err(failure));
             }
             ctx.fail_points.reach(action.name(), Moment::Within);
-            if let Some(set) = live.set(&names::broker(&wanted.name, *id)) {
+            if let Some(set) = live.set(&names::broker(&desired.name, *id)) {
                 api::delete(&ctx.client, set).await?;
             }
         }
-        Action::Forget { id, delete_volume } => {
+        Action::CleanUp { id, delete_volume } => {
             // The broker may have registered again before stopping.
-            if let Err(failure) = unregister(ctx, wanted, brokers, *id).await? {
+            if let Err(failure) = unregister(ctx, desired, brokers, *id).await? {
                 return Ok(Err(failure));
             }
             ctx.fail_points.reach(action.name(), Moment::Within);
             if *delete_volume {
                 // Delete the same claims that were checked for remaining data.
-                for claim in wanted.claims(live, *id).present {
+                for claim in desired.claims(live, *id).present {
                     api::delete(&ctx.client, claim).await?;
                 }
             }
         }
-        Action::Empty { id, claim_uid, anew } => {
-            if *anew {
-                bootstrap::permit_again(ctx, wanted, live, *id).await?;
+        Action::DeleteVolume { id, claim_uid, rebootstrap } => {
+            if *rebootstrap {
+                bootstrap::allow_rebootstrap(ctx, desired, live, *id).await?;
             }
-            return empty(ctx, wanted, live, *id, claim_uid).await;
+            return delete_node_volumes(ctx, desired, live, *id, claim_uid).await;
         }
     }
-    Ok(Ok(Done::Done))
+    Ok(Ok(CommandResult::Done))
 }
 
 /// Unregisters a broker before a deletion. This can be slow, so it then rechecks that this operator
 /// may still act.
 async fn unregister(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     brokers: &impl Brokers,
     id: i32,
-) -> Result<Result<(), SafetyFailure>, ApiFailure> {
-    if let Err(failure) = brokers.order(&Order::Unregister(id)).await {
+) -> Result<Result<(), SafetyError>, KubeError> {
+    if let Err(failure) = brokers.execute(&Command::Unregister(id)).await {
         return Ok(Err(failure));
     }
-    Ok(ctx.may_act(&wanted.namespace).await?.map_err(SafetyFailure::Refused))
+    Ok(ctx.may_act(&desired.namespace).await?.map_err(SafetyError::Rejected))
 }
 
 /// Deletes a node's claims, then the pod that holds them, all with UID preconditions.
-async fn empty(
+async fn delete_node_volumes(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     id: i32,
     claim_uid: &str,
-) -> Result<Result<Done, SafetyFailure>, ApiFailure> {
-    let pod = live.pod(&names::pod(&wanted.name, id)).filter(|pod| !api::is_deleted(*pod));
+) -> Result<Result<CommandResult, SafetyError>, KubeError> {
+    let pod = live.pod(&names::pod(&desired.name, id)).filter(|pod| !api::is_deleted(*pod));
     if let Some(pod) = pod {
         // As for evictions, mark first and then check, so that concurrent disruptions cannot miss
         // each other.
         api::annotate(&ctx.client, pod, EVICTING, &Timestamp::now().to_string()).await?;
     }
-    if let Some(pod) = evicted(ctx, wanted, &[id]).await? {
-        return Ok(Err(SafetyFailure::Refused(format!("pod {pod} is being evicted"))));
+    if let Some(pod) = evicted(ctx, desired, &[id]).await? {
+        return Ok(Err(SafetyError::Rejected(format!("pod {pod} is being evicted"))));
     }
-    for claim in wanted.claims(live, id).to_delete(claim_uid) {
+    for claim in desired.claims(live, id).to_delete(claim_uid) {
         api::delete(&ctx.client, claim).await?;
     }
     ctx.fail_points.reach("empty", Moment::Within);
     if let Some(pod) = pod {
         api::delete(&ctx.client, pod).await?;
     }
-    Ok(Ok(Done::Done))
+    Ok(Ok(CommandResult::Done))
 }
 
 /// Returns any other broker whose eviction was granted since the pods were read.
 async fn evicted(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     ids: &[i32],
-) -> Result<Option<String>, ApiFailure> {
-    let labels = names::labels(&wanted.name).query();
-    let pods = api::list::<Pod>(&ctx.client, &wanted.namespace, &labels).await?;
-    let own: Vec<String> = ids.iter().map(|id| names::pod(&wanted.name, *id)).collect();
+) -> Result<Option<String>, KubeError> {
+    let labels = names::labels(&desired.name).query();
+    let pods = api::list::<Pod>(&ctx.client, &desired.namespace, &labels).await?;
+    let own: Vec<String> = ids.iter().map(|id| names::pod(&desired.name, *id)).collect();
     let now = Timestamp::now();
     let other =
         pods.iter().find(|pod| !own.contains(&pod.name_any()) && is_being_evicted(pod, now));
@@ -152,14 +154,14 @@ async fn evicted(
 /// its pod.
 async fn deleted_since(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     ids: &[i32],
-) -> Result<Option<String>, ApiFailure> {
-    for name in ids.iter().flat_map(|id| wanted.volumes(*id)) {
+) -> Result<Option<String>, KubeError> {
+    for name in ids.iter().flat_map(|id| desired.volumes(*id)) {
         let was_deleted = live.claim(&name).is_some_and(api::is_deleted);
         let claim =
-            api::get::<PersistentVolumeClaim>(&ctx.client, &wanted.namespace, &name).await?;
+            api::get::<PersistentVolumeClaim>(&ctx.client, &desired.namespace, &name).await?;
         if !was_deleted && claim.is_some_and(|claim| api::is_deleted(&claim)) {
             return Ok(Some(name));
         }
@@ -167,23 +169,28 @@ async fn deleted_since(
     Ok(None)
 }
 
-async fn apply_set(ctx: &Context, wanted: &Wanted, id: i32) -> Result<(), ApiFailure> {
-    let Some(set) = build::set(wanted, id) else { return Ok(()) };
+async fn apply_set(ctx: &Context, desired: &Desired, id: i32) -> Result<(), KubeError> {
+    let Some(set) = build::set(desired, id) else { return Ok(()) };
     children::apply_set(ctx, Cluster::MANAGER, &set).await.map(|_| ())
 }
 
-/// Publishes an Event for an action. Repeated orders and intents appear only in the status, except
-/// intents that need user action, since the next reconcile overwrites the status.
-pub(crate) async fn announce(object: &Cluster, ctx: &Context, action: &Action, said: &Verdict) {
+/// Publishes an Event for an action. Repeated commands and intents appear only in the status,
+/// except intents that need user action, since the next reconcile overwrites the status.
+pub(crate) async fn publish_event(
+    object: &Cluster,
+    ctx: &Context,
+    action: &Action,
+    progress: &Health,
+) {
     let is_routine = matches!(
         action,
-        Action::Intend(_)
-            | Action::Order(Order::Evacuate(_) | Order::Spread | Order::Resize { .. })
+        Action::RecordIntent(_)
+            | Action::Command(Command::Evacuate(_) | Command::Spread | Command::Resize { .. })
     );
-    if is_routine && !matches!(said, Verdict::Stalled(..)) {
+    if is_routine && !matches!(progress, Health::Stalled(..)) {
         tracing::debug!(cluster = object.name_any(), ?action, "one step");
     } else {
-        reconciler::publish(object, ctx, said).await;
+        reconciler::publish(object, ctx, progress).await;
     }
 }
 

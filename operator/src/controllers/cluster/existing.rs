@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::dereference::Live;
 use super::plan::assign_ids;
 use super::pools::Pools;
-use crate::cluster_info::defaults::{FEW, Habits};
-use crate::cluster_info::identity::{Identity, Noted};
+use crate::cluster_info::defaults::{DurabilityHistory, MIN_REPLICATED_BROKERS};
+use crate::cluster_info::identity::{Identity, Recorded};
 use crate::cluster_info::members::{Member, Members, broker_id, node_id};
 use crate::kubernetes::api;
 use crate::reconciler::volumes::has_volume;
@@ -20,25 +20,25 @@ pub(super) fn nodes(
     pools: &Pools,
     remove: &[i32],
     live: &Live,
-    noted: &Noted,
+    recorded: &Recorded,
 ) -> (Vec<i32>, Members) {
-    let known = known_ids(live, noted);
-    let in_use = ids_in_use(live, noted).chain(known.iter().copied());
-    let mut owners: BTreeMap<_, _> = in_use.map(|id| (id, member(id, live, noted))).collect();
+    let known = known_ids(live, recorded);
+    let in_use = ids_in_use(live, recorded).chain(known.iter().copied());
+    let mut owners: BTreeMap<_, _> = in_use.map(|id| (id, member(id, live, recorded))).collect();
     let sizes: Vec<_> = pools.iter().map(|pool| (pool.member.clone(), pool.replicas)).collect();
     let mut ids = assign_ids(&sizes, remove, &known, &mut owners);
-    let stranded: Vec<i32> = stranded(live, noted).filter(|id| !ids.contains(id)).collect();
+    let stranded: Vec<i32> = stranded(live, recorded).filter(|id| !ids.contains(id)).collect();
     ids.extend(stranded);
     ids.sort_unstable();
     (ids, owners.into_iter().filter_map(|(id, member)| Some((id, member?))).collect())
 }
 
 /// Returns the IDs that an object or an unfinished operation refers to.
-fn ids_in_use(live: &Live, noted: &Noted) -> impl Iterator<Item = i32> {
+fn ids_in_use(live: &Live, recorded: &Recorded) -> impl Iterator<Item = i32> {
     let mut ids = volume_ids(live);
     ids.extend(live.sets.iter().filter_map(broker_id));
     if !ids.is_empty() {
-        ids.extend(&noted.brokers);
+        ids.extend(&recorded.brokers);
     }
     ids.extend(live.pods.iter().filter_map(node_id));
     ids.extend(live.status.scaling.iter().flat_map(|it| it.adding.iter().chain(&it.removing)));
@@ -47,28 +47,28 @@ fn ids_in_use(live: &Live, noted: &Noted) -> impl Iterator<Item = i32> {
 
 /// Returns a node's pool according to the best available evidence. A claim without a pool label
 /// proves nothing, since it may have been restored manually.
-fn member(id: i32, live: &Live, noted: &Noted) -> Option<Member> {
+fn member(id: i32, live: &Live, recorded: &Recorded) -> Option<Member> {
     if let Some(set) = live.sets.iter().find(|set| broker_id(set) == Some(id)) {
         return Member::of(set);
     }
     let mut claims = live.claims.iter().filter(|claim| node_id(*claim) == Some(id));
-    claims.find_map(Member::of).or_else(|| noted.members.get(id).cloned())
+    claims.find_map(Member::of).or_else(|| recorded.members.get(id).cloned())
 }
 
 /// Returns the existing brokers according to the best available evidence.
-fn known_ids(live: &Live, noted: &Noted) -> Vec<i32> {
+fn known_ids(live: &Live, recorded: &Recorded) -> Vec<i32> {
     let (mut reported, volumes) = (reported_ids(live), volume_ids(live));
     if !reported.is_empty() {
         if live.status.brokers.is_empty() {
             // The Cluster may be partially recreated, with only some StatefulSets.
-            reported.extend(&noted.brokers);
+            reported.extend(&recorded.brokers);
         }
         Vec::from_iter(reported)
-    } else if volumes.is_empty() || noted.brokers.is_empty() {
+    } else if volumes.is_empty() || recorded.brokers.is_empty() {
         // Nothing is left, or an older release did not record the brokers.
         volumes
     } else {
-        noted.brokers.clone()
+        recorded.brokers.clone()
     }
 }
 
@@ -79,10 +79,10 @@ fn reported_ids(live: &Live) -> BTreeSet<i32> {
 }
 
 /// Returns brokers that were never removed but have only a volume.
-fn stranded(live: &Live, noted: &Noted) -> impl Iterator<Item = i32> {
+fn stranded(live: &Live, recorded: &Recorded) -> impl Iterator<Item = i32> {
     let (sets, volumes) = (set_ids(live), volume_ids(live));
     let removing = live.status.scaling.as_ref().map(|s| s.removing.as_slice()).unwrap_or_default();
-    noted
+    recorded
         .brokers
         .iter()
         .copied()
@@ -91,37 +91,41 @@ fn stranded(live: &Live, noted: &Noted) -> impl Iterator<Item = i32> {
 
 /// Returns the desired or existing brokers that have or had a volume. One that was never created,
 /// for example due to a quota, does not count as lost.
-pub(super) fn holders(wanted: &[i32], live: &Live, noted: &Noted) -> Vec<i32> {
-    let all: BTreeSet<i32> = wanted.iter().copied().chain(set_ids(live)).collect();
+pub(super) fn data_brokers(desired: &[i32], live: &Live, recorded: &Recorded) -> Vec<i32> {
+    let all: BTreeSet<i32> = desired.iter().copied().chain(set_ids(live)).collect();
     // There is no data before bootstrap, and older releases did not record brokers.
-    let is_known = noted.founded && !noted.brokers.is_empty();
+    let is_known = recorded.bootstrapped && !recorded.brokers.is_empty();
     let unbound = live.claims.iter().filter(|claim| !has_volume(claim));
     let unbound: Vec<i32> = unbound.filter_map(node_id).collect();
-    let mut volumes = ids_with_all_volumes(live, &noted.members);
+    let mut volumes = ids_with_all_volumes(live, &recorded.members);
     volumes.retain(|id| !unbound.contains(id));
-    let holds = |id: &i32| !is_known || volumes.contains(id) || noted.brokers.contains(id);
-    all.into_iter().filter(holds).collect()
+    let has_data = |id: &i32| !is_known || volumes.contains(id) || recorded.brokers.contains(id);
+    all.into_iter().filter(has_data).collect()
 }
 
 /// Returns the peak broker count, including departing brokers. The old and new brokers of a move
 /// between pools are not added up, so that the move does not change the replication defaults.
-pub(super) fn most(wanted: &[i32], live: &Live, members: &Members) -> usize {
+pub(super) fn peak_broker_count(desired: &[i32], live: &Live, members: &Members) -> usize {
     let removing = live.status.scaling.iter().flat_map(|scaling| scaling.removing.iter().copied());
-    let all: BTreeSet<i32> = wanted.iter().copied().chain(set_ids(live)).chain(removing).collect();
+    let all: BTreeSet<i32> = desired.iter().copied().chain(set_ids(live)).chain(removing).collect();
     let mut sizes = BTreeMap::new();
     for id in all.into_iter().filter(|id| !members.is_controller(*id)) {
         *sizes.entry(members.get(id).map(|member| &member.pool)).or_insert(0) += 1;
     }
-    sizes.into_values().fold(members.brokers_among(wanted).len(), usize::max)
+    sizes.into_values().fold(members.brokers_among(desired).len(), usize::max)
 }
 
 /// Returns the past durability settings, given the peak broker count. Assumes the worst for a
 /// growing cluster of unknown release. Recreating a missing StatefulSet is not growth.
-pub(super) fn habits(live: &Live, identity: Option<&Identity>, most: usize) -> Habits {
-    let noted = identity.map(|identity| identity.noted.clone()).unwrap_or_default();
-    let has_few = (1..FEW).contains(&reported_ids(live).len());
-    let grows = !noted.founded && has_few && most >= FEW;
-    Habits { is_replicated: noted.replicated, is_strict: noted.strict || grows }
+pub(super) fn history(
+    live: &Live,
+    identity: Option<&Identity>,
+    peak_broker_count: usize,
+) -> DurabilityHistory {
+    let recorded = identity.map(|identity| identity.recorded.clone()).unwrap_or_default();
+    let is_small = (1..MIN_REPLICATED_BROKERS).contains(&reported_ids(live).len());
+    let grows = !recorded.bootstrapped && is_small && peak_broker_count >= MIN_REPLICATED_BROKERS;
+    DurabilityHistory { is_replicated: recorded.replicated, is_strict: recorded.strict || grows }
 }
 
 pub(super) fn set_ids(live: &Live) -> Vec<i32> {
@@ -163,10 +167,10 @@ mod tests {
         .unwrap()
     }
 
-    fn ids(spec: Value, live: &Live, noted: &[i32]) -> Vec<i32> {
-        let noted = Noted { brokers: noted.into(), ..Noted::default() };
+    fn ids(spec: Value, live: &Live, recorded: &[i32]) -> Vec<i32> {
+        let recorded = Recorded { brokers: recorded.into(), ..Recorded::default() };
         let pools = Pools::of(&serde_json::from_value(json!({"brokers": spec})).unwrap());
-        nodes(&pools.unwrap(), &[], live, &noted).0
+        nodes(&pools.unwrap(), &[], live, &recorded).0
     }
 
     #[test]
@@ -207,9 +211,13 @@ mod tests {
         live.sets.pop();
         live.status.scaling = Some(crds::Scaling { removing: vec![2], ..Default::default() });
         assert_eq!(ids(json!({"replicas": 2}), &live, &[0, 1, 2]), [0, 1]);
-        let noted = Noted { founded: true, brokers: vec![0, 1, 2], ..Noted::default() };
+        let recorded =
+            Recorded { bootstrapped: true, brokers: vec![0, 1, 2], ..Recorded::default() };
         assert_eq!(
-            (most(&[0, 1], &live, &noted.members), holders(&[0, 1], &live, &noted)),
+            (
+                peak_broker_count(&[0, 1], &live, &recorded.members),
+                data_brokers(&[0, 1], &live, &recorded)
+            ),
             (3, vec![0, 1])
         );
     }
@@ -217,8 +225,8 @@ mod tests {
     #[test]
     fn never_created_volume_is_not_lost() {
         let live = Live { claims: [0, 3].iter().map(claim).collect(), ..Live::default() };
-        let noted = Noted { founded: true, brokers: vec![0, 1], ..Noted::default() };
-        assert_eq!(holders(&[0, 1, 2, 3], &live, &noted), [0, 1, 3]);
-        assert_eq!(holders(&[0, 1, 2, 3], &live, &Noted::default()), [0, 1, 2, 3]);
+        let recorded = Recorded { bootstrapped: true, brokers: vec![0, 1], ..Recorded::default() };
+        assert_eq!(data_brokers(&[0, 1, 2, 3], &live, &recorded), [0, 1, 3]);
+        assert_eq!(data_brokers(&[0, 1, 2, 3], &live, &Recorded::default()), [0, 1, 2, 3]);
     }
 }

@@ -8,10 +8,10 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::dereference::Live;
-use super::{POLL, RESYNC, status};
+use super::{POLL_INTERVAL, RESYNC_INTERVAL, status};
 use crate::cluster_info::members::POOL;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 use crate::reconciler::Outcome;
 use crate::reconciler::children::scale;
@@ -30,11 +30,15 @@ pub(super) async fn reconcile(
     object: &Cluster,
     ctx: &Context,
     live: &Live,
-) -> Result<Outcome<ClusterStatus>, ApiFailure> {
+) -> Result<Outcome<ClusterStatus>, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
-    if let Err(why) = ctx.may_act(&namespace).await? {
-        let verdict = Verdict::working(Reason::Applying, why);
-        return Ok(Outcome::Found { verdict, status: live.status.clone(), again: Some(POLL) });
+    if let Err(cause) = ctx.may_act(&namespace).await? {
+        let health = Health::reconciling(Reason::Applying, cause);
+        return Ok(Outcome::Reconciled {
+            health,
+            status: live.status.clone(),
+            requeue: Some(POLL_INTERVAL),
+        });
     }
     for labels in [
         crate::names::console::labels(&name),
@@ -47,24 +51,30 @@ pub(super) async fn reconcile(
             scale(&ctx.client, set, 0).await?;
         }
     }
-    let (verdict, again) = if live.pods.is_empty() {
-        (Verdict::ready("hibernated; set spec.hibernate to false to start the brokers"), RESYNC)
+    let (health, requeue) = if live.pods.is_empty() {
+        (
+            Health::ready("hibernated; set spec.hibernate to false to start the brokers"),
+            RESYNC_INTERVAL,
+        )
     } else {
-        (Verdict::working(Reason::Applying, "hibernating: the brokers are stopping"), POLL)
+        (
+            Health::reconciling(Reason::Applying, "hibernating: the brokers are stopping"),
+            POLL_INTERVAL,
+        )
     };
-    Ok(Outcome::Found { verdict, status: stopped(live), again: Some(again) })
+    Ok(Outcome::Reconciled { health, status: stopped(live), requeue: Some(requeue) })
 }
 
 /// Amends the outcome of an ordinary reconcile that ran because the brokers could not stop yet.
 pub(super) fn report_delay(outcome: &mut Outcome<ClusterStatus>) {
-    let Outcome::Found { verdict, again, .. } = outcome else { return };
-    let text = format!("hibernation waits: {}", verdict.message());
-    *verdict = match *verdict {
-        Verdict::Ready(..) => Verdict::working(Reason::Applying, text),
-        Verdict::Working(reason, _) => Verdict::working(reason, text),
-        Verdict::Stalled(reason, _) => Verdict::stalled(reason, text),
+    let Outcome::Reconciled { health, requeue, .. } = outcome else { return };
+    let text = format!("hibernation waits: {}", health.message());
+    *health = match *health {
+        Health::Ready(..) => Health::reconciling(Reason::Applying, text),
+        Health::Reconciling(reason, _) => Health::reconciling(reason, text),
+        Health::Stalled(reason, _) => Health::stalled(reason, text),
     };
-    *again = Some(again.map_or(POLL, |again| again.min(POLL)));
+    *requeue = Some(requeue.map_or(POLL_INTERVAL, |requeue| requeue.min(POLL_INTERVAL)));
 }
 
 /// Returns the last status, with every component marked as stopped.

@@ -13,7 +13,7 @@ use k8s_openapi::api::core::v1::{
 use super::dereference::Live;
 use super::existing::set_ids;
 use super::node_claims::NodeClaims;
-use crate::cluster_info::identity::{FOUNDED, Identity, voters_of};
+use crate::cluster_info::identity::{BOOTSTRAPPED, Identity, voters_of};
 use crate::cluster_info::members::Members;
 use crate::kubernetes::api;
 use crate::names::cluster as names;
@@ -23,38 +23,38 @@ const JOIN_ONLY: &str = "VLTAVA_JOIN_ONLY";
 
 /// Builds the variable. Containers resolve it at startup, so changing it causes no restart.
 pub(super) fn variable(cluster: &str) -> EnvVar {
-    let founded = ConfigMapKeySelector {
+    let bootstrapped = ConfigMapKeySelector {
         name: names::identity(cluster),
-        key: FOUNDED.to_owned(),
+        key: BOOTSTRAPPED.to_owned(),
         optional: Some(true),
     };
-    let source = EnvVarSource { config_map_key_ref: Some(founded), ..Default::default() };
+    let source = EnvVarSource { config_map_key_ref: Some(bootstrapped), ..Default::default() };
     EnvVar { name: JOIN_ONLY.to_owned(), value_from: Some(source), ..Default::default() }
 }
 
 /// Returns whether broker `id` would join, based on its pod or else its StatefulSet.
 pub(super) fn joins(id: i32, pod: Option<&Pod>, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
-    let is_seen = |set: &StatefulSet| {
+    let is_observed = |set: &StatefulSet| {
         let seen = set.status.as_ref().and_then(|status| status.observed_generation);
         seen.is_some() && seen == set.metadata.generation
     };
     // The next pod's template is at least as new as the current pod's.
-    let next_is_of_this = match pod {
-        Some(pod) => pod.spec.as_ref().is_some_and(|spec| asks(spec, id)),
-        None => is_seen(set),
+    let next_pod_joins = match pod {
+        Some(pod) => pod.spec.as_ref().is_some_and(|spec| is_join_only(spec, id)),
+        None => is_observed(set),
     };
-    next_is_of_this && template.is_some_and(|spec| asks(spec, id))
+    next_pod_joins && template.is_some_and(|spec| is_join_only(spec, id))
 }
 
-fn asks(spec: &PodSpec, id: i32) -> bool {
-    let is_told = |container: &Container| {
+fn is_join_only(spec: &PodSpec, id: i32) -> bool {
+    let has_variable = |container: &Container| {
         container.env.iter().flatten().any(|variable| variable.name == JOIN_ONLY)
     };
-    let looks_for_others = |container: &Container| {
+    let has_other_voters = |container: &Container| {
         container.args.as_deref().and_then(voters_of).is_some_and(|voters| voters != [id])
     };
-    spec.containers.first().is_some_and(|broker| is_told(broker) && looks_for_others(broker))
+    spec.containers.first().is_some_and(|broker| has_variable(broker) && has_other_voters(broker))
 }
 
 /// Returns brokers whose missing volumes must not be recreated yet. Each needs a recorded
@@ -65,11 +65,14 @@ pub(super) fn withheld(
     identity: Option<&Identity>,
     members: &Members,
 ) -> Vec<i32> {
-    let Some(noted) = identity.map(|identity| &identity.noted).filter(|noted| noted.founded) else {
+    let Some(recorded) =
+        identity.map(|identity| &identity.recorded).filter(|recorded| recorded.bootstrapped)
+    else {
         return Vec::new();
     };
     // Older releases recorded no brokers and created a volume for every StatefulSet.
-    let had_volumes = if noted.brokers.is_empty() { set_ids(live) } else { noted.brokers.clone() };
+    let had_volumes =
+        if recorded.brokers.is_empty() { set_ids(live) } else { recorded.brokers.clone() };
     let is_withheld = |id: &i32| {
         let claims = NodeClaims::of(cluster, live, members, *id);
         !claims.missing.is_empty() && (claims.has_old() || !is_replaced(cluster, live, *id))

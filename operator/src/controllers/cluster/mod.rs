@@ -42,42 +42,42 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use self::dereference::Live;
-use self::plan::{Action, Answers, Step};
-pub(crate) use self::preview::foresee;
-use self::security::{Certificates, Protected};
-use self::validate::Wanted;
+use self::plan::{Action, Responses, Step};
+pub(crate) use self::preview::preview;
+use self::security::{Certificates, SecuredCluster};
+use self::validate::Desired;
 use crate::clients::access;
 use crate::clients::safety::Brokers;
 use crate::cluster_info::members::broker_id;
 use crate::controllers::user;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 use crate::reconciler::context::Context;
-use crate::reconciler::diagnosis::{self, Suspect};
+use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::fail_point::Moment;
 use crate::reconciler::{Outcome, reconciled, stuck_pods, volumes};
 
 reconciled!(Cluster, ClusterStatus, cluster, while_paused = label_pods);
 
 /// Resync interval for ready clusters, since unreachable brokers cause no event.
-const RESYNC: Duration = Duration::from_secs(60);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(60);
 /// Poll interval during changes. StatefulSet events usually arrive sooner.
-const POLL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Requeue delay after recording an intent.
-const SOON: Duration = Duration::from_millis(50);
+const IMMEDIATE_REQUEUE: Duration = Duration::from_millis(50);
 /// Maximum queries and failed steps per reconcile, plus two per broker and one per departing
 /// broker. The plan needs twelve.
-const MAX_QUESTIONS: usize = 16;
+const MAX_QUERIES: usize = 16;
 
-async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatus>, ApiFailure> {
-    let (name, namespace) = (seen.name_any(), seen.namespace().unwrap_or_default());
+async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatus>, KubeError> {
+    let (name, namespace) = (cached.name_any(), cached.namespace().unwrap_or_default());
     // Bypass the cache, which can lag by minutes and miss a reverted edit.
     let object = api::get::<Cluster>(&ctx.client, &namespace, &name).await?;
     let Some(object) = object.filter(|object| !api::is_deleted(object)) else {
         ctx.kafka.forget(&names::bootstrap(&name, &namespace));
         ctx.metrics.forget_certificates(&namespace, &name);
-        return Ok(Outcome::Gone);
+        return Ok(Outcome::Deleted);
     };
     let live = dereference::dereference(&object, &ctx.client).await?;
     if object.spec.hibernate && hibernation::may_stop(&live) {
@@ -92,7 +92,7 @@ async fn reconcile(seen: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatu
 }
 
 /// Gives restarted brokers their zone, for which they would otherwise wait.
-async fn label_pods(object: &Cluster, ctx: &Context) -> Result<(), ApiFailure> {
+async fn label_pods(object: &Cluster, ctx: &Context) -> Result<(), KubeError> {
     apply::copy_zones(ctx, &dereference::dereference(object, &ctx.client).await?).await;
     Ok(())
 }
@@ -101,134 +101,144 @@ async fn reconcile_brokers(
     object: &Cluster,
     ctx: &Context,
     mut live: Live,
-) -> Result<Outcome<ClusterStatus>, ApiFailure> {
+) -> Result<Outcome<ClusterStatus>, KubeError> {
     if let Some(text) = dereference::leftover(object, &live, Timestamp::now()) {
-        let verdict = Verdict::working(Reason::Applying, text);
-        return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
+        let health = Health::reconciling(Reason::Applying, text);
+        return Ok(Outcome::Reconciled {
+            health,
+            status: live.status,
+            requeue: Some(POLL_INTERVAL),
+        });
     }
     apply::repair_replicas(ctx, object, &live).await;
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
-    let wanted = validate::validate(object, &live, &ctx.config.image, &random_id);
-    let mut wanted = match wanted.and_then(|wanted| security::check_upgrade(wanted, &live)) {
-        Ok(wanted) => wanted,
-        Err(verdict) => return held_back(object, ctx, &live, verdict).await,
+    let desired = validate::validate(object, &live, &ctx.config.image, &random_id);
+    let mut desired = match desired.and_then(|desired| security::check_upgrade(desired, &live)) {
+        Ok(desired) => desired,
+        Err(health) => return blocked(object, ctx, &live, health).await,
     };
     let (check, image) = (ctx.check_broker_config, &ctx.config.image);
-    if let Some(verdict) = preflight::config(&ctx.client, check, image, (&wanted, &live)).await? {
-        return held_back(object, ctx, &live, verdict).await;
+    if let Some(health) = preflight::config(&ctx.client, check, image, (&desired, &live)).await? {
+        return blocked(object, ctx, &live, health).await;
     }
-    claims::check_owners(ctx, &wanted, &live).await?;
+    claims::check_owners(ctx, &desired, &live).await?;
     // Do this first, since new brokers wait for it.
     apply::copy_zones(ctx, &live).await;
-    apply::repair_sets(ctx, &wanted, &live).await;
-    let identity = apply::write_identity(ctx, &wanted, &live).await?;
+    apply::repair_sets(ctx, &desired, &live).await;
+    let identity = apply::write_identity(ctx, &desired, &live).await?;
     live.identity = identity.or(live.identity);
-    let identity = dynamic_config::write(ctx, &live, &wanted.run_time).await?;
+    let identity = dynamic_config::write(ctx, &live, &desired.dynamic_config).await?;
     live.identity = identity.or(live.identity);
-    let exposure = security::expose(ctx, &mut wanted, &live).await;
-    let certificates = security::keep_certificates(ctx, &Protected::of(&wanted), &live).await?;
-    if let Some(verdict) = certificates.problem.clone().filter(|_| certificates.are_missing) {
-        return Ok(Outcome::Found { verdict, status: live.status, again: Some(POLL) });
+    let exposure = security::expose(ctx, &mut desired, &live).await;
+    let certificates =
+        security::reconcile_certificates(ctx, &SecuredCluster::of(&desired), &live).await?;
+    if let Some(health) = certificates.problem.clone().filter(|_| certificates.are_missing) {
+        return Ok(Outcome::Reconciled {
+            health,
+            status: live.status,
+            requeue: Some(POLL_INTERVAL),
+        });
     }
-    let remark = certificates.problem.clone().or(exposure);
-    run_brokers(object, ctx, (&wanted, &live), &certificates, remark).await
+    let warning = certificates.problem.clone().or(exposure);
+    converge_brokers(object, ctx, (&desired, &live), &certificates, warning).await
 }
 
 /// Finishes a reconcile that cannot apply the spec, keeping the brokers running.
-async fn held_back(
+async fn blocked(
     object: &Cluster,
     ctx: &Context,
     live: &Live,
-    verdict: Verdict,
-) -> Result<Outcome<ClusterStatus>, ApiFailure> {
+    health: Health,
+) -> Result<Outcome<ClusterStatus>, KubeError> {
     // Restarted brokers still need their zone.
     apply::copy_zones(ctx, live).await;
-    let (mut status, mut again) = (live.status.clone(), RESYNC);
+    let (mut status, mut requeue) = (live.status.clone(), RESYNC_INTERVAL);
     status::refresh_readiness(&mut status, live);
-    if let Some(cluster) = Protected::as_it_runs(object, live) {
-        let certificates = security::keep_certificates(ctx, &cluster, live).await?;
-        if let Some(shown) = &mut status.security {
-            shown.authority = security::authority_status(&cluster.name, &certificates);
+    if let Some(cluster) = SecuredCluster::from_live(object, live) {
+        let certificates = security::reconcile_certificates(ctx, &cluster, live).await?;
+        if let Some(reported) = &mut status.security {
+            reported.authority = security::authority_status(&cluster.name, &certificates);
         }
-        if certificates.is_busy {
-            again = POLL;
+        if certificates.needs_requeue {
+            requeue = POLL_INTERVAL;
         }
     }
-    Ok(Outcome::Found { verdict, status, again: Some(again) })
+    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
 }
 
-/// Continues the reconcile once certificates exist. `remark` replaces the ready verdict.
-async fn run_brokers(
+/// Continues the reconcile once certificates exist. `warning` replaces the ready status.
+async fn converge_brokers(
     object: &Cluster,
     ctx: &Context,
-    (wanted, live): (&Wanted, &Live),
+    (desired, live): (&Desired, &Live),
     certificates: &Certificates,
-    remark: Option<Verdict>,
-) -> Result<Outcome<ClusterStatus>, ApiFailure> {
-    let refused = apply::apply(ctx, live, build::build(wanted)).await?;
-    stuck_pods::delete(ctx, &wanted.namespace, &with_volumes(wanted, live), &live.pods).await?;
-    preflight::clean_up(ctx, wanted, live).await?;
+    warning: Option<Health>,
+) -> Result<Outcome<ClusterStatus>, KubeError> {
+    let rejected = apply::apply(ctx, live, build::build(desired)).await?;
+    stuck_pods::delete(ctx, &desired.namespace, &with_volumes(desired, live), &live.pods).await?;
+    preflight::clean_up(ctx, desired, live).await?;
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
     let (cluster, authority) =
-        ((&*wanted.name, &*wanted.namespace), certificates.authority.as_ref());
+        ((&*desired.name, &*desired.namespace), certificates.authority.as_ref());
     // Do not use the identity ConfigMap, which is absent until a legacy broker reports the cluster
     // ID.
-    let login = (authority, wanted.security.stage.is_tls());
+    let login = (authority, desired.security.stage.is_tls());
     let brokers = access::brokers((&ctx.http, &ctx.kafka), cluster, parts, login);
-    throttle::lift(ctx, wanted, live, &brokers).await?;
-    let (change, has_advanced) = security::advance(ctx, (wanted, live), certificates).await?;
-    let pass = if has_advanced {
+    throttle::remove(ctx, desired, live, &brokers).await?;
+    let (change, has_advanced) = security::advance(ctx, (desired, live), certificates).await?;
+    let step_result = if has_advanced {
         let scaling = live.status.scaling.clone().unwrap_or_default();
-        Pass { scaling, verdict: change.clone(), proceed: true, note: None }
+        StepResult { scaling, health: change.clone(), requeue_now: true, note: None }
     } else {
-        step(object, ctx, wanted, live, &brokers).await?
+        step(object, ctx, desired, live, &brokers).await?
     };
-    let mut status = status::observe(wanted, live);
-    security::add_to_status(&mut status, (wanted, live), certificates);
-    status.scaling = (pass.scaling != Scaling::default()).then_some(pass.scaling);
+    let mut status = status::observe(desired, live);
+    security::add_to_status(&mut status, (desired, live), certificates);
+    status.scaling = (step_result.scaling != Scaling::default()).then_some(step_result.scaling);
     status.version.clone_from(&live.status.version);
-    status.available_image = version::available(wanted, &ctx.config.image);
-    let configs = dynamic_config::apply(ctx, (wanted, live), pass.verdict.is_none()).await?;
-    let verdict = match pass.verdict.or(change).or(remark) {
-        Some(verdict) => verdict,
-        None => verdict_without_step(ctx, wanted, &mut status, pass.note, configs).await,
+    status.available_image = version::available(desired, &ctx.config.image);
+    let configs = dynamic_config::apply(ctx, (desired, live), step_result.health.is_none()).await?;
+    let health = match step_result.health.or(change).or(warning) {
+        Some(health) => health,
+        None => converged_health(ctx, desired, &mut status, step_result.note, configs).await,
     };
-    let verdict = revoke_deleted_users(object, ctx, wanted, verdict).await;
-    let suspect = wanted.ids().into_iter().find_map(|id| suspect(wanted, live, id));
-    let verdict = diagnosis::explain(ctx, &wanted.namespace, suspect, verdict).await;
-    let verdict = match refused {
-        Some(claim) => claim.with(verdict),
-        None => verdict,
+    let health = revoke_deleted_users(object, ctx, desired, health).await;
+    let event_source = desired.ids().into_iter().find_map(|id| event_source(desired, live, id));
+    let health = diagnosis::explain(ctx, &desired.namespace, event_source, health).await;
+    let health = match rejected {
+        Some(claim) => claim.merge_into(health),
+        None => health,
     };
-    let verdict = claims::report(wanted, live, verdict);
-    let again = match &verdict {
-        Verdict::Ready(..) if !certificates.is_busy => RESYNC,
-        _ if pass.proceed => SOON,
-        _ => POLL,
+    let health = claims::report(desired, live, health);
+    let requeue = match &health {
+        Health::Ready(..) if !certificates.needs_requeue => RESYNC_INTERVAL,
+        _ if step_result.requeue_now => IMMEDIATE_REQUEUE,
+        _ => POLL_INTERVAL,
     };
-    Ok(Outcome::Found { verdict, status, again: Some(again) })
+    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
 }
 
-/// Returns the verdict when the brokers match the spec, given the result of dynamic config updates.
-async fn verdict_without_step(
+/// Returns the health status when the brokers match the spec, given the result of dynamic config
+/// updates.
+async fn converged_health(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     status: &mut ClusterStatus,
     note: Option<String>,
-    configs: Option<Verdict>,
-) -> Verdict {
-    let verdict = status::serves(ctx, wanted, status).await;
-    if !matches!(verdict, Verdict::Ready(..)) {
-        return verdict;
+    configs: Option<Health>,
+) -> Health {
+    let health = status::serves(ctx, desired, status).await;
+    if !matches!(health, Health::Ready(..)) {
+        return health;
     }
-    status.version = version::reported(ctx, wanted).await.or(status.version.take());
+    status.version = version::reported(ctx, desired).await.or(status.version.take());
     let overridden = match configs {
-        Some(Verdict::Ready(_, text)) => Some(text),
+        Some(Health::Ready(_, text)) => Some(text),
         Some(unready) => return unready,
         None => None,
     };
-    let notes = [version::advice(status), note, overridden, wanted.security.ignored_request()];
-    notes.into_iter().fold(verdict, |verdict, note| status::noting(note, verdict))
+    let notes = [version::advice(status), note, overridden, desired.security.ignored_request()];
+    notes.into_iter().fold(health, |health, note| status::with_note(note, health))
 }
 
 /// Revokes principals whose Users are gone, unless the brokers are starting or changing. The
@@ -236,115 +246,124 @@ async fn verdict_without_step(
 async fn revoke_deleted_users(
     object: &Cluster,
     ctx: &Context,
-    wanted: &Wanted,
-    verdict: Verdict,
-) -> Verdict {
-    let is_ready = matches!(verdict, Verdict::Ready(..));
-    let is_at_rest = is_ready || (matches!(verdict, Verdict::Stalled(..)) && wanted.noted.founded);
-    if !is_at_rest || !wanted.security.stage.is_tls() {
-        return verdict;
+    desired: &Desired,
+    health: Health,
+) -> Health {
+    let is_ready = matches!(health, Health::Ready(..));
+    let is_at_rest =
+        is_ready || (matches!(health, Health::Stalled(..)) && desired.recorded.bootstrapped);
+    if !is_at_rest || !desired.security.stage.is_tls() {
+        return health;
     }
     match user::revoke_orphans(object, ctx).await {
         Err(failure) if is_ready => {
-            Verdict::working(Reason::Applying, format!("checking for deleted Users: {failure}"))
+            Health::reconciling(Reason::Applying, format!("checking for deleted Users: {failure}"))
         }
-        _ => verdict,
+        _ => health,
     }
 }
 
 /// Returns the StatefulSets whose pods can be deleted without releasing a terminating claim.
-fn with_volumes<'a>(wanted: &Wanted, live: &'a Live) -> Vec<&'a StatefulSet> {
+fn with_volumes<'a>(desired: &Desired, live: &'a Live) -> Vec<&'a StatefulSet> {
     let has_volume = |id| {
-        let claims = wanted.claims(live, id);
+        let claims = desired.claims(live, id);
         claims.missing.is_empty() && !claims.present.into_iter().any(api::is_deleted)
     };
     live.sets.iter().filter(|set| broker_id(set).is_some_and(has_volume)).collect()
 }
 
 /// Returns the object whose Events may explain a missing broker.
-fn suspect(wanted: &Wanted, live: &Live, id: i32) -> Option<Suspect> {
-    let (cluster, claims) = (&wanted.name, wanted.claims(live, id));
+fn event_source(desired: &Desired, live: &Live, id: i32) -> Option<EventSource> {
+    let (cluster, claims) = (&desired.name, desired.claims(live, id));
     let set = names::broker(cluster, id);
     live.set(&set)?;
     let unbound = claims.present.into_iter().find(|claim| !volumes::has_volume(claim));
     let claim = unbound.map_or_else(|| names::volume(cluster, id), |claim| claim.name_any());
-    Suspect::of(live.pod(&names::pod(cluster, id)), &set, &claim)
+    EventSource::of(live.pod(&names::pod(cluster, id)), &set, &claim)
 }
 
 #[derive(Default)]
-struct Pass {
+struct StepResult {
     scaling: Scaling,
     /// `None` if the brokers match the spec and only the serving check remains.
-    verdict: Option<Verdict>,
+    health: Option<Health>,
     /// An additional message for the ready status.
     note: Option<String>,
     /// Whether to requeue immediately.
-    proceed: bool,
+    requeue_now: bool,
 }
 
 /// Executes the next step of a rolling update or scaling operation.
 async fn step(
     object: &Cluster,
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     brokers: &impl Brokers,
-) -> Result<Pass, ApiFailure> {
-    let situation = observe::situation(wanted, live, Timestamp::now());
-    let mut answers = Answers::default();
-    let changes_pools = !wanted.members().is_empty() && !situation.scaling.adding.is_empty();
-    let brokers_asked_about = 2 * situation.brokers.len() + situation.scaling.removing.len();
-    for _ in 0..MAX_QUESTIONS + brokers_asked_about {
-        let step = plan::next(&situation, &answers);
-        let step = bootstrap::beside_no_old_volume(step, wanted, live);
-        let step = wanted.security.addresses.before_moving(step, changes_pools);
-        if let Step::Ask(question) = step {
-            let answer = brokers.ask(&question).await;
-            answers.learn(question, answer);
+) -> Result<StepResult, KubeError> {
+    let observed = observe::observed(desired, live, Timestamp::now());
+    let mut responses = Responses::default();
+    let changes_pools = !desired.members().is_empty() && !observed.scaling.adding.is_empty();
+    let broker_queries = 2 * observed.brokers.len() + observed.scaling.removing.len();
+    for _ in 0..MAX_QUERIES + broker_queries {
+        let step = plan::next(&observed, &responses);
+        let step = bootstrap::block_if_old_volumes(step, desired, live);
+        let step = desired.security.addresses.before_moving(step, changes_pools);
+        if let Step::Query(query) = step {
+            let response = brokers.query(&query).await;
+            responses.insert(query, response);
             continue;
         }
-        let is_first = bootstrap::note(ctx, (wanted, live), brokers, &answers, &step).await?;
-        let (action, said) = match step {
-            Step::Ask(_) => continue,
-            Step::Do(_, said) if is_first => {
+        let is_first =
+            bootstrap::record_quorum(ctx, (desired, live), brokers, &responses, &step).await?;
+        let (action, progress) = match step {
+            Step::Query(_) => continue,
+            Step::Execute(_, progress) if is_first => {
                 // The other responses could not be checked against the recorded state.
-                let scaling = situation.scaling;
-                return Ok(Pass { scaling, verdict: Some(said), proceed: true, note: None });
+                let scaling = observed.scaling;
+                return Ok(StepResult {
+                    scaling,
+                    health: Some(progress),
+                    requeue_now: true,
+                    note: None,
+                });
             }
-            Step::Do(action, said) => (action, said),
-            Step::Wait(verdict) => {
-                let scaling = situation.scaling;
-                return Ok(Pass { scaling, verdict: Some(verdict), ..Pass::default() });
+            Step::Execute(action, progress) => (action, progress),
+            Step::Wait(health) => {
+                let scaling = observed.scaling;
+                return Ok(StepResult { scaling, health: Some(health), ..StepResult::default() });
             }
-            Step::Settled => return Ok(Pass { note: answers.shortcomings(), ..Pass::default() }),
+            Step::Converged => {
+                return Ok(StepResult { note: responses.warnings(), ..StepResult::default() });
+            }
         };
-        if let Action::Replace(ids) = &action
-            && let Some(verdict) = preflight::pods(object, ctx, (wanted, live), ids).await?
+        if let Action::Restart(ids) = &action
+            && let Some(health) = preflight::pods(object, ctx, (desired, live), ids).await?
         {
-            return Ok(Pass {
-                scaling: situation.scaling,
-                verdict: Some(verdict),
-                ..Pass::default()
+            return Ok(StepResult {
+                scaling: observed.scaling,
+                health: Some(health),
+                ..StepResult::default()
             });
         }
         ctx.fail_points.reach(action.name(), Moment::Before);
-        let result = execute::perform(ctx, wanted, live, brokers, &action).await?;
+        let result = execute::execute(ctx, desired, live, brokers, &action).await?;
         if result.is_ok() {
             ctx.fail_points.reach(action.name(), Moment::After);
         }
-        if let Some(failure) = plan::spared(&action, &result) {
-            tracing::warn!(cluster = wanted.name, ?action, %failure, "a step failed; continuing without it");
-            answers.learn_spared(&action, failure);
+        if let Some(failure) = plan::optional_failure(&action, &result) {
+            tracing::warn!(cluster = desired.name, ?action, %failure, "a step failed; continuing without it");
+            responses.record_failure(&action, failure);
             continue;
         }
         if result.is_ok() {
-            execute::announce(object, ctx, &action, &said).await;
+            execute::publish_event(object, ctx, &action, &progress).await;
         }
-        let proceed = matches!(action, Action::Intend(_));
-        let (scaling, verdict) =
-            plan::outcome(&situation, &action, said, &result, Timestamp::now());
-        return Ok(Pass { scaling, verdict: Some(verdict), proceed, note: None });
+        let requeue_now = matches!(action, Action::RecordIntent(_));
+        let (scaling, health) =
+            plan::outcome(&observed, &action, progress, &result, Timestamp::now());
+        return Ok(StepResult { scaling, health: Some(health), requeue_now, note: None });
     }
-    let verdict = Some(plan::too_many_questions());
-    Ok(Pass { scaling: situation.scaling, verdict, ..Pass::default() })
+    let health = Some(plan::too_many_queries());
+    Ok(StepResult { scaling: observed.scaling, health, ..StepResult::default() })
 }

@@ -113,8 +113,8 @@ mod tests {
             assert_eq!((volume.uid.as_str(), volume.deleted), ("a", false));
             (volume.lost.is_some(), volume.request)
         };
-        assert_eq!(volume("true", "Bound"), (false, Some(Request::Safely)));
-        assert_eq!(volume("force", "Lost"), (true, Some(Request::Anyway)));
+        assert_eq!(volume("true", "Bound"), (false, Some(Request::Safe)));
+        assert_eq!(volume("force", "Lost"), (true, Some(Request::Force)));
         assert_eq!(volume("yes", "Lost"), (true, None));
         assert_eq!(volume("false", "Pending"), (false, None));
     }
@@ -123,20 +123,20 @@ mod tests {
     fn state_of_any_claim_applies_to_the_node() {
         let claims = [claim("a", "true", "Bound"), claim("b", "force", "Lost")];
         let volume = complete(&claims).volume(false).unwrap();
-        assert_eq!((volume.uid.as_str(), volume.request), ("a,b", Some(Request::Anyway)));
+        assert_eq!((volume.uid.as_str(), volume.request), ("a,b", Some(Request::Force)));
         assert_eq!((volume.claim.as_str(), volume.lost.as_deref()), ("claim-b", Some("claim-b")));
     }
 
     #[test]
     fn interrupted_replacement_keeps_request_and_uid() {
         let claims = [claim("a", "true", "Bound"), claim("b", "", "Bound")];
-        let order = complete(&claims).to_delete("a,b");
-        assert_eq!(Vec::from_iter(order.iter().map(|it| it.name_any())), ["claim-b", "claim-a"]);
+        let command = complete(&claims).to_delete("a,b");
+        assert_eq!(Vec::from_iter(command.iter().map(|it| it.name_any())), ["claim-b", "claim-a"]);
         let missing = vec!["claim-b".to_owned()];
         let rest = NodeClaims { missing, replaced: Some("a,b"), ..complete(&claims[..1]) };
         assert!(rest.has_old());
         let volume = rest.volume(true).unwrap();
-        assert_eq!((volume.uid.as_str(), volume.request), ("a,b", Some(Request::Safely)));
+        assert_eq!((volume.uid.as_str(), volume.request), ("a,b", Some(Request::Safe)));
 
         let new = [claim("c", "", "Bound")];
         let recreating = NodeClaims { present: new.iter().collect(), ..rest };

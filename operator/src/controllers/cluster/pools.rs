@@ -9,7 +9,7 @@ use crds::{Reason, Resources, Storage};
 use serde_json::{Map, Value};
 
 use crate::cluster_info::members::Member;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::workload::PodExtras;
 
 /// A pool's settings, with defaults applied.
@@ -33,7 +33,7 @@ pub(crate) struct Pools {
 }
 
 impl Pools {
-    pub(super) fn of(spec: &ClusterSpec) -> Result<Self, Verdict> {
+    pub(super) fn of(spec: &ClusterSpec) -> Result<Self, Health> {
         if spec.broker_count() < 1 {
             return Err(invalid(
                 "spec.brokers.replicas is less than 1: a cluster needs at least one broker, there \
@@ -62,7 +62,7 @@ impl Pools {
     }
 }
 
-fn named(spec: &ClusterSpec, index: usize, pool: &Pool) -> Result<PoolSettings, Verdict> {
+fn named(spec: &ClusterSpec, index: usize, pool: &Pool) -> Result<PoolSettings, Health> {
     let path = format!("spec.pools[{index}]");
     let extra_volumes = u8::try_from(pool.extra_volumes.len())
         .map_err(|_| invalid(format!("{path}.extraVolumes has too many items")))?;
@@ -96,6 +96,6 @@ fn overlay(
     serde_json::from_value(Value::Object(fields))
 }
 
-fn invalid(text: impl Into<String>) -> Verdict {
-    Verdict::stalled(Reason::InvalidSpec, text)
+fn invalid(text: impl Into<String>) -> Health {
+    Health::stalled(Reason::InvalidSpec, text)
 }

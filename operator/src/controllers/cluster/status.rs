@@ -8,11 +8,11 @@ use crds::cluster::pool::PoolStatus;
 use crds::cluster::resource::ClusterStatus;
 
 use super::dereference::Live;
-use super::validate::Wanted;
-use crate::clients::kafka::KafkaFailure;
+use super::validate::Desired;
+use crate::clients::kafka::KafkaError;
 use crate::cluster_info::members::{Member, POOL, broker_id};
 use crate::kubernetes::api;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::ZONE;
 use crate::names::cluster as names;
 use crate::reconciler::context::Context;
@@ -20,29 +20,29 @@ use crate::reconciler::volumes;
 use crate::workload::{PodState, pod_state, set_state};
 
 /// Builds the status of all desired and existing nodes from the live objects.
-pub(crate) fn observe(wanted: &Wanted, live: &Live) -> ClusterStatus {
-    let identity = wanted.identity().map(|i| i.cluster_id.clone());
-    let members = wanted.members();
-    let mut selector = names::labels(&wanted.name).query();
+pub(crate) fn observe(desired: &Desired, live: &Live) -> ClusterStatus {
+    let identity = desired.identity().map(|i| i.cluster_id.clone());
+    let members = desired.members();
+    let mut selector = names::labels(&desired.name).query();
     if !members.is_empty() {
         selector = format!("{selector},!{POOL}");
     }
     let claims = live.claims.iter().filter(|claim| Member::of(*claim).is_none());
     let mut status = ClusterStatus::from(crds::ClusterStatus {
-        bootstrap: Some(names::bootstrap(&wanted.name, &wanted.namespace)),
+        bootstrap: Some(names::bootstrap(&desired.name, &desired.namespace)),
         selector: Some(selector),
         cluster_id: identity.or_else(|| live.status.cluster_id.clone()),
         volumes: volumes::count(&Vec::from_iter(claims.cloned())),
         ..Default::default()
     });
     let mut pools = BTreeMap::<_, PoolStatus>::new();
-    let there = live.sets.iter().filter(|set| !api::is_deleted(*set)).filter_map(broker_id);
-    let mut ids: Vec<i32> = wanted.ids().into_iter().chain(there).collect();
+    let existing = live.sets.iter().filter(|set| !api::is_deleted(*set)).filter_map(broker_id);
+    let mut ids: Vec<i32> = desired.ids().into_iter().chain(existing).collect();
     ids.sort_unstable();
     ids.dedup();
     for id in ids {
-        let state = live.set(&names::broker(&wanted.name, id)).map(set_state);
-        let pod_name = names::pod(&wanted.name, id);
+        let state = live.set(&names::broker(&desired.name, id)).map(set_state);
+        let pod_name = names::pod(&desired.name, id);
         let found = live.pod(&pod_name);
         let pod = found.map(pod_state);
         let ready = state.is_some_and(|s| s.rolled_out) && pod == Some(PodState::Ready);
@@ -93,48 +93,48 @@ fn count_ready(status: &mut ClusterStatus) {
 }
 
 /// Checks that the ready, up-to-date brokers are serving.
-pub(crate) async fn serves(ctx: &Context, wanted: &Wanted, status: &mut ClusterStatus) -> Verdict {
-    let address = names::bootstrap(&wanted.name, &wanted.namespace);
+pub(crate) async fn serves(ctx: &Context, desired: &Desired, status: &mut ClusterStatus) -> Health {
+    let address = names::bootstrap(&desired.name, &desired.namespace);
     match ctx.kafka.cluster(&address).await {
         Ok(cluster) => {
-            let verdict = ready(wanted, &cluster.brokers);
+            let health = ready(desired, &cluster.brokers);
             status.cluster_id = Some(cluster.id);
-            verdict
+            health
         }
         Err(failure) => unreachable(&address, &failure),
     }
 }
 
-/// Appends a note to a ready verdict.
-pub(crate) fn noting(note: Option<String>, verdict: Verdict) -> Verdict {
-    match (note, verdict) {
-        (Some(note), Verdict::Ready(_, text)) => Verdict::ready(format!("{text}; {note}")),
-        (_, verdict) => verdict,
+/// Appends a note to a ready status.
+pub(crate) fn with_note(note: Option<String>, health: Health) -> Health {
+    match (note, health) {
+        (Some(note), Health::Ready(_, text)) => Health::ready(format!("{text}; {note}")),
+        (_, health) => health,
     }
 }
 
 /// Requires all brokers to be registered.
-fn ready(wanted: &Wanted, registered: &[i32]) -> Verdict {
-    let brokers = wanted.broker_ids();
+fn ready(desired: &Desired, registered: &[i32]) -> Health {
+    let brokers = desired.broker_ids();
     let all = brokers.len();
     let joined = brokers.iter().filter(|id| registered.contains(id)).count();
     if joined < all {
         let text = format!("{joined} of {all} brokers have joined the cluster");
-        return Verdict::working(Reason::EndpointNotReady, text);
+        return Health::reconciling(Reason::EndpointNotReady, text);
     }
-    if !wanted.complete {
+    if !desired.complete {
         let text = "the first broker has reported the cluster id, and the others can join";
-        return Verdict::working(Reason::Applying, text);
+        return Health::reconciling(Reason::Applying, text);
     }
-    Verdict::ready(if all == 1 {
+    Health::ready(if all == 1 {
         "1 broker serves".to_owned()
     } else {
         format!("{all} brokers serve")
     })
 }
 
-fn unreachable(address: &str, failure: &KafkaFailure) -> Verdict {
-    Verdict::working(
+fn unreachable(address: &str, failure: &KafkaError) -> Health {
+    Health::reconciling(
         Reason::EndpointNotReady,
         format!("the brokers do not answer at {address}: {failure}"),
     )
@@ -143,10 +143,10 @@ fn unreachable(address: &str, failure: &KafkaFailure) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster_info::identity::Known;
+    use crate::cluster_info::identity::IdentityState;
 
-    fn wanted() -> Wanted {
-        Wanted {
+    fn desired() -> Desired {
+        Desired {
             name: "demo".into(),
             namespace: "shop".into(),
             owner: None,
@@ -155,18 +155,18 @@ mod tests {
                 image: crate::workload::Image::choose(None, [], "v"),
             }],
             complete: true,
-            known: Known::Pending,
+            identity_state: IdentityState::Pending,
             config: Default::default(),
-            config_later: Default::default(),
-            run_time: Default::default(),
+            final_config: Default::default(),
+            dynamic_config: Default::default(),
             pools: Default::default(),
             listed_controllers: Vec::new(),
             withheld: Vec::new(),
-            noted: Default::default(),
+            recorded: Default::default(),
             delete_volumes: false,
             replace_lost: false,
             keep_features: false,
-            together: 1,
+            max_unavailable: 1,
             bandwidth: None,
             restart: None,
             security: Default::default(),
@@ -188,35 +188,35 @@ mod tests {
 
     #[test]
     fn a_broker_is_ready_when_set_and_pod_are() {
-        let status = observe(&wanted(), &live("a"));
+        let status = observe(&desired(), &live("a"));
         assert_eq!((status.ready_replicas, status.replicas), (1, 1));
         assert_eq!(status.brokers[0].zone.as_deref(), Some("a"));
     }
 
     #[test]
     fn a_pod_of_the_old_template_is_not_ready() {
-        let status = observe(&wanted(), &live("b"));
+        let status = observe(&desired(), &live("b"));
         assert_eq!(status.ready_replicas, 0);
         assert_eq!(status.brokers[0].waiting_for.as_deref(), Some("is about to be replaced"));
     }
 
     #[test]
     fn a_broker_that_has_not_joined_is_not_ready() {
-        assert_eq!(ready(&wanted(), &[1]).reason(), Reason::EndpointNotReady);
-        assert_eq!(ready(&wanted(), &[0]), Verdict::ready("1 broker serves"));
-        let growing = Wanted { complete: false, ..wanted() };
-        assert!(matches!(ready(&growing, &[0]), Verdict::Working(..)));
+        assert_eq!(ready(&desired(), &[1]).reason(), Reason::EndpointNotReady);
+        assert_eq!(ready(&desired(), &[0]), Health::ready("1 broker serves"));
+        let growing = Desired { complete: false, ..desired() };
+        assert!(matches!(ready(&growing, &[0]), Health::Reconciling(..)));
     }
 
     #[test]
     fn ready_message_includes_note() {
         let note = || Some("features stay at their levels: node 1 is old".to_owned());
-        let ready = noting(note(), Verdict::ready("3 brokers serve"));
+        let ready = with_note(note(), Health::ready("3 brokers serve"));
         assert_eq!(
             ready,
-            Verdict::ready("3 brokers serve; features stay at their levels: node 1 is old")
+            Health::ready("3 brokers serve; features stay at their levels: node 1 is old")
         );
-        let working = Verdict::working(Reason::EndpointNotReady, "wait");
-        assert_eq!(noting(note(), working.clone()), working);
+        let working = Health::reconciling(Reason::EndpointNotReady, "wait");
+        assert_eq!(with_note(note(), working.clone()), working);
     }
 }

@@ -2,36 +2,36 @@
 //! setting it, and clears the throttle and then the record when the field is removed.
 
 use super::dereference::Live;
-use super::validate::Wanted;
-use crate::clients::safety::{Brokers, Order};
-use crate::cluster_info::identity::{Identity, Noted};
+use super::validate::Desired;
+use crate::clients::safety::{Brokers, Command};
+use crate::cluster_info::identity::{Identity, Recorded};
 use crate::controllers::rebalance;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::context::Context;
 
 /// Removes the throttle if the spec has none. Deferred if the brokers fail or a Rebalance has
 /// overridden it.
-pub(super) async fn lift(
+pub(super) async fn remove(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     brokers: &impl Brokers,
-) -> Result<(), ApiFailure> {
-    if wanted.bandwidth.is_some() || !wanted.noted.limited {
+) -> Result<(), KubeError> {
+    if desired.bandwidth.is_some() || !desired.recorded.limited {
         return Ok(());
     }
     let Some(config_map) = &live.identity else { return Ok(()) };
     let Some(identity) = Identity::read(config_map) else { return Ok(()) };
-    if rebalance::limit_before(ctx, &wanted.namespace, &wanted.name, None).await?.is_some() {
+    if rebalance::limit_before(ctx, &desired.namespace, &desired.name, None).await?.is_some() {
         // The Rebalance would restore the throttle.
         return Ok(());
     }
-    if let Err(failure) = brokers.order(&Order::Limit(None)).await {
-        tracing::debug!(cluster = wanted.name, %failure, "failed to remove the reassignment throttle");
+    if let Err(failure) = brokers.execute(&Command::SetThrottle(None)).await {
+        tracing::debug!(cluster = desired.name, %failure, "failed to remove the reassignment throttle");
         return Ok(());
     }
-    let noted = Noted { limited: false, ..identity.noted.clone() };
-    let changes = Identity { noted, ..identity }.changes(config_map);
+    let recorded = Recorded { limited: false, ..identity.recorded.clone() };
+    let changes = Identity { recorded, ..identity }.changes(config_map);
     api::set_data(&ctx.client, config_map, &changes).await.map(drop)
 }
 
@@ -44,33 +44,33 @@ mod tests {
 
     use super::super::validate::validate;
     use super::*;
-    use crate::clients::safety::{Answer, Done, Question, SafetyFailure};
+    use crate::clients::safety::{CommandResult, Query, Response, SafetyError};
     use crate::testing::FakeApi;
 
-    /// Fake brokers that record orders if they are responsive.
-    struct Orders(Mutex<Vec<Order>>, bool);
+    /// Fake brokers that record commands if they are responsive.
+    struct RecordingBrokers(Mutex<Vec<Command>>, bool);
 
-    impl Brokers for Orders {
-        async fn ask(&self, _: &Question) -> Result<Answer, SafetyFailure> {
-            Err(SafetyFailure::mismatched())
+    impl Brokers for RecordingBrokers {
+        async fn query(&self, _: &Query) -> Result<Response, SafetyError> {
+            Err(SafetyError::mismatched())
         }
 
-        async fn order(&self, order: &Order) -> Result<Done, SafetyFailure> {
-            self.0.lock().unwrap().push(order.clone());
-            if self.1 { Ok(Done::Done) } else { Err(SafetyFailure::mismatched()) }
+        async fn execute(&self, command: &Command) -> Result<CommandResult, SafetyError> {
+            self.0.lock().unwrap().push(command.clone());
+            if self.1 { Ok(CommandResult::Done) } else { Err(SafetyError::mismatched()) }
         }
     }
 
-    /// Reconciles a throttled cluster. Returns the recorded flag and the number of orders.
-    async fn pass(spec: serde_json::Value, answers: bool) -> (bool, usize) {
-        pass_beside(json!({}), spec, answers).await
+    /// Reconciles a throttled cluster. Returns the recorded flag and the number of commands.
+    async fn pass(spec: serde_json::Value, responses: bool) -> (bool, usize) {
+        pass_with_rebalance(json!({}), spec, responses).await
     }
 
     /// [`pass`] while there is a Rebalance of the cluster with this status.
-    async fn pass_beside(
+    async fn pass_with_rebalance(
         rebalance: serde_json::Value,
         spec: serde_json::Value,
-        answers: bool,
+        responses: bool,
     ) -> (bool, usize) {
         const PATH: &str = "/api/v1/namespaces/shop/configmaps/demo-identity";
         let (api, ctx) = FakeApi::start().await;
@@ -92,11 +92,11 @@ mod tests {
         let claim = json!({"metadata": {"name": "data-demo-0", "labels": labels}});
         let claims = vec![serde_json::from_value(claim).unwrap()];
         let live = Live { identity: Some(identity), claims, ..Live::default() };
-        let wanted = validate(&cluster, &live, "v", "x").unwrap();
-        let brokers = Orders(Mutex::default(), answers);
-        lift(&ctx, &wanted, &live, &brokers).await.unwrap();
-        let is_noted = api.get(PATH).unwrap()["data"].get("limited").is_some();
-        (is_noted, brokers.0.into_inner().unwrap().len())
+        let desired = validate(&cluster, &live, "v", "x").unwrap();
+        let brokers = RecordingBrokers(Mutex::default(), responses);
+        remove(&ctx, &desired, &live, &brokers).await.unwrap();
+        let is_recorded = api.get(PATH).unwrap()["data"].get("limited").is_some();
+        (is_recorded, brokers.0.into_inner().unwrap().len())
     }
 
     #[tokio::test]
@@ -109,8 +109,8 @@ mod tests {
     #[tokio::test]
     async fn defers_throttle_removal_until_rebalance_ends() {
         let moves = json!({"phase": "Executing", "limitBefore": {"bytesPerSecond": 50}});
-        assert_eq!(pass_beside(moves, json!({}), true).await, (true, 0));
+        assert_eq!(pass_with_rebalance(moves, json!({}), true).await, (true, 0));
         let done = json!({"phase": "Completed"});
-        assert_eq!(pass_beside(done, json!({}), true).await, (false, 1));
+        assert_eq!(pass_with_rebalance(done, json!({}), true).await, (false, 1));
     }
 }

@@ -13,15 +13,15 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Client;
 use serde_json::json;
 
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::workload::{is_on_delete, set_state};
 
 /// Switches a rolled-out StatefulSet back to `OnDelete`, without restarting it.
-pub(super) async fn end(client: &Client, set: &StatefulSet) -> Result<(), ApiFailure> {
+pub(super) async fn restore_on_delete(client: &Client, set: &StatefulSet) -> Result<(), KubeError> {
     if is_on_delete(set) || !set_state(set).rolled_out {
         return Ok(());
     }
     // The `rollingUpdate` field is invalid with `OnDelete`.
     let strategy = json!({"type": "OnDelete", "rollingUpdate": null});
-    api::merge(client, set, "change", json!({"spec": {"updateStrategy": strategy}})).await
+    api::merge_patch(client, set, "change", json!({"spec": {"updateStrategy": strategy}})).await
 }

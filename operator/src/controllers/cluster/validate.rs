@@ -12,14 +12,14 @@ use super::dereference::Live;
 use super::dynamic_config::{self, Record};
 use super::node_claims::NodeClaims;
 use super::pools::{PoolSettings, Pools};
-use super::security::{self, Protection};
+use super::security::{self, SecurityConfig};
 use super::{existing, joining, version};
-use crate::cluster_info::bandwidth::of_cluster;
+use crate::cluster_info::bandwidth;
 use crate::cluster_info::defaults::with_defaults;
-use crate::cluster_info::identity::{self, Identity, Known, Noted, Traces};
+use crate::cluster_info::identity::{self, Evidence, Identity, IdentityState, Recorded};
 use crate::cluster_info::members::Members;
 use crate::kubernetes::api;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{KEEP_FEATURES, Map, RESTART, UPGRADE_TO};
 use crate::kubernetes::ownership::Owner;
 use crate::names::cluster as names;
@@ -27,7 +27,7 @@ use crate::workload::{Image, properties};
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct Desired {
     pub(crate) name: String,
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
@@ -35,14 +35,14 @@ pub(crate) struct Wanted {
     pub(crate) brokers: Vec<Broker>,
     /// Whether `brokers` includes every broker in the spec.
     pub(crate) complete: bool,
-    pub(crate) known: Known,
+    pub(crate) identity_state: IdentityState,
     /// Facts to record before any action.
-    pub(crate) noted: Noted,
+    pub(crate) recorded: Recorded,
     /// Contents of the brokers' configuration file.
     pub(crate) config: BTreeMap<String, String>,
     /// The full configuration after the scale-down completes.
-    pub(crate) config_later: BTreeMap<String, String>,
-    pub(crate) run_time: Record,
+    pub(crate) final_config: BTreeMap<String, String>,
+    pub(crate) dynamic_config: Record,
     pub(crate) pools: Pools,
     /// The desired and the existing dedicated controllers, whose addresses every node needs.
     pub(crate) listed_controllers: Vec<i32>,
@@ -54,17 +54,17 @@ pub(crate) struct Wanted {
     /// Whether features keep their levels after an upgrade.
     pub(crate) keep_features: bool,
     /// Maximum number of brokers in one zone that may restart together.
-    pub(crate) together: usize,
+    pub(crate) max_unavailable: usize,
     /// Reassignment throttle in bytes per second per broker.
     pub(crate) bandwidth: Option<u64>,
     /// The value of the restart annotation.
     pub(crate) restart: Option<String>,
-    pub(crate) security: Protection,
+    pub(crate) security: SecurityConfig,
 }
 
-impl Wanted {
+impl Desired {
     pub(crate) fn identity(&self) -> Option<&Identity> {
-        self.known.identity()
+        self.identity_state.identity()
     }
 
     pub(crate) fn as_owner(&self) -> Owner {
@@ -85,7 +85,7 @@ impl Wanted {
     }
 
     pub(super) fn members(&self) -> &Members {
-        &self.noted.members
+        &self.recorded.members
     }
 
     /// Returns a node's pool, unless it was removed from the spec.
@@ -119,22 +119,22 @@ pub(crate) fn validate(
     live: &Live,
     default_image: &str,
     random_id: &str,
-) -> Result<Wanted, Verdict> {
+) -> Result<Desired, Health> {
     let spec = &object.spec;
     let pools = Pools::of(spec)?;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!("spec.config may not set {key}: the operator sets it; remove it");
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
-    if let Some(problem) = properties::not_one_line(&spec.config) {
-        return Err(Verdict::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
+    if let Some(problem) = properties::invalid_entry(&spec.config) {
+        return Err(Health::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
     }
-    let bandwidth = of_cluster(object).map_err(|problem| {
-        Verdict::stalled(Reason::InvalidSpec, format!("spec.rebalance.bandwidth {problem}"))
+    let bandwidth = bandwidth::of_cluster(object).map_err(|problem| {
+        Health::stalled(Reason::InvalidSpec, format!("spec.rebalance.bandwidth {problem}"))
     })?;
     let name = object.name_any();
-    let noted = identity::recorded(live.identity.as_ref());
-    let (mut ids, members) = existing::nodes(&pools, &spec.brokers.remove_ids, live, &noted);
+    let recorded = identity::recorded(live.identity.as_ref());
+    let (mut ids, members) = existing::nodes(&pools, &spec.brokers.remove_ids, live, &recorded);
     let (controllers, brokers): (Vec<i32>, Vec<i32>) =
         ids.iter().partition(|id| members.is_controller(**id));
     let mut listed_controllers = members.controllers();
@@ -143,20 +143,20 @@ pub(crate) fn validate(
     if controllers.iter().any(|id| !existing.contains(id)) {
         version::check_controllers(&live.status)?;
     }
-    let security = security::validate(object, live, &noted, &brokers)?;
-    let known = identity::find(
+    let security = security::validate(object, live, &recorded, &brokers)?;
+    let identity_state = identity::find(
         &name,
-        &Traces {
+        &Evidence {
             config_map: live.identity.as_ref(),
             sets: &live.sets,
             volumes: &existing::volume_ids(live),
             cluster_id: live.status.cluster_id.as_deref(),
-            wanted: if controllers.is_empty() { &brokers } else { &controllers },
+            desired: if controllers.is_empty() { &brokers } else { &controllers },
             random_id,
         },
     )?;
-    let (all, most) = (ids.len(), existing::most(&ids, live, &members));
-    if known == Known::Pending {
+    let (all, most) = (ids.len(), existing::peak_broker_count(&ids, live, &members));
+    if identity_state == IdentityState::Pending {
         // Joining requires the cluster ID, which only the first broker can report.
         ids = vec![0];
     }
@@ -168,38 +168,39 @@ pub(crate) fn validate(
             live.set(&names::broker(&name, *id)).into_iter().chain(others).filter(|_| !upgrades);
         Broker { id: *id, image: Image::choose(spec.image.as_deref(), sets, default_image) }
     };
-    let withheld = joining::withheld(&name, live, known.identity(), &members);
-    let habits = existing::habits(live, known.identity(), most);
-    let noted = known.identity().map(|identity| identity.noted.clone()).unwrap_or_default();
-    let noted = Noted { members, ..noted };
-    let config = with_defaults(&spec.config, most, habits);
-    let run_time = Record::next(dynamic_config::read(live).as_ref(), &config);
-    Ok(Wanted {
+    let withheld = joining::withheld(&name, live, identity_state.identity(), &members);
+    let history = existing::history(live, identity_state.identity(), most);
+    let recorded =
+        identity_state.identity().map(|identity| identity.recorded.clone()).unwrap_or_default();
+    let recorded = Recorded { members, ..recorded };
+    let config = with_defaults(&spec.config, most, history);
+    let dynamic_config = Record::next(dynamic_config::read(live).as_ref(), &config);
+    Ok(Desired {
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
         brokers: ids.iter().map(broker).collect(),
         complete: ids.len() == all,
-        known,
-        config: run_time.file(config),
-        run_time,
+        identity_state,
+        config: dynamic_config.file(config),
+        dynamic_config,
         pools,
         listed_controllers,
-        config_later: with_defaults(&spec.config, brokers.len(), habits),
+        final_config: with_defaults(&spec.config, brokers.len(), history),
         withheld,
-        noted: Noted {
-            brokers: existing::holders(&ids, live, &noted),
-            replicated: habits.waits(most),
-            strict: habits.is_strict,
-            limited: bandwidth.is_some() || noted.limited,
-            security: security.noted(),
-            ..noted
+        recorded: Recorded {
+            brokers: existing::data_brokers(&ids, live, &recorded),
+            replicated: history.requires_replication(most),
+            strict: history.is_strict,
+            limited: bandwidth.is_some() || recorded.limited,
+            security: security.recorded(),
+            ..recorded
         },
         delete_volumes: spec.brokers.persistent_volume_claim_retention_policy.when_scaled
             == Retention::Delete,
         replace_lost: spec.brokers.persistent_volume_claim_retention_policy.when_lost
             == LostVolume::Replace,
         keep_features: keeps_features(object),
-        together: usize::try_from(spec.brokers.max_unavailable).unwrap_or(1).max(1),
+        max_unavailable: usize::try_from(spec.brokers.max_unavailable).unwrap_or(1).max(1),
         bandwidth,
         restart: object.annotations().get(RESTART).cloned(),
         security,

@@ -6,8 +6,8 @@ use crds::Reason;
 use crds::cluster::resource::ClusterStatus;
 use futures_util::future::try_join_all;
 
-use super::validate::Wanted;
-use crate::kubernetes::conditions::Verdict;
+use super::validate::Desired;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::UPGRADE_TO;
 use crate::names::cluster as names;
 use crate::reconciler::context::Context;
@@ -19,13 +19,13 @@ const FIRST_RELEASE: &str = "0.1.0";
 const MAX_CHARS: usize = 40;
 
 /// Returns the brokers' versions, or `None` unless all respond.
-pub(super) async fn reported(ctx: &Context, wanted: &Wanted) -> Option<String> {
-    let ask = |id| async move {
-        let url = names::metrics_url(&wanted.name, id, &wanted.namespace);
-        let answer = ctx.http.get(url).send().await?;
-        answer.error_for_status()?.text().await.map(|metrics| version_in(&metrics))
+pub(super) async fn reported(ctx: &Context, desired: &Desired) -> Option<String> {
+    let query = |id| async move {
+        let url = names::metrics_url(&desired.name, id, &desired.namespace);
+        let response = ctx.http.get(url).send().await?;
+        response.error_for_status()?.text().await.map(|metrics| version_in(&metrics))
     };
-    let versions = try_join_all(wanted.ids().into_iter().map(ask)).await.ok()?;
+    let versions = try_join_all(desired.ids().into_iter().map(query)).await.ok()?;
     Some(Vec::from_iter(BTreeSet::from_iter(versions)).join(","))
 }
 
@@ -35,15 +35,15 @@ fn version_in(metrics: &str) -> String {
 }
 
 /// The operator's default image, if a broker keeps an earlier default.
-pub(super) fn available(wanted: &Wanted, default_image: &str) -> Option<String> {
-    let mut images = wanted.brokers.iter().map(|broker| &broker.image);
-    let is_behind = images.any(|image| !image.is_named && image.name != default_image);
+pub(super) fn available(desired: &Desired, default_image: &str) -> Option<String> {
+    let mut images = desired.brokers.iter().map(|broker| &broker.image);
+    let is_behind = images.any(|image| !image.is_explicit && image.name != default_image);
     is_behind.then(|| default_image.to_owned())
 }
 
 /// Fails if the brokers are too old for new dedicated controllers. Their metadata log may not name
 /// the voters, so listing the controllers' addresses would change the quorum.
-pub(super) fn check_controllers(status: &ClusterStatus) -> Result<(), Verdict> {
+pub(super) fn check_controllers(status: &ClusterStatus) -> Result<(), Health> {
     let mut versions = status.version.iter().flat_map(|all| all.split(','));
     if !versions.any(|version| version == FIRST_RELEASE) {
         return Ok(());
@@ -52,7 +52,7 @@ pub(super) fn check_controllers(status: &ClusterStatus) -> Result<(), Verdict> {
         "spec.pools: brokers of version {FIRST_RELEASE} cannot move the metadata quorum to \
          dedicated controllers; remove the controller pool and upgrade the brokers first"
     );
-    Err(Verdict::stalled(Reason::Unsupported, text))
+    Err(Health::stalled(Reason::Unsupported, text))
 }
 
 /// Explains how to upgrade to the available image.

@@ -7,22 +7,22 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::{mounts, size};
 use crate::clients::connect_rest::ConnectRest;
-use crate::controllers::user::worker::{Found, Kind, Login};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::controllers::user::worker::{Kind, Login, WorkerAuth};
+use crate::kubernetes::api::{self, KubeError};
 use crate::names::connect as names;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug, Default)]
 pub(crate) struct Live {
-    pub(crate) cluster: Option<ClusterFound>,
+    pub(crate) cluster: Option<ResolvedCluster>,
     pub(crate) set: Option<StatefulSet>,
     pub(crate) pods: Vec<Pod>,
     /// Claims of current and former workers, and foreign claims with conflicting names.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
     /// The version reported by a single worker that is about to be scaled up.
     pub(crate) version: Option<String>,
-    pub(crate) login: Found,
+    pub(crate) login: WorkerAuth,
     pub(crate) mounted: Vec<mounts::Source>,
     /// A client with the operator's certificate, if workers may require it.
     pub(crate) https: Option<reqwest::Client>,
@@ -30,22 +30,22 @@ pub(crate) struct Live {
 
 impl Live {
     pub(crate) fn rest(&self, ctx: &Context) -> ConnectRest {
-        let all_log_in = self.set.as_ref().and_then(Login::of).is_some()
+        let all_authenticate = self.set.as_ref().and_then(Login::of).is_some()
             && self.pods.iter().all(Login::is_used_by);
-        ctx.connect.with_login(self.https.clone(), all_log_in)
+        ctx.connect.with_login(self.https.clone(), all_authenticate)
     }
 }
 
-pub(crate) async fn dereference(object: &Connect, ctx: &Context) -> Result<Live, ApiFailure> {
+pub(crate) async fn dereference(object: &Connect, ctx: &Context) -> Result<Live, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let (common, labels) = (names::common(&name), names::labels(&name).query());
     let owner = names::labels(&name).owned_by(object.controller_owner_ref(&()));
     let (cluster, set, pods, mut claims, login) = tokio::try_join!(
-        ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
+        ResolvedCluster::get(ctx, &namespace, &object.spec.cluster_ref.name),
         api::get_owned(&ctx.client, &owner, &namespace, &common),
         api::list(&ctx.client, &namespace, &labels),
         api::list::<PersistentVolumeClaim>(&ctx.client, &namespace, &labels),
-        Found::read(ctx, Kind::Connect, &namespace, &name, &object.spec.cluster_ref.name),
+        WorkerAuth::read(ctx, Kind::Connect, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
     for volume in (0..object.spec.replicas).map(|ordinal| names::volume(&name, ordinal)) {
         if !claims.iter().any(|claim| claim.metadata.name.as_ref() == Some(&volume)) {

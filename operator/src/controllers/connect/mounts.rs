@@ -13,11 +13,11 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::owner_of;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::awaited;
+use crate::reconciler::references::missing_reference;
 
 /// Maximum number of names per annotation.
 const MAX_NAMES: usize = 64;
@@ -33,7 +33,7 @@ const PROVIDER_CLASS: &str = "org.apache.kafka.common.config.provider.DirectoryC
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Mount {
     pub(crate) volume: Volume,
-    pub(crate) folder: String,
+    pub(crate) dir: String,
 }
 
 /// A mounted object.
@@ -67,7 +67,7 @@ pub(super) fn of(object: &Connect) -> Result<Vec<Mount>, InvalidNames> {
         };
         let volume =
             Volume { name: format!("secret-{index}"), secret: Some(source), ..Default::default() };
-        Mount { volume, folder: format!("{SECRETS_DIR}/{directory}") }
+        Mount { volume, dir: format!("{SECRETS_DIR}/{directory}") }
     };
     let config_map = |(index, (directory, name)): (usize, (&str, &str))| {
         let source = ConfigMapVolumeSource {
@@ -80,7 +80,7 @@ pub(super) fn of(object: &Connect) -> Result<Vec<Mount>, InvalidNames> {
             config_map: Some(source),
             ..Default::default()
         };
-        Mount { volume, folder: format!("{CONFIG_MAPS_DIR}/{directory}") }
+        Mount { volume, dir: format!("{CONFIG_MAPS_DIR}/{directory}") }
     };
     let by_directory = |key| {
         names(object.annotations(), key)
@@ -94,7 +94,7 @@ pub(super) fn of(object: &Connect) -> Result<Vec<Mount>, InvalidNames> {
 }
 
 /// Looks up the mounted objects without reading their contents.
-pub(super) async fn sources(object: &Connect, ctx: &Context) -> Result<Vec<Source>, ApiFailure> {
+pub(super) async fn sources(object: &Connect, ctx: &Context) -> Result<Vec<Source>, KubeError> {
     let (namespace, mut sources) = (object.namespace().unwrap_or_default(), Vec::new());
     for Mount { volume, .. } in of(object).unwrap_or_default() {
         if let Some(name) = volume.secret.and_then(|secret| secret.secret_name) {
@@ -109,20 +109,20 @@ pub(super) async fn sources(object: &Connect, ctx: &Context) -> Result<Vec<Sourc
 }
 
 /// Reports the first mounted object that does not exist.
-pub(super) fn missing(object: &Connect, sources: &[Source]) -> Option<Verdict> {
+pub(super) fn missing(object: &Connect, sources: &[Source]) -> Option<Health> {
     let Source { kind, name, .. } = sources.iter().find(|source| source.metadata.is_none())?;
     let text = format!("there is no {kind} {name} to mount: create it or correct the name");
-    Some(awaited(object, Reason::InvalidSpec, text, Timestamp::now()))
+    Some(missing_reference(object, Reason::InvalidSpec, text, Timestamp::now()))
 }
 
 /// Rejects the keys of a CA or of brokers, with which any connector would be a super user.
-pub(super) fn reject_cluster_keys(sources: &[Source]) -> Result<(), Verdict> {
+pub(super) fn reject_cluster_keys(sources: &[Source]) -> Result<(), Health> {
     for Source { name, metadata, .. } in sources.iter().filter(|source| source.kind == "Secret") {
         if let Some(("Cluster", cluster)) = metadata.as_ref().and_then(owner_of) {
             let text = format!(
                 "Secret {name} holds a private key of Cluster {cluster}: mount a User's instead"
             );
-            return Err(Verdict::stalled(Reason::InvalidSpec, text));
+            return Err(Health::stalled(Reason::InvalidSpec, text));
         }
     }
     Ok(())
@@ -160,11 +160,11 @@ pub(super) fn add_provider(config: &mut BTreeMap<String, String>, mounts: &[Moun
     }
     let providers = [listed.as_slice(), &[PROVIDER]].concat().join(",");
     // The provider's directories must exist even in pods that lack the latest mount.
-    let is_used = |folder: &&str| mounts.iter().any(|mount| mount.folder.starts_with(folder));
-    let folders: Vec<_> = [SECRETS_DIR, CONFIG_MAPS_DIR].into_iter().filter(is_used).collect();
+    let is_used = |dir: &&str| mounts.iter().any(|mount| mount.dir.starts_with(dir));
+    let dirs: Vec<_> = [SECRETS_DIR, CONFIG_MAPS_DIR].into_iter().filter(is_used).collect();
     config.insert(PROVIDERS.to_owned(), providers);
     config.insert(format!("{PROVIDERS}.{PROVIDER}.class"), PROVIDER_CLASS.to_owned());
-    config.insert(format!("{PROVIDERS}.{PROVIDER}.param.allowed.paths"), folders.join(","));
+    config.insert(format!("{PROVIDERS}.{PROVIDER}.param.allowed.paths"), dirs.join(","));
 }
 
 #[cfg(test)]

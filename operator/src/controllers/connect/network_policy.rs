@@ -12,13 +12,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::dereference::Live;
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::controllers::user::worker;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::Map;
 use crate::names::connect as names;
 use crate::names::console::CONNECT_CLIENT_KEY;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 
 /// The label that the chart gives the operator's pods.
@@ -31,27 +31,35 @@ const NAMESPACE_KEY: &str = "kubernetes.io/metadata.name";
 pub(super) async fn apply(
     ctx: &Context,
     object: &Connect,
-    (wanted, next): (&Wanted, &StatefulSet),
+    (desired, next): (&Desired, &StatefulSet),
     pods: &[Pod],
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     if is_restricted(next) {
-        return make(ctx, object).await;
+        return apply_policy(ctx, object).await;
     }
     let specs = pods.iter().filter_map(|pod| pod.spec.as_ref());
-    let template = wanted.template.as_ref().and_then(|template| template.spec.as_ref());
+    let template = desired.template.as_ref().and_then(|template| template.spec.as_ref());
     if specs.chain(template).any(has_secret) {
         return Ok(());
     }
-    match delete(ctx, wanted).await {
+    match delete(ctx, desired).await {
         // Workers without Secrets do not need NetworkPolicy access, which older roles lack.
-        Err(failure) if failure.is_refusal() => Ok(()),
+        Err(failure) if failure.is_rejection() => Ok(()),
         result => result,
     }
 }
 
 /// Maintains the policy of existing workers with Secrets while the spec cannot be applied.
-pub(super) async fn keep(ctx: &Context, object: &Connect, live: &Live) -> Result<(), ApiFailure> {
-    if live.set.as_ref().is_some_and(is_restricted) { make(ctx, object).await } else { Ok(()) }
+pub(super) async fn reconcile_existing(
+    ctx: &Context,
+    object: &Connect,
+    live: &Live,
+) -> Result<(), KubeError> {
+    if live.set.as_ref().is_some_and(is_restricted) {
+        apply_policy(ctx, object).await
+    } else {
+        Ok(())
+    }
 }
 
 fn is_restricted(set: &StatefulSet) -> bool {
@@ -71,15 +79,15 @@ fn has_secret(pod: &PodSpec) -> bool {
         || imported.any(|source| source.secret_ref.is_some())
 }
 
-async fn make(ctx: &Context, object: &Connect) -> Result<(), ApiFailure> {
+async fn apply_policy(ctx: &Context, object: &Connect) -> Result<(), KubeError> {
     let policy = build(object, &ctx.config.own_namespace);
     api::apply(&ctx.client, Connect::MANAGER, &policy).await.map(drop)
 }
 
-async fn delete(ctx: &Context, wanted: &Wanted) -> Result<(), ApiFailure> {
-    let name = names::network_policy(&wanted.name);
-    let owner = names::labels(&wanted.name).owned_by(wanted.owner.clone());
-    match api::get::<NetworkPolicy>(&ctx.client, &wanted.namespace, &name).await? {
+async fn delete(ctx: &Context, desired: &Desired) -> Result<(), KubeError> {
+    let name = names::network_policy(&desired.name);
+    let owner = names::labels(&desired.name).owned_by(desired.owner.clone());
+    match api::get::<NetworkPolicy>(&ctx.client, &desired.namespace, &name).await? {
         Some(policy) if owner.owns(&policy) => api::delete(&ctx.client, &policy).await,
         _ => Ok(()),
     }

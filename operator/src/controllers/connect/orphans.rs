@@ -9,9 +9,9 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
 use super::dereference::Live;
-use crate::clients::connect_rest::{ConnectRest, RestFailure};
+use crate::clients::connect_rest::{ConnectRest, RestError};
 use crate::controllers::connector::is_marked;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::names::connect as names;
 use crate::reconciler::context::Context;
 use crate::workload::{PodState, pod_state};
@@ -22,7 +22,7 @@ pub(super) async fn delete(
     object: &Connect,
     live: &Live,
     ctx: &Context,
-) -> Result<Result<(), String>, ApiFailure> {
+) -> Result<Result<(), String>, KubeError> {
     let (namespace, connect) = (object.namespace().unwrap_or_default(), object.name_any());
     let (url, rest) = (&names::url(&connect, &namespace), live.rest(ctx));
     // List connectors before objects, so that a missing object is known to be deleted.
@@ -30,19 +30,20 @@ pub(super) async fn delete(
         Ok(connectors) => connectors,
         Err(failure) => return Ok(Err(failure.to_string())),
     };
-    let is_ours = |name: &str, config: &_| is_marked(config, &namespace, &connect, name);
-    let mut marked: Vec<_> = connectors.into_iter().filter(|(n, c)| is_ours(n, c)).collect();
+    let is_managed = |name: &str, config: &_| is_marked(config, &namespace, &connect, name);
+    let mut marked: Vec<_> = connectors.into_iter().filter(|(n, c)| is_managed(n, c)).collect();
     if marked.is_empty() {
         return Ok(Ok(()));
     }
-    let there = objects(&connect, &namespace, ctx).await?;
-    marked.retain(|(name, _)| !there.contains(name));
+    let objects_left = objects(&connect, &namespace, ctx).await?;
+    marked.retain(|(name, _)| !objects_left.contains(name));
     for (name, _) in marked {
-        if let Err(why) = ctx.may_act(&namespace).await? {
-            return Ok(Err(why));
+        if let Err(cause) = ctx.may_act(&namespace).await? {
+            return Ok(Err(cause));
         }
         let workers = workers(&connect, &namespace, &live.pods);
-        if let Err(failure) = delete_on_leader(&rest, &workers, &name, |c| is_ours(&name, c)).await
+        if let Err(failure) =
+            delete_on_leader(&rest, &workers, &name, |c| is_managed(&name, c)).await
         {
             return Ok(Err(failure.to_string()));
         }
@@ -67,8 +68,9 @@ async fn delete_on_leader(
     workers: &[String],
     name: &str,
     has_mark: impl Fn(&BTreeMap<String, String>) -> bool,
-) -> Result<(), RestFailure> {
-    let mut failure = RestFailure::Later(format!("no leader has connector {name} with the mark"));
+) -> Result<(), RestError> {
+    let mut failure =
+        RestError::Indeterminate(format!("no leader has connector {name} with the mark"));
     for url in workers {
         let deleted = match rest.config(url, name).await {
             Ok(Some(config)) if has_mark(&config) => rest.delete_if_leader(url, name).await,
@@ -88,9 +90,9 @@ async fn objects(
     connect: &str,
     namespace: &str,
     ctx: &Context,
-) -> Result<HashSet<String>, ApiFailure> {
+) -> Result<HashSet<String>, KubeError> {
     let mut names = HashSet::new();
-    api::each::<Connector>(&ctx.client, namespace, |object| {
+    api::for_each::<Connector>(&ctx.client, namespace, |object| {
         let named = object.data.pointer("/spec/connectRef/name").and_then(|name| name.as_str());
         let is_owner = object.data.pointer("/spec/workers").is_some()
             && workers_name(&object.name_any()) == connect;

@@ -11,12 +11,12 @@ use kube::ResourceExt as _;
 use security::acl::CONNECT_LEADER_PREFIX;
 
 use super::dereference::Live;
-use super::validate::Wanted;
-use crate::controllers::connector::{Needs, is_marked, runs_on};
-use crate::controllers::user::Rights;
+use super::validate::Desired;
+use crate::controllers::connector::{RequiredAccess, is_marked, runs_on};
+use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::{self, Login};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::connect as names;
 use crate::reconciler::context::Context;
 
@@ -24,103 +24,104 @@ use crate::reconciler::context::Context;
 /// topic.
 pub(super) async fn of(
     object: &Connect,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     ctx: &Context,
-) -> Result<Result<Rights, Verdict>, ApiFailure> {
-    let Some(login) = &wanted.login else { return Ok(Ok(Rights::default())) };
-    let (mut rights, mut problem, mut declared) = (own(wanted), None, BTreeSet::new());
-    rights.add_access(object.spec.access.as_ref());
-    api::each::<Connector>(&ctx.client, &wanted.namespace, |found| {
+) -> Result<Result<Permissions, Health>, KubeError> {
+    let Some(login) = &desired.login else { return Ok(Ok(Permissions::default())) };
+    let (mut permissions, mut problem, mut declared) = (own(desired), None, BTreeSet::new());
+    permissions.add_access(object.spec.access.as_ref());
+    api::for_each::<Connector>(&ctx.client, &desired.namespace, |found| {
         let connector = found.clone().try_parse::<Connector>().ok();
         if let Some(connector) = connector.filter(|connector| runs_on(connector, object)) {
-            let needs = Needs::of(&connector);
-            rights.add(&needs.rights);
+            let needs = RequiredAccess::of(&connector);
+            permissions.add(&needs.permissions);
             problem = problem.take().or_else(|| needs.problem(&connector));
             declared.insert(connector.name_any());
         }
     })
     .await?;
-    let changes_over = live.set.as_ref().is_some_and(|set| Login::of(set).is_none());
-    if let Some(problem) = problem.filter(|_| changes_over) {
-        return Ok(Err(Verdict::stalled(Reason::InvalidSpec, problem)));
+    let enables_authentication = live.set.as_ref().is_some_and(|set| Login::of(set).is_none());
+    if let Some(problem) = problem.filter(|_| enables_authentication) {
+        return Ok(Err(Health::stalled(Reason::InvalidSpec, problem)));
     }
     // Once authentication is required, unauthenticated workers run no connectors anyway.
-    if changes_over
+    if enables_authentication
         && login.is_optional
         && object.spec.access.is_none()
-        && let Some(verdict) = made_over_rest(wanted, live, ctx, &declared).await
+        && let Some(health) = check_undeclared_connectors(desired, live, ctx, &declared).await
     {
-        return Ok(Err(verdict));
+        return Ok(Err(health));
     }
-    let before = live.login.user.as_ref().map(worker::rights_of).unwrap_or_default();
-    if !rights.contains(&before) {
+    let before = live.login.user.as_ref().map(worker::permissions_of).unwrap_or_default();
+    if !permissions.contains(&before) {
         // A revoked ACL is not restored, so keep all of them until a worker reports what is
         // running.
-        let running = running(wanted, live, ctx).await;
-        rights.add(running.map(|running| running.within(&before)).as_ref().unwrap_or(&before));
+        let running = running(desired, live, ctx).await;
+        permissions
+            .add(running.map(|running| running.intersection(&before)).as_ref().unwrap_or(&before));
     }
-    Ok(Ok(rights))
+    Ok(Ok(permissions))
 }
 
-fn own(wanted: &Wanted) -> Rights {
-    let mut rights = Rights::of_workers();
+fn own(desired: &Desired) -> Permissions {
+    let mut permissions = Permissions::of_workers();
     let topic = |kind: &str| {
-        wanted.config.get(&format!("{kind}.storage.topic")).map_or("", |topic| topic.trim())
+        desired.config.get(&format!("{kind}.storage.topic")).map_or("", |topic| topic.trim())
     };
     for kind in ["config", "offset", "status"] {
-        rights.allow(Topic, topic(kind), &[Read, Write, Create, DescribeConfigs]);
+        permissions.allow(Topic, topic(kind), &[Read, Write, Create, DescribeConfigs]);
     }
-    let group = names::group_id(&wanted.name);
+    let group = names::group_id(&desired.name);
     // For exactly-once sources.
-    rights.allow(TransactionalId, &format!("{group}-*"), &[Write]);
+    permissions.allow(TransactionalId, &format!("{group}-*"), &[Write]);
     // Workers move to the dedicated group if workers with another config topic occupy the
     // configured one.
     for group in [format!("{group}-{}", topic("config")), group] {
-        rights.allow(Group, &group, &[Read]);
-        rights.allow(TransactionalId, &format!("{CONNECT_LEADER_PREFIX}{group}"), &[Write]);
+        permissions.allow(Group, &group, &[Read]);
+        permissions.allow(TransactionalId, &format!("{CONNECT_LEADER_PREFIX}{group}"), &[Write]);
     }
-    rights
+    permissions
 }
 
-/// Returns a verdict if the workers may have a connector whose ACLs no object requests.
-async fn made_over_rest(
-    wanted: &Wanted,
+/// Returns a health status if the workers may have a connector whose ACLs no object requests.
+async fn check_undeclared_connectors(
+    desired: &Desired,
     live: &Live,
     ctx: &Context,
     declared: &BTreeSet<String>,
-) -> Option<Verdict> {
+) -> Option<Health> {
     let advice = "list the topics and groups of connectors created over REST in spec.access, or write access: {}";
-    match live.rest(ctx).connectors(&names::url(&wanted.name, &wanted.namespace)).await {
+    match live.rest(ctx).connectors(&names::url(&desired.name, &desired.namespace)).await {
         Ok(all) => {
             let name = all.keys().find(|name| !declared.contains(*name))?;
             let text = format!(
                 "connector {name} has no Connector, and would lose its topics when the workers log in: {advice}"
             );
-            Some(Verdict::stalled(Reason::InvalidSpec, text))
+            Some(Health::stalled(Reason::InvalidSpec, text))
         }
         Err(failure) => {
             let text = format!(
                 "the workers begin to log in once they have listed their connectors ({failure}); \
                  to skip the wait, {advice}"
             );
-            Some(Verdict::working(Reason::EndpointNotReady, text))
+            Some(Health::reconciling(Reason::EndpointNotReady, text))
         }
     }
 }
 
 /// Returns the ACLs that the running connectors need, since edited or deleted ones still commit
 /// their final offsets.
-async fn running(wanted: &Wanted, live: &Live, ctx: &Context) -> Option<Rights> {
+async fn running(desired: &Desired, live: &Live, ctx: &Context) -> Option<Permissions> {
     if live.pods.is_empty() {
         return None;
     }
-    let url = names::url(&wanted.name, &wanted.namespace);
-    let mut rights = Rights::default();
+    let url = names::url(&desired.name, &desired.namespace);
+    let mut permissions = Permissions::default();
     for (name, config) in live.rest(ctx).connectors(&url).await.ok()? {
-        if is_marked(&config, &wanted.namespace, &wanted.name, &name) {
-            rights.add(&Needs::of_config(&name, &config).rights);
+        if is_marked(&config, &desired.namespace, &desired.name, &name) {
+            permissions.add(&RequiredAccess::of_config(&name, &config).permissions);
         }
     }
-    Some(rights)
+    Some(permissions)
 }

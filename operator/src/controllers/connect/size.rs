@@ -9,7 +9,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Container, ContainerState, ContainerStatus, Pod, PodSpec};
 
 use super::dereference::Live;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::workload::{PodState, pod_state};
 
 /// Name of the init container.
@@ -36,8 +36,8 @@ fn checks_image(pod: &Pod) -> bool {
     checks.any(|container| container.name == CHECK)
 }
 
-/// Returns the verdict that blocks scaling a single worker to `replicas` of `image`.
-pub(super) fn refusal(replicas: i32, image: &str, live: &Live) -> Option<Verdict> {
+/// Returns the health status that blocks scaling a single worker to `replicas` of `image`.
+pub(super) fn check_scale_up(replicas: i32, image: &str, live: &Live) -> Option<Health> {
     if !grows_from_one(replicas, live.set.as_ref(), &live.pods) {
         return None;
     }
@@ -48,21 +48,21 @@ pub(super) fn refusal(replicas: i32, image: &str, live: &Live) -> Option<Verdict
     };
     let is_of_image = !live.pods.is_empty() && live.pods.iter().all(runs_image);
     match live.version.as_deref().filter(|_| is_of_image) {
-        Some(version) if is_first_release(version) => Some(too_old(image)),
+        Some(version) if is_first_release(version) => Some(unsupported_image(image)),
         Some(_) => None,
-        None => Some(Verdict::working(
+        None => Some(Health::reconciling(
             Reason::EndpointNotReady,
             "more workers are added once the first one has reported its version",
         )),
     }
 }
 
-fn too_old(image: &str) -> Verdict {
+fn unsupported_image(image: &str) -> Health {
     let text = format!(
         "workers of image {image} cannot share tasks, and each would run all of them: set spec.image to a newer image, or write \
          replicas: 1"
     );
-    Verdict::stalled(Reason::Unsupported, text)
+    Health::stalled(Reason::Unsupported, text)
 }
 
 /// Makes a pod check its image before its worker starts.
@@ -79,11 +79,11 @@ pub(super) fn add_image_check(pod: &mut PodSpec) {
     pod.init_containers.get_or_insert_default().extend(pod.containers.first().map(check));
 }
 
-/// Returns a verdict if a pod's image check has found an image that is too old.
-pub(super) fn failed_image_check(pod: &Pod) -> Option<Verdict> {
+/// Returns a health status if a pod's image check has found an image that is too old.
+pub(super) fn failed_image_check(pod: &Pod) -> Option<Health> {
     let checks = pod.status.as_ref()?.init_container_statuses.as_ref()?;
     let check = checks.iter().find(|status| status.name == CHECK)?;
-    (exit_code(check) == Some(UNKNOWN_COMMAND)).then(|| too_old(&check.image))
+    (exit_code(check) == Some(UNKNOWN_COMMAND)).then(|| unsupported_image(&check.image))
 }
 
 fn exit_code(container: &ContainerStatus) -> Option<i32> {

@@ -14,10 +14,10 @@ use super::dereference::Live;
 use super::mounts::{self, Mount};
 use super::size;
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::names::connect as names;
 use crate::names::connect::internal_topics;
-use crate::reconciler::references::{cluster_serving, cluster_there};
+use crate::reconciler::references::{cluster_exists, cluster_serving};
 use crate::reconciler::remote::Remote;
 use crate::workload::{Image, PodExtras, live_claims, properties};
 
@@ -28,7 +28,7 @@ const GRACEFUL_STOP_MS: &str = "20000";
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct Desired {
     pub(crate) name: String,
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
@@ -39,9 +39,9 @@ pub(crate) struct Wanted {
     pub(crate) group_id: String,
     pub(crate) replicas: i32,
     /// The reason that scaling beyond one worker is blocked.
-    pub(crate) stays_alone: Option<Verdict>,
+    pub(crate) scale_up_blocker: Option<Health>,
     /// Whether a worker may start while another runs, even a terminating one.
-    pub(crate) has_several: bool,
+    pub(crate) has_multiple_workers: bool,
     pub(crate) mounts: Vec<Mount>,
     pub(crate) config: BTreeMap<String, String>,
     pub(crate) storage: Storage,
@@ -58,28 +58,28 @@ pub(crate) fn validate(
     object: &Connect,
     live: &Live,
     default_image: &str,
-) -> Result<Wanted, Verdict> {
+) -> Result<Desired, Health> {
     let spec = &object.spec;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!("spec.config may not set {key}: the operator sets it; remove it");
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
-    if let Some(problem) = properties::not_one_line(&spec.config) {
-        return Err(Verdict::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
+    if let Some(problem) = properties::invalid_entry(&spec.config) {
+        return Err(Health::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
     }
     let mounts = mounts::of(object)
-        .map_err(|invalid| Verdict::stalled(Reason::InvalidSpec, invalid.to_string()))?;
+        .map_err(|invalid| Health::stalled(Reason::InvalidSpec, invalid.to_string()))?;
     mounts::reject_cluster_keys(&live.mounted)?;
     let owner = names::labels(&object.name_any()).owned_by(None);
     live.claims
         .iter()
         .try_for_each(|claim| owner.check(claim))
-        .map_err(|conflict| conflict.verdict())?;
+        .map_err(|conflict| conflict.health())?;
     // New workers crash without a broker, while running ones tolerate an outage.
     let reference = &spec.cluster_ref.name;
     let cluster = match live.set {
         None => cluster_serving(object, live.cluster.as_ref(), reference)?,
-        Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,
+        Some(_) => cluster_exists(object, live.cluster.as_ref(), reference)?,
     };
     let name = object.name_any();
     let mut config = internal_topics(&name);
@@ -93,17 +93,17 @@ pub(crate) fn validate(
     }
     mounts::add_provider(&mut config, &mounts);
     let login = live.login.login(live.set.as_ref());
-    if let Some(key) = spec.config.keys().find(|key| login.is_some() && undoes_login(key)) {
+    if let Some(key) = spec.config.keys().find(|key| login.is_some() && overrides_login(key)) {
         let text = format!(
             "spec.config may not set {key} on a protected cluster: the operator sets it; remove it"
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     let kept = live.login.image_source(live.set.as_ref());
     let image = Image::choose(spec.image.as_deref(), kept, default_image);
-    let stays_alone = size::refusal(spec.replicas, &image.name, live);
-    let replicas = if stays_alone.is_some() { 1 } else { spec.replicas };
-    Ok(Wanted {
+    let scale_up_blocker = size::check_scale_up(spec.replicas, &image.name, live);
+    let replicas = if scale_up_blocker.is_some() { 1 } else { spec.replicas };
+    Ok(Desired {
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
         bootstrap: login.as_ref().map_or(cluster.bootstrap(), |login| &login.bootstrap).to_owned(),
@@ -111,8 +111,8 @@ pub(crate) fn validate(
         remote: cluster.remote().cloned(),
         group_id: format!("{prefix}{}", names::group_id(&name)),
         replicas,
-        stays_alone,
-        has_several: replicas > 1 || live.pods.len() > 1,
+        scale_up_blocker,
+        has_multiple_workers: replicas > 1 || live.pods.len() > 1,
         mounts,
         config,
         storage: spec.storage.clone(),
@@ -126,7 +126,7 @@ pub(crate) fn validate(
 }
 
 /// Returns whether a key would override the User's login and break worker or operator access.
-fn undoes_login(key: &str) -> bool {
+fn overrides_login(key: &str) -> bool {
     let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
     let key = of_client.unwrap_or(key);
     matches!(key, "rest.authentication" | "rest.super.users" | "security.protocol")

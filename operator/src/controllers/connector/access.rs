@@ -4,23 +4,24 @@ use crds::Reason;
 use crds::connector::resource::Connector;
 use kube::ResourceExt as _;
 
-use super::permissions::Needs;
+use super::permissions::RequiredAccess;
 use super::plan::Live;
-use crate::controllers::user::worker::{self, Found, Kind};
-use crate::kubernetes::conditions::Verdict;
+use crate::controllers::user::worker::{self, Kind, WorkerAuth};
+use crate::kubernetes::conditions::Health;
 
 /// Suffix of Kafka's authorization error names.
 const REJECTED: &str = "_AUTHORIZATION_FAILED";
 
-/// Returns a verdict if the configuration cannot be sent yet.
-pub(super) fn waits(object: &Connector, found: &Found) -> Option<Verdict> {
+/// Returns a health status if the configuration cannot be sent yet.
+pub(super) fn check_acls(object: &Connector, found: &WorkerAuth) -> Option<Health> {
     let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
-    let needs = Needs::of(object);
+    let needs = RequiredAccess::of(object);
     if let Some(problem) = needs.problem(object) {
-        return Some(Verdict::stalled(Reason::InvalidSpec, problem));
+        return Some(Health::stalled(Reason::InvalidSpec, problem));
     }
     let text = format!("waiting for User {} to get the connector's ACLs", user.name_any());
-    (!worker::has_rights(user, &needs.rights)).then(|| Verdict::working(Reason::Applying, text))
+    (!worker::has_permissions(user, &needs.permissions))
+        .then(|| Health::reconciling(Reason::Applying, text))
 }
 
 /// Returns whether the connector or a task failed with an authorization error, which may be

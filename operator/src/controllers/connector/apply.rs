@@ -5,22 +5,22 @@ use futures_util::future::join_all;
 use kube::ResourceExt as _;
 
 use super::plan::{Change, Live};
-use super::validate::Wanted;
-use crate::clients::connect_rest::{ConnectRest, RestFailure, TaskInfo};
+use super::validate::Desired;
+use crate::clients::connect_rest::{ConnectRest, RestError, TaskInfo};
 use crate::names::connect as names;
 
-pub(crate) async fn look(
+pub(crate) async fn observe(
     rest: &ConnectRest,
-    wanted: &Wanted,
+    desired: &Desired,
     connect: &Connect,
-) -> Result<Live, RestFailure> {
-    let config = rest.config(&wanted.url, &wanted.name).await?;
+) -> Result<Live, RestError> {
+    let config = rest.config(&desired.url, &desired.name).await?;
     let mut info = match config {
-        Some(_) => rest.status(&wanted.url, &wanted.name).await?,
+        Some(_) => rest.status(&desired.url, &desired.name).await?,
         None => None,
     };
     if let Some(info) = &mut info {
-        add_messages(rest, &wanted.name, connect, &mut info.tasks).await;
+        add_messages(rest, &desired.name, connect, &mut info.tasks).await;
     }
     Ok(Live { config, info })
 }
@@ -51,13 +51,13 @@ async fn add_messages(rest: &ConnectRest, name: &str, connect: &Connect, tasks: 
 
 pub(crate) async fn apply(
     rest: &ConnectRest,
-    wanted: &Wanted,
+    desired: &Desired,
     change: &Change,
-) -> Result<(), RestFailure> {
-    let Wanted { name, url, config, state } = wanted;
+) -> Result<(), RestError> {
+    let Desired { name, url, config, state } = desired;
     match change {
         Change::Create => rest.create(url, name, config, state.as_kafka()).await,
         Change::Reconfigure => rest.reconfigure(url, name, config).await,
-        Change::Turn(verb) => rest.turn(url, name, verb).await,
+        Change::SetState(verb) => rest.set_state(url, name, verb).await,
     }
 }

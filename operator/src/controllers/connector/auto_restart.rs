@@ -6,8 +6,8 @@ use crds::connector::details::AutoRestart;
 use k8s_openapi::jiff::Timestamp;
 
 /// The first restart is immediate. Later delays double from this value up to the maximum.
-const BACKOFF: Backoff = Backoff::from_millis(10_000, LONGEST_WAIT_S as u64 * 1000);
-const LONGEST_WAIT_S: i64 = 600;
+const BACKOFF: Backoff = Backoff::from_millis(10_000, MAX_DELAY_S as u64 * 1000);
+const MAX_DELAY_S: i64 = 600;
 
 /// Returns whether to restart now, and counts it in `restarts`. The count resets after the maximum
 /// delay without a failure.
@@ -16,7 +16,7 @@ pub(super) fn is_due(restarts: &mut Option<AutoRestart>, has_failed: bool, now: 
     let last = restarts.as_ref().and_then(|restarts| restarts.last.parse::<Timestamp>().ok());
     let has_waited = |wait_s| last.is_none_or(|last| now.as_second() - last.as_second() >= wait_s);
     if !has_failed {
-        restarts.take_if(|_| has_waited(LONGEST_WAIT_S));
+        restarts.take_if(|_| has_waited(MAX_DELAY_S));
         return false;
     }
     let doublings = u32::try_from(count.saturating_sub(1)).unwrap_or(0);

@@ -7,17 +7,17 @@ use kube::ResourceExt as _;
 
 use super::permissions::is_sink;
 use crate::clients::connect_rest::ConnectRest;
-use crate::controllers::user::worker::{Found, Kind};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::controllers::user::worker::{Kind, WorkerAuth};
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::connect::group_id;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 pub(crate) async fn dereference(
     object: &Connector,
     ctx: &Context,
-) -> Result<Option<Connect>, ApiFailure> {
+) -> Result<Option<Connect>, KubeError> {
     let Some(name) = object.connect_name() else { return Ok(None) };
     api::get(&ctx.client, &object.namespace().unwrap_or_default(), &name).await
 }
@@ -26,27 +26,28 @@ pub(crate) async fn dereference(
 pub(super) async fn workers(
     connect: &Connect,
     ctx: &Context,
-) -> Result<(ConnectRest, Found), ApiFailure> {
+) -> Result<(ConnectRest, WorkerAuth), KubeError> {
     let (namespace, name) = (connect.namespace().unwrap_or_default(), connect.name_any());
     let found =
-        Found::read(ctx, Kind::Connect, &namespace, &name, &connect.spec.cluster_ref.name).await?;
+        WorkerAuth::read(ctx, Kind::Connect, &namespace, &name, &connect.spec.cluster_ref.name)
+            .await?;
     let url = connect.status.as_ref().and_then(|status| status.url.as_deref());
     let is_https_only = url.is_some_and(|url| url.starts_with("https:"));
     Ok((ctx.connect.with_login(found.https(ctx).await?, is_https_only), found))
 }
 
-/// Returns a verdict if the connector cannot work with its Connect's RemoteCluster.
+/// Returns a health status if the connector cannot work with its Connect's RemoteCluster.
 pub(super) async fn remote_problem(
     object: &Connector,
     connect: &Connect,
     ctx: &Context,
-) -> Result<Option<Verdict>, ApiFailure> {
+) -> Result<Option<Health>, KubeError> {
     if !is_sink(&object.spec.config) {
         return Ok(None);
     }
     let (namespace, name) =
         (connect.namespace().unwrap_or_default(), &connect.spec.cluster_ref.name);
-    let cluster = ClusterFound::get(ctx, &namespace, name).await?;
+    let cluster = ResolvedCluster::get(ctx, &namespace, name).await?;
     Ok(cluster.and_then(|cluster| {
         // A sink's group is derived from its name.
         let named = cluster.check_prefix("metadata.name", &object.name_any());
@@ -54,18 +55,18 @@ pub(super) async fn remote_problem(
     }))
 }
 
-/// Returns a verdict if a sink's consumer group is the group of another Connect's workers. Workers
-/// can protect only their own group.
+/// Returns a health status if a sink's consumer group is the group of another Connect's workers.
+/// Workers can protect only their own group.
 pub(super) async fn group_conflict(
     object: &Connector,
     own: &Connect,
     ctx: &Context,
-) -> Result<Option<Verdict>, ApiFailure> {
+) -> Result<Option<Health>, KubeError> {
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     if !is_sink(&object.spec.config) || name == own.name_any() {
         return Ok(None);
     }
-    let other = api::get_any::<Connect>(&ctx.client, &namespace, &name).await?;
+    let other = api::get_dynamic::<Connect>(&ctx.client, &namespace, &name).await?;
     let cluster =
         other.as_ref().and_then(|other| other.data["spec"]["clusterRef"]["name"].as_str());
     if cluster != Some(own.spec.cluster_ref.name.as_str()) {
@@ -73,5 +74,5 @@ pub(super) async fn group_conflict(
     }
     let group = group_id(&name);
     let text = format!("this sink and Connect {name} both need group {group}: rename one of them");
-    Ok(Some(Verdict::stalled(Reason::Conflict, text)))
+    Ok(Some(Health::stalled(Reason::Conflict, text)))
 }

@@ -24,161 +24,165 @@ use crds::connector::resource::Connector;
 use crds::{ConnectorState, ConnectorStatus, Reason};
 use kube::ResourceExt as _;
 
-use crate::clients::connect_rest::{ConnectRest, RestFailure};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::connect_rest::{ConnectRest, RestError};
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::finalizer;
 use crate::names;
 use crate::reconciler::context::Context;
 use crate::reconciler::{Outcome, reconciled};
 
 pub(crate) use self::marker::is_marked;
-pub(crate) use self::permissions::{Needs, consumer_group};
+pub(crate) use self::permissions::{RequiredAccess, consumer_group};
 use self::plan::{Change, Live};
-use self::validate::Wanted;
+use self::validate::Desired;
 pub(crate) use self::workers::runs_on;
 
 reconciled!(Connector, ConnectorStatus, connector);
 
 /// Resync interval, since Connect sends no notification when a task fails.
-const RESYNC: Duration = Duration::from_secs(10);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(10);
 /// Poll interval while waiting for the Connect, whose changes trigger a reconcile anyway.
-const WAIT: Duration = Duration::from_secs(5);
+const BLOCKED_INTERVAL: Duration = Duration::from_secs(5);
 /// Poll interval during changes.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 async fn reconcile(
     object: &Connector,
     ctx: &Context,
-) -> Result<Outcome<ConnectorStatus>, ApiFailure> {
+) -> Result<Outcome<ConnectorStatus>, KubeError> {
     if api::is_deleted(object) {
         return delete(object, ctx).await;
     }
     let found = dereference::dereference(object, ctx).await?;
     let found = workers::apply(object, found, ctx).await?;
-    let (mut verdict, status) = match validate::validate(object, found.as_ref()) {
-        Ok((wanted, connect)) => match look_and_act(object, connect, ctx, &wanted).await? {
+    let (mut health, status) = match validate::validate(object, found.as_ref()) {
+        Ok((desired, connect)) => match observe_and_apply(object, connect, ctx, &desired).await? {
             Ok(found) => found,
-            Err(failure) => (because(failure), object.status.clone().unwrap_or_default()),
+            Err(failure) => (failure_health(failure), object.status.clone().unwrap_or_default()),
         },
-        Err(verdict) => (verdict, object.status.clone().unwrap_or_default()),
+        Err(health) => (health, object.status.clone().unwrap_or_default()),
     };
-    if matches!(verdict, Verdict::Ready(..)) {
-        verdict = found.and_then(|connect| workers::unready(object, &connect)).unwrap_or(verdict);
+    if matches!(health, Health::Ready(..)) {
+        health = found.and_then(|connect| workers::unready(object, &connect)).unwrap_or(health);
     }
-    let again = match &verdict {
-        Verdict::Working(
+    let requeue = match &health {
+        Health::Reconciling(
             Reason::ConnectNotReady | Reason::ConnectNotFound | Reason::ConnectorFailed,
             _,
-        ) => WAIT,
-        Verdict::Working(..) => POLL,
-        Verdict::Ready(..) | Verdict::Stalled(..) => RESYNC,
+        ) => BLOCKED_INTERVAL,
+        Health::Reconciling(..) => POLL_INTERVAL,
+        Health::Ready(..) | Health::Stalled(..) => RESYNC_INTERVAL,
     };
-    Ok(Outcome::Found { verdict, status, again: Some(again) })
+    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
 }
 
 /// Reads the connector, updates the finalizer, handles annotations and makes the next change.
-async fn look_and_act(
+async fn observe_and_apply(
     object: &Connector,
     connect: &Connect,
     ctx: &Context,
-    wanted: &Wanted,
-) -> Result<Result<(Verdict, ConnectorStatus), RestFailure>, ApiFailure> {
+    desired: &Desired,
+) -> Result<Result<(Health, ConnectorStatus), RestError>, KubeError> {
     let (rest, login) = dereference::workers(connect, ctx).await?;
-    let live = match apply::look(&rest, wanted, connect).await {
+    let live = match apply::observe(&rest, desired, connect).await {
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
     // Dedicated workers are deleted with the object.
     if object.spec.workers.is_none()
-        && let Some(needed) = compare::needs_finalizer(wanted, &live)
+        && let Some(needed) = compare::needs_finalizer(desired, &live)
     {
         finalizer::set(&ctx.client, object, needed).await?;
     }
     let conflict = dereference::group_conflict(object, connect, ctx).await?;
-    if let Some(verdict) = conflict.or(dereference::remote_problem(object, connect, ctx).await?) {
-        return Ok(keep_config(&rest, wanted, &live, verdict).await);
+    if let Some(health) = conflict.or(dereference::remote_problem(object, connect, ctx).await?) {
+        return Ok(keep_config(&rest, desired, &live, health).await);
     }
-    let operated = operations::operate(object, ctx, &rest, wanted, &live).await?;
+    let request_health = operations::run_requests(object, ctx, &rest, desired, &live).await?;
     let sends_config =
-        matches!(plan::plan(wanted, &live), Some(Change::Create | Change::Reconfigure));
-    if let Some(verdict) = access::waits(object, &login).filter(|_| sends_config) {
-        return Ok(keep_config(&rest, wanted, &live, verdict).await);
+        matches!(plan::plan(desired, &live), Some(Change::Create | Change::Reconfigure));
+    if let Some(health) = access::check_acls(object, &login).filter(|_| sends_config) {
+        return Ok(keep_config(&rest, desired, &live, health).await);
     }
-    let result = match carry_out(&rest, wanted, &live).await {
+    let result = match execute(&rest, desired, &live).await {
         Err(mut failure) if sends_config && live.config.is_some() => {
-            if let RestFailure::Refused(text) = &mut failure {
+            if let RestError::Rejected(text) = &mut failure {
                 text.push_str("; the connector keeps its previous configuration");
             }
-            keep_config(&rest, wanted, &live, because(failure)).await
+            keep_config(&rest, desired, &live, failure_health(failure)).await
         }
         result => result,
     };
-    Ok(result.map(|(verdict, status)| match (verdict, operated) {
-        (Verdict::Ready(reason, text), Some(Verdict::Ready(_, note))) => {
-            (Verdict::Ready(reason, format!("{text}; {note}")), status)
+    Ok(result.map(|(health, status)| match (health, request_health) {
+        (Health::Ready(reason, text), Some(Health::Ready(_, note))) => {
+            (Health::Ready(reason, format!("{text}; {note}")), status)
         }
-        (Verdict::Ready(..), Some(operated)) => (operated, status),
-        (verdict, _) => (verdict, status),
+        (Health::Ready(..), Some(request_health)) => (request_health, status),
+        (health, _) => (health, status),
     }))
 }
 
 /// Sends one change if needed, or else reports the state.
-async fn carry_out(
+async fn execute(
     rest: &ConnectRest,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<(Verdict, ConnectorStatus), RestFailure> {
-    if let Some(change) = plan::plan(wanted, live) {
-        tracing::info!(connector = wanted.name, change = change.describe(), "changing a connector");
-        apply::apply(rest, wanted, &change).await?;
+) -> Result<(Health, ConnectorStatus), RestError> {
+    if let Some(change) = plan::plan(desired, live) {
+        tracing::info!(
+            connector = desired.name,
+            change = change.describe(),
+            "changing a connector"
+        );
+        apply::apply(rest, desired, &change).await?;
         let status =
-            live.info.as_ref().map(|info| status::copy(info, &wanted.config)).unwrap_or_default();
-        return Ok((Verdict::working(Reason::Applying, change.describe()), status));
+            live.info.as_ref().map(|info| status::copy(info, &desired.config)).unwrap_or_default();
+        return Ok((Health::reconciling(Reason::Applying, change.describe()), status));
     }
-    if let Some(config) = compare::with_secrets(wanted, live) {
-        rest.reconfigure(&wanted.url, &wanted.name, &config).await?;
+    if let Some(config) = compare::with_secrets(desired, live) {
+        rest.reconfigure(&desired.url, &desired.name, &config).await?;
     }
-    Ok(status::status(wanted, live))
+    Ok(status::status(desired, live))
 }
 
-/// Applies `spec.state` while `verdict` prevents a change of configuration.
+/// Applies `spec.state` while `health` prevents a change of configuration.
 async fn keep_config(
     rest: &ConnectRest,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-    verdict: Verdict,
-) -> Result<(Verdict, ConnectorStatus), RestFailure> {
+    health: Health,
+) -> Result<(Health, ConnectorStatus), RestError> {
     // A connector does not resume with a configuration that is about to be replaced.
-    let is_due = wanted.state != ConnectorState::Running || matches!(verdict, Verdict::Stalled(..));
-    if let Some(change) = plan::turn(wanted, live).filter(|_| is_due) {
-        apply::apply(rest, wanted, &change).await?;
+    let is_due = desired.state != ConnectorState::Running || matches!(health, Health::Stalled(..));
+    if let Some(change) = plan::state_change(desired, live).filter(|_| is_due) {
+        apply::apply(rest, desired, &change).await?;
     }
-    Ok((verdict, status::status(wanted, live).1))
+    Ok((health, status::status(desired, live).1))
 }
 
-fn because(failure: RestFailure) -> Verdict {
+fn failure_health(failure: RestError) -> Health {
     match failure {
-        RestFailure::Refused(text) => Verdict::stalled(Reason::ConnectorRefused, text),
-        RestFailure::NotTaken(text) | RestFailure::Later(text) => {
-            Verdict::working(Reason::Unreachable, format!("the Connect workers: {text}"))
+        RestError::Rejected(text) => Health::stalled(Reason::ConnectorRefused, text),
+        RestError::NotProcessed(text) | RestError::Indeterminate(text) => {
+            Health::reconciling(Reason::Unreachable, format!("the Connect workers: {text}"))
         }
     }
 }
 
 /// Handles deletion. The Connect cleans up marked connectors. Unmarked ones have a finalizer and
 /// are deleted here if the Connect still exists. Dedicated workers are left to garbage collection.
-async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorStatus>, ApiFailure> {
+async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorStatus>, KubeError> {
     if !finalizer::has(object) {
-        return Ok(Outcome::Gone);
+        return Ok(Outcome::Deleted);
     }
     let found = dereference::dereference(object, ctx).await?;
     let found = found.filter(|_| object.spec.workers.is_none());
     let namespace = object.namespace().unwrap_or_default();
-    if let (Some(_), Err(why)) = (&found, ctx.may_act(&namespace).await?) {
+    if let (Some(_), Err(cause)) = (&found, ctx.may_act(&namespace).await?) {
         let status = object.status.clone().unwrap_or_default();
-        let verdict = Verdict::working(Reason::Deleting, why);
-        return Ok(Outcome::Found { verdict, status, again: Some(WAIT) });
+        let health = Health::reconciling(Reason::Deleting, cause);
+        return Ok(Outcome::Reconciled { health, status, requeue: Some(BLOCKED_INTERVAL) });
     }
     if let Some(connect) = found.filter(|connect| !api::is_deleted(connect))
         && let (rest, _) = dereference::workers(&connect, ctx).await?
@@ -187,9 +191,9 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
     {
         let text = format!("the connector could not be deleted from its workers: {failure}");
         let status = object.status.clone().unwrap_or_default();
-        let verdict = Verdict::working(Reason::Deleting, text);
-        return Ok(Outcome::Found { verdict, status, again: Some(POLL) });
+        let health = Health::reconciling(Reason::Deleting, text);
+        return Ok(Outcome::Reconciled { health, status, requeue: Some(POLL_INTERVAL) });
     }
     finalizer::set(&ctx.client, object, false).await?;
-    Ok(Outcome::Gone)
+    Ok(Outcome::Deleted)
 }

@@ -8,64 +8,64 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::plan::{self, Live};
-use super::request::{self, Situation};
+use super::request::{self, ObservedState};
 use super::send::send;
-use super::status_details::Stored;
-use super::validate::Wanted;
+use super::status_details::StoredDetails;
+use super::validate::Desired;
 use super::{access, auto_restart, status};
 use crate::clients::connect_rest::ConnectRest;
-use crate::kubernetes::api::ApiFailure;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::KubeError;
+use crate::kubernetes::conditions::Health;
 use crate::names;
 use crate::reconciler::context::Context;
 
 /// Maximum size of the offsets in a status.
 const MAX_OFFSETS_BYTES: usize = 64 << 10;
 
-/// Sends at most one request. Returns a verdict that replaces the ready verdict or, if `Ready`,
-/// extends it.
-pub(super) async fn operate(
+/// Sends at most one request. Returns a health status that replaces the ready status or, if
+/// `Ready`, extends it.
+pub(super) async fn run_requests(
     object: &Connector,
     ctx: &Context,
     rest: &ConnectRest,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<Option<Verdict>, ApiFailure> {
-    let Some(mut stored) = Stored::read(object, ctx).await? else { return Ok(None) };
-    let is_as_specified = live.info.is_some() && plan::plan(wanted, live).is_none();
-    let situation = Situation { is_new: stored.is_new, is_as_specified, state: wanted.state };
+) -> Result<Option<Health>, KubeError> {
+    let Some(mut stored) = StoredDetails::read(object, ctx).await? else { return Ok(None) };
+    let matches_spec = live.info.is_some() && plan::plan(desired, live).is_none();
+    let observed = ObservedState { is_new: stored.is_new, matches_spec, state: desired.state };
     let mut details = stored.details.clone();
     let tasks = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
     details.task_count = tasks.or(details.task_count).or(Some(0));
     details.selector = object.connect_name().map(|name| names::connect::labels(&name).query());
-    let next = request::next(&stored.annotations, &mut details, situation);
+    let next = request::next(&stored.annotations, &mut details, observed);
     let may_restart = wants_auto_restart(&stored) || access::was_rejected(live);
-    let has_failed = is_as_specified && may_restart && has_failed(wanted, live);
+    let has_failed = matches_spec && may_restart && has_failed(desired, live);
     let restarts = auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
     if next.is_some() || restarts {
-        if let Err(why) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
-            return Ok(Some(Verdict::working(Reason::Applying, why)));
+        if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+            return Ok(Some(Health::reconciling(Reason::Applying, cause)));
         }
         if !stored.write(object, ctx, &details).await? {
             return Ok(Some(not_recorded()));
         }
     }
-    if restarts && let Err(failure) = rest.restart(&wanted.url, &wanted.name, true).await {
-        tracing::warn!(connector = wanted.name, %failure, "failed to restart a failed connector");
+    if restarts && let Err(failure) = rest.restart(&desired.url, &desired.name, true).await {
+        tracing::warn!(connector = desired.name, %failure, "failed to restart a failed connector");
     }
     if let Some((kind, call)) = &next
         && let Some(record) = kind.record(&mut details)
     {
         tracing::info!(
-            connector = wanted.name,
+            connector = desired.name,
             annotation = kind.annotation(),
             "sending a request"
         );
-        (record.result, record.message) = send(rest, wanted, call).await;
+        (record.result, record.message) = send(rest, desired, call).await;
     }
-    let is_suspended = is_as_specified && wanted.state != ConnectorState::Running;
+    let is_suspended = matches_spec && desired.state != ConnectorState::Running;
     let unchanged = details.offsets.take().filter(|_| next.is_none());
-    details.offsets = if is_suspended { offsets(rest, wanted).await.or(unchanged) } else { None };
+    details.offsets = if is_suspended { offsets(rest, desired).await.or(unchanged) } else { None };
     let is_kept = stored.write(object, ctx, &details).await?;
     let skipped = request::skipped(&stored.annotations, &mut details);
     if !is_kept && skipped.is_some() {
@@ -73,32 +73,32 @@ pub(super) async fn operate(
     }
     let sent = next.map(|(kind, _)| format!("acting on annotation {}", kind.annotation()));
     let failure = request::failure(&stored.annotations, &mut details);
-    let sent = sent.map(|text| Verdict::working(Reason::Applying, text));
-    Ok(failure.or(sent).or(skipped.map(Verdict::ready)))
+    let sent = sent.map(|text| Health::reconciling(Reason::Applying, text));
+    Ok(failure.or(sent).or(skipped.map(Health::ready)))
 }
 
-fn not_recorded() -> Verdict {
+fn not_recorded() -> Health {
     let text = "requests cannot be recorded in the status: upgrade the CustomResourceDefinition of Connector";
-    Verdict::stalled(Reason::Unsupported, text)
+    Health::stalled(Reason::Unsupported, text)
 }
 
-fn wants_auto_restart(stored: &Stored) -> bool {
+fn wants_auto_restart(stored: &StoredDetails) -> bool {
     stored.annotations.get(AUTO_RESTART).is_some_and(|v| v.trim().eq_ignore_ascii_case("true"))
 }
 
 /// Whether the connector or a task has failed, and its worker will not start it again.
-fn has_failed(wanted: &Wanted, live: &Live) -> bool {
-    matches!(status::status(wanted, live).0, Verdict::Stalled(Reason::ConnectorFailed, _))
+fn has_failed(desired: &Desired, live: &Live) -> bool {
+    matches!(status::status(desired, live).0, Health::Stalled(Reason::ConnectorFailed, _))
 }
 
 /// Returns the offsets for the status, or `None` if the workers do not respond.
-async fn offsets(rest: &ConnectRest, wanted: &Wanted) -> Option<String> {
-    let mut offsets = rest.offsets(&wanted.url, &wanted.name).await.ok()??;
+async fn offsets(rest: &ConnectRest, desired: &Desired) -> Option<String> {
+    let mut offsets = rest.offsets(&desired.url, &desired.name).await.ok()??;
     // Sort to keep the status stable.
     offsets.sort_by_cached_key(Value::to_string);
     let text = json!({"offsets": offsets}).to_string();
     Some(match text.len() {
         ..=MAX_OFFSETS_BYTES => text,
-        _ => format!("too many to show: GET {}/connectors/{}/offsets", wanted.url, wanted.name),
+        _ => format!("too many to show: GET {}/connectors/{}/offsets", desired.url, desired.name),
     })
 }

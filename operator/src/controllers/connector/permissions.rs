@@ -9,48 +9,48 @@ use crds::user::access::Access;
 use kube::ResourceExt as _;
 
 use super::topic_names::{self, list};
-use crate::controllers::user::Rights;
+use crate::controllers::user::Permissions;
 
 type Config = BTreeMap<String, String>;
 
 /// A connector's required permissions.
 #[derive(Debug)]
-pub(crate) struct Needs {
-    pub(crate) rights: Rights,
+pub(crate) struct RequiredAccess {
+    pub(crate) permissions: Permissions,
     /// The `access` field that must list topics that cannot be derived.
     unknown: Option<&'static str>,
 }
 
-impl Needs {
+impl RequiredAccess {
     pub(crate) fn of(object: &Connector) -> Self {
         let mut needs = Self::of_config(&object.name_any(), &object.spec.config);
-        needs.rights.add_access(object.spec.access.as_ref());
+        needs.permissions.add_access(object.spec.access.as_ref());
         needs
     }
 
     pub(crate) fn of_config(name: &str, config: &Config) -> Self {
-        let mut rights = Rights::default();
+        let mut permissions = Permissions::default();
         let value = |key: &str| config.get(key).map(|v| v.trim()).filter(|v| !v.is_empty());
         let (topics, field, operations) = if is_sink(config) {
             // Resetting offsets deletes the group.
-            rights.allow(Group, &format!("connect-{name}"), &[Read, Delete]);
-            let mut topics: Vec<_> = list(config, "topics").map(topic_names::whole).collect();
+            permissions.allow(Group, &format!("connect-{name}"), &[Read, Delete]);
+            let mut topics: Vec<_> = list(config, "topics").map(topic_names::literal).collect();
             topics.extend(value("topics.regex").into_iter().flat_map(topic_names::of_regex));
             (topics, "reads", [Read].as_slice())
         } else {
             (topic_names::of_source(config), "writes", [Write, Create].as_slice())
         };
-        topics.iter().flatten().for_each(|topic| rights.allow(Topic, topic, operations));
+        topics.iter().flatten().for_each(|topic| permissions.allow(Topic, topic, operations));
         for (key, operations) in [
             ("errors.deadletterqueue.topic.name", [Write, Create].as_slice()),
             ("offsets.storage.topic", &[Read, Write, Create, DescribeConfigs]),
         ] {
-            if let Some(topic) = value(key).and_then(topic_names::whole) {
-                rights.allow(Topic, &topic, operations);
+            if let Some(topic) = value(key).and_then(topic_names::literal) {
+                permissions.allow(Topic, &topic, operations);
             }
         }
         let is_known = !topics.is_empty() && topics.iter().all(Option::is_some);
-        Self { rights, unknown: (!is_known).then_some(field) }
+        Self { permissions, unknown: (!is_known).then_some(field) }
     }
 
     /// Explains what the user must add for the connector to work.
@@ -59,8 +59,8 @@ impl Needs {
         let names = |access: &Access| {
             !(if field == "reads" { &access.reads } else { &access.writes }).is_empty()
         };
-        let is_given = object.spec.access.as_ref().is_some_and(names);
-        (!is_given).then(|| {
+        let is_provided = object.spec.access.as_ref().is_some_and(names);
+        (!is_provided).then(|| {
             format!(
                 "the config of Connector {} does not show all topics that it {field}, and the cluster allows only those that are \
                  named: list them in its spec.access.{field}",
@@ -91,8 +91,8 @@ mod tests {
     /// Returns the granted topics, with `?` for unknown ones.
     fn topics(config: &[(&str, &str)]) -> String {
         let config = config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        let needs = Needs::of_config("x", &config);
-        let entries = needs.rights.entries().into_iter().filter(|e| e.resource.type_ == Topic);
+        let needs = RequiredAccess::of_config("x", &config);
+        let entries = needs.permissions.entries().into_iter().filter(|e| e.resource.type_ == Topic);
         let names = entries.map(|entry| {
             let is_prefix = entry.resource.pattern_type == crds::user::PatternType::Prefix;
             entry.resource.name.unwrap() + if is_prefix { "*" } else { "" }

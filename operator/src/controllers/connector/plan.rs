@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crds::ConnectorState;
 
 use super::compare::differs;
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
 
 #[derive(Clone, Debug, Default)]
@@ -21,7 +21,7 @@ pub(crate) enum Change {
     Create,
     Reconfigure,
     /// `pause`, `resume` or `stop`.
-    Turn(&'static str),
+    SetState(&'static str),
 }
 
 impl Change {
@@ -30,31 +30,31 @@ impl Change {
         match self {
             Self::Create => "creating the connector",
             Self::Reconfigure => "changing the connector's configuration",
-            Self::Turn("pause") => "pausing the connector",
-            Self::Turn("stop") => "stopping the connector",
-            Self::Turn(_) => "resuming the connector",
+            Self::SetState("pause") => "pausing the connector",
+            Self::SetState("stop") => "stopping the connector",
+            Self::SetState(_) => "resuming the connector",
         }
     }
 }
 
-pub(crate) fn plan(wanted: &Wanted, live: &Live) -> Option<Change> {
+pub(crate) fn plan(desired: &Desired, live: &Live) -> Option<Change> {
     let Some(config) = &live.config else { return Some(Change::Create) };
-    if differs(&wanted.config, config) {
+    if differs(&desired.config, config) {
         return Some(Change::Reconfigure);
     }
-    turn(wanted, live)
+    state_change(desired, live)
 }
 
 /// Plans the change of state, which does not depend on the configuration.
-pub(super) fn turn(wanted: &Wanted, live: &Live) -> Option<Change> {
+pub(super) fn state_change(desired: &Desired, live: &Live) -> Option<Change> {
     let state = live.info.as_ref()?.connector.state.as_str();
     let suspended = matches!(state, "PAUSED" | "STOPPED");
-    match wanted.state {
-        ConnectorState::Running if suspended => Some(Change::Turn("resume")),
+    match desired.state {
+        ConnectorState::Running if suspended => Some(Change::SetState("resume")),
         ConnectorState::Paused if state != "PAUSED" && state != "FAILED" => {
-            Some(Change::Turn("pause"))
+            Some(Change::SetState("pause"))
         }
-        ConnectorState::Stopped if state != "STOPPED" => Some(Change::Turn("stop")),
+        ConnectorState::Stopped if state != "STOPPED" => Some(Change::SetState("stop")),
         ConnectorState::Running | ConnectorState::Paused | ConnectorState::Stopped => None,
     }
 }
@@ -63,14 +63,14 @@ pub(super) fn turn(wanted: &Wanted, live: &Live) -> Option<Change> {
 mod tests {
     use super::*;
 
-    fn wanted(state: ConnectorState) -> Wanted {
+    fn desired(state: ConnectorState) -> Desired {
         let config = [
             ("name", "in"),
             ("connector.class", "FileStreamSource"),
             ("tasks.max", "1"),
             ("file", "a.txt"),
         ];
-        Wanted {
+        Desired {
             name: "in".into(),
             url: "http://c".into(),
             config: config.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect(),
@@ -82,33 +82,33 @@ mod tests {
         let info =
             serde_json::from_value(serde_json::json!({"connector": {"state": state}, "tasks": []}))
                 .unwrap();
-        Live { config: Some(wanted(ConnectorState::Running).config), info: Some(info) }
+        Live { config: Some(desired(ConnectorState::Running).config), info: Some(info) }
     }
 
     #[test]
     fn a_connector_is_created_once_and_changed_only_when_it_differs() {
-        let wanted = wanted(ConnectorState::Running);
-        assert_eq!(plan(&wanted, &Live::default()), Some(Change::Create));
+        let desired = desired(ConnectorState::Running);
+        assert_eq!(plan(&desired, &Live::default()), Some(Change::Create));
         let mut live = live("RUNNING");
-        assert_eq!(plan(&wanted, &live), None);
+        assert_eq!(plan(&desired, &live), None);
         live.config.as_mut().unwrap().remove("name");
-        assert_eq!(plan(&wanted, &live), None);
+        assert_eq!(plan(&desired, &live), None);
         live.config.as_mut().unwrap().insert("file".into(), "b.txt".into());
-        assert_eq!(plan(&wanted, &live), Some(Change::Reconfigure));
+        assert_eq!(plan(&desired, &live), Some(Change::Reconfigure));
     }
 
     #[test]
     fn states_follow_the_spec() {
         for (spec, state, change) in [
-            (ConnectorState::Running, "PAUSED", Some(Change::Turn("resume"))),
-            (ConnectorState::Running, "STOPPED", Some(Change::Turn("resume"))),
+            (ConnectorState::Running, "PAUSED", Some(Change::SetState("resume"))),
+            (ConnectorState::Running, "STOPPED", Some(Change::SetState("resume"))),
             (ConnectorState::Running, "FAILED", None),
-            (ConnectorState::Paused, "RUNNING", Some(Change::Turn("pause"))),
+            (ConnectorState::Paused, "RUNNING", Some(Change::SetState("pause"))),
             (ConnectorState::Paused, "PAUSED", None),
-            (ConnectorState::Stopped, "PAUSED", Some(Change::Turn("stop"))),
+            (ConnectorState::Stopped, "PAUSED", Some(Change::SetState("stop"))),
             (ConnectorState::Stopped, "STOPPED", None),
         ] {
-            assert_eq!(plan(&wanted(spec), &live(state)), change, "{spec:?} {state}");
+            assert_eq!(plan(&desired(spec), &live(state)), change, "{spec:?} {state}");
         }
     }
 }

@@ -11,7 +11,7 @@ use crds::connector::details::{
 use crds::{ConnectorState, Reason};
 use serde_json::Value;
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::workload::hash;
 
 /// Maximum length of a value stored verbatim in the status.
@@ -37,12 +37,12 @@ pub(super) enum Call {
 
 /// The connector state that requests depend on.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Situation {
+pub(super) struct ObservedState {
     /// Whether this is the object's first reconcile. It may have been recreated with a stale
     /// annotation.
     pub(super) is_new: bool,
     /// Whether the connector has the configuration and the state of the spec.
-    pub(super) is_as_specified: bool,
+    pub(super) matches_spec: bool,
     pub(super) state: ConnectorState,
 }
 
@@ -107,7 +107,7 @@ fn ids(last: &Request) -> Vec<String> {
 pub(super) fn next(
     annotations: &Annotations,
     details: &mut ConnectorDetails,
-    situation: Situation,
+    observed: ObservedState,
 ) -> Option<(Kind, Call)> {
     for kind in Kind::ALL {
         let Some(value) = kind.value(annotations) else { continue };
@@ -119,10 +119,10 @@ pub(super) fn next(
         let is_repeated = earlier.contains(&id);
         earlier.retain(|other| *other != id);
         earlier.truncate(MAX_EARLIER);
-        let (result, message, call) = match kind.call(value, situation.state) {
-            _ if situation.is_new || is_repeated => (RequestResult::Skipped, None, None),
-            Err(why) => (RequestResult::Failed, Some(why), None),
-            Ok(_) if !situation.is_as_specified => continue,
+        let (result, message, call) = match kind.call(value, observed.state) {
+            _ if observed.is_new || is_repeated => (RequestResult::Skipped, None, None),
+            Err(cause) => (RequestResult::Failed, Some(cause), None),
+            Ok(_) if !observed.matches_spec => continue,
             Ok(call) => (RequestResult::Sent, None, Some(call)),
         };
         *record = Some(Request { id, result, message, earlier });
@@ -133,14 +133,11 @@ pub(super) fn next(
     None
 }
 
-/// Returns the verdict for a failed or unconfirmed request while its annotation remains.
-pub(super) fn failure(
-    annotations: &Annotations,
-    details: &mut ConnectorDetails,
-) -> Option<Verdict> {
+/// Returns the health status for a failed or unconfirmed request while its annotation remains.
+pub(super) fn failure(annotations: &Annotations, details: &mut ConnectorDetails) -> Option<Health> {
     Kind::ALL.into_iter().find_map(|kind| {
         let last = kind.current(annotations, details)?;
-        let why = match last.result {
+        let cause = match last.result {
             RequestResult::Done | RequestResult::Skipped => return None,
             RequestResult::Failed => last.message.as_deref().unwrap_or_default(),
             RequestResult::Sent => last.message.as_deref().unwrap_or(
@@ -148,8 +145,8 @@ pub(super) fn failure(
             ),
         };
         let text =
-            format!("annotation {}: {why}; give it a new value, or remove it", kind.annotation());
-        Some(Verdict::stalled(Reason::ConnectorRefused, text))
+            format!("annotation {}: {cause}; give it a new value, or remove it", kind.annotation());
+        Some(Health::stalled(Reason::ConnectorRefused, text))
     })
 }
 

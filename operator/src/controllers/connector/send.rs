@@ -5,8 +5,8 @@ use std::time::Duration;
 use crds::connector::details::RequestResult;
 
 use super::request::Call;
-use super::validate::Wanted;
-use crate::clients::connect_rest::{ConnectRest, RestFailure};
+use super::validate::Desired;
+use crate::clients::connect_rest::{ConnectRest, RestError};
 
 /// Attempts per offset change. All run in one reconcile, so the connector cannot resume in between.
 const OFFSETS_ATTEMPTS: usize = 3;
@@ -18,16 +18,16 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A request's result and message.
 type Outcome = (RequestResult, Option<String>);
 
-pub(super) async fn send(rest: &ConnectRest, wanted: &Wanted, call: &Call) -> Outcome {
-    let Wanted { url, name, .. } = wanted;
+pub(super) async fn send(rest: &ConnectRest, desired: &Desired, call: &Call) -> Outcome {
+    let Desired { url, name, .. } = desired;
     let mut attempts = Attempts::new(call);
     loop {
-        let answer = match call {
+        let response = match call {
             Call::ResetOffsets => rest.reset_offsets(url, name).await,
             Call::AlterOffsets(offsets) => rest.alter_offsets(url, name, offsets).await,
             Call::Restart => rest.restart(url, name, false).await,
         };
-        if let Some(outcome) = attempts.after(answer) {
+        if let Some(outcome) = attempts.after(response) {
             return outcome;
         }
         tokio::time::sleep(RETRY_DELAY).await;
@@ -49,14 +49,14 @@ impl Attempts {
     }
 
     /// Returns `None` to retry.
-    fn after(&mut self, answer: Result<(), RestFailure>) -> Option<Outcome> {
-        let Err(failure) = answer else { return Some((RequestResult::Done, None)) };
+    fn after(&mut self, response: Result<(), RestError>) -> Option<Outcome> {
+        let Err(failure) = response else { return Some((RequestResult::Done, None)) };
         self.left = self.left.saturating_sub(1);
         let may_repeat = match failure {
-            RestFailure::Refused(_) => false,
+            RestError::Rejected(_) => false,
             // An offset change can return 409 after a partial write.
-            RestFailure::NotTaken(_) if !self.is_idempotent => true,
-            RestFailure::NotTaken(_) | RestFailure::Later(_) => {
+            RestError::NotProcessed(_) if !self.is_idempotent => true,
+            RestError::NotProcessed(_) | RestError::Indeterminate(_) => {
                 self.may_be_done = true;
                 self.is_idempotent
             }
@@ -80,15 +80,15 @@ mod tests {
 
     /// Returns the result after these statuses, of which only the last may be final.
     fn result(call: &Call, statuses: &[u16]) -> RequestResult {
-        let answer = |status: &u16| match status {
+        let response = |status: &u16| match status {
             200 => Ok(()),
-            400 => Err(RestFailure::Refused(String::new())),
-            409 => Err(RestFailure::NotTaken(String::new())),
-            _ => Err(RestFailure::Later(String::new())),
+            400 => Err(RestError::Rejected(String::new())),
+            409 => Err(RestError::NotProcessed(String::new())),
+            _ => Err(RestError::Indeterminate(String::new())),
         };
         let (mut attempts, (last, earlier)) = (Attempts::new(call), statuses.split_last().unwrap());
-        assert!(earlier.iter().all(|status| attempts.after(answer(status)).is_none()));
-        attempts.after(answer(last)).unwrap().0
+        assert!(earlier.iter().all(|status| attempts.after(response(status)).is_none()));
+        attempts.after(response(last)).unwrap().0
     }
 
     #[test]

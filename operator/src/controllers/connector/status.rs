@@ -7,38 +7,38 @@ use crds::connector::{TaskStatus, is_blocked, is_starting};
 use crds::{ConnectorState, ConnectorStatus, Reason};
 
 use super::plan::Live;
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 
 /// Shorter secrets are not redacted, since they would match ordinary text.
 const MIN_SECRET_CHARS: usize = 3;
 const MAX_TRACE_CHARS: usize = 400;
 /// Trace prefix of a failure that the worker will retry.
-const TRYING_AGAIN: &str = "trying again: ";
+const RETRY_PREFIX: &str = "trying again: ";
 const MAX_TASKS: usize = 100;
 
-pub(crate) fn status(wanted: &Wanted, live: &Live) -> (Verdict, ConnectorStatus) {
+pub(crate) fn status(desired: &Desired, live: &Live) -> (Health, ConnectorStatus) {
     match &live.info {
-        Some(info) => (verdict(wanted, info), copy(info, &wanted.config)),
+        Some(info) => (health(desired, info), copy(info, &desired.config)),
         None => (starting("the workers have not started it yet"), ConnectorStatus::default()),
     }
 }
 
-fn verdict(wanted: &Wanted, info: &ConnectorInfo) -> Verdict {
-    if let Some(text) = failure(info, &wanted.config) {
+fn health(desired: &Desired, info: &ConnectorInfo) -> Health {
+    if let Some(text) = failure(info, &desired.config) {
         let tasks = info.tasks.iter().map(|task| (&task.state, &task.trace));
         let mut all = tasks.chain([(&info.connector.state, &info.connector.trace)]);
         let is_final =
-            |trace: &Option<String>| !trace.as_ref().is_some_and(|t| t.starts_with(TRYING_AGAIN));
+            |trace: &Option<String>| !trace.as_ref().is_some_and(|t| t.starts_with(RETRY_PREFIX));
         return match all.any(|(state, trace)| state == "FAILED" && is_final(trace)) {
-            true => Verdict::stalled(Reason::ConnectorFailed, text),
-            false => Verdict::working(Reason::ConnectorFailed, text),
+            true => Health::stalled(Reason::ConnectorFailed, text),
+            false => Health::reconciling(Reason::ConnectorFailed, text),
         };
     }
     let running = info.tasks.iter().filter(|t| t.state == "RUNNING").count();
     let state = info.connector.state.as_str();
-    match wanted.state {
+    match desired.state {
         ConnectorState::Running
             if state == "RUNNING" && running > 0 && running == info.tasks.len() =>
         {
@@ -47,19 +47,19 @@ fn verdict(wanted: &Wanted, info: &ConnectorInfo) -> Verdict {
             });
             if let Some((id, message)) = blocked {
                 let text =
-                    format!("task {id} moves no data: {}", first_line(message, &wanted.config));
-                return Verdict::working(Reason::ConnectorFailed, text);
+                    format!("task {id} moves no data: {}", first_line(message, &desired.config));
+                return Health::reconciling(Reason::ConnectorFailed, text);
             }
-            let notes = notes(info, &wanted.config);
+            let notes = notes(info, &desired.config);
             let text = format!("{running} of {running} tasks run{notes}");
             let mut messages = info.tasks.iter().filter_map(|task| task.message.as_deref());
-            if messages.any(is_starting) { starting(&text) } else { Verdict::ready(text) }
+            if messages.any(is_starting) { starting(&text) } else { Health::ready(text) }
         }
         ConnectorState::Running => starting(&format!(
             "the connector is {state}, {running} of {} tasks run",
             info.tasks.len()
         )),
-        suspended if state == suspended.as_kafka() => Verdict::Ready(
+        suspended if state == suspended.as_kafka() => Health::Ready(
             Reason::ConnectorSuspended,
             format!("{}, as specified", state.to_lowercase()),
         ),
@@ -69,8 +69,8 @@ fn verdict(wanted: &Wanted, info: &ConnectorInfo) -> Verdict {
     }
 }
 
-fn starting(text: &str) -> Verdict {
-    Verdict::working(Reason::ConnectorStarting, text)
+fn starting(text: &str) -> Health {
+    Health::reconciling(Reason::ConnectorStarting, text)
 }
 
 /// The first failure, of the connector or of a task.
@@ -85,8 +85,8 @@ fn failure(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> Option<St
 
 /// Collects messages from running tasks, such as that a file was reread.
 fn notes(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> String {
-    let noted = info.tasks.iter().filter_map(|task| Some((task.id, task.message.as_deref()?)));
-    noted.map(|(id, note)| format!("; task {id}: {}", first_line(note, config))).collect()
+    let recorded = info.tasks.iter().filter_map(|task| Some((task.id, task.message.as_deref()?)));
+    recorded.map(|(id, note)| format!("; task {id}: {}", first_line(note, config))).collect()
 }
 
 /// Copies the workers' status with secrets redacted.
@@ -123,23 +123,23 @@ fn first_line(trace: &str, config: &BTreeMap<String, String>) -> String {
 mod tests {
     use super::*;
 
-    fn wanted(state: ConnectorState) -> Wanted {
+    fn desired(state: ConnectorState) -> Desired {
         let config = BTreeMap::from([("connection.password".to_owned(), "hunter2".to_owned())]);
-        Wanted { name: "in".into(), url: "http://c".into(), config, state }
+        Desired { name: "in".into(), url: "http://c".into(), config, state }
     }
 
-    fn look(spec: ConnectorState, info: serde_json::Value) -> (Verdict, ConnectorStatus) {
+    fn observe(spec: ConnectorState, info: serde_json::Value) -> (Health, ConnectorStatus) {
         let info = serde_json::from_value(info).unwrap();
-        status(&wanted(spec), &Live { config: None, info: Some(info) })
+        status(&desired(spec), &Live { config: None, info: Some(info) })
     }
 
     #[test]
     fn a_connector_is_ready_with_all_its_tasks() {
-        let (verdict, status) = look(
+        let (health, status) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": [{"id": 0, "state": "RUNNING", "worker_id": "w:1"}]}),
         );
-        assert_eq!(verdict, Verdict::ready("1 of 1 tasks run"));
+        assert_eq!(health, Health::ready("1 of 1 tasks run"));
         assert_eq!(status.tasks_running.as_deref(), Some("1/1"));
         assert_eq!(status.tasks[0].worker.as_deref(), Some("w:1"));
     }
@@ -147,46 +147,49 @@ mod tests {
     #[test]
     fn message_includes_notes_of_running_tasks() {
         let message = "in.txt was changed before byte 5, so it was read from its start";
-        let (verdict, _) = look(
+        let (health, _) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
                 {"id": 0, "state": "RUNNING", "message": message}, {"id": 1, "state": "RUNNING"}]}),
         );
-        assert_eq!(verdict, Verdict::ready(format!("2 of 2 tasks run; task 0: {message}")));
+        assert_eq!(health, Health::ready(format!("2 of 2 tasks run; task 0: {message}")));
     }
 
     #[test]
     fn without_tasks_it_is_still_starting() {
-        let (verdict, _) = look(
+        let (health, _) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": []}),
         );
-        assert_eq!(verdict.reason(), Reason::ConnectorStarting);
+        assert_eq!(health.reason(), Reason::ConnectorStarting);
     }
 
     #[test]
     fn retrying_task_does_not_stall() {
-        let (verdict, _) = look(
+        let (health, _) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
                 {"id": 0, "state": "FAILED", "trace": "trying again: no database"}]}),
         );
         assert_eq!(
-            verdict,
-            Verdict::working(Reason::ConnectorFailed, "task 0 failed: trying again: no database")
+            health,
+            Health::reconciling(
+                Reason::ConnectorFailed,
+                "task 0 failed: trying again: no database"
+            )
         );
     }
 
     #[test]
     fn a_failed_task_stalls_with_one_line_and_no_secret() {
-        let (verdict, status) = look(
+        let (health, status) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
                 {"id": 0, "state": "FAILED", "trace": "java.lang.X: no access for hunter2\n\tat a.b.C"}]}),
         );
         assert_eq!(
-            verdict,
-            Verdict::stalled(
+            health,
+            Health::stalled(
                 Reason::ConnectorFailed,
                 "task 0 failed: java.lang.X: no access for [hidden]"
             )
@@ -212,10 +215,10 @@ mod tests {
     #[test]
     fn paused_connector_matches_spec() {
         let info = serde_json::json!({"connector": {"state": "PAUSED"}, "tasks": [{"id": 0, "state": "PAUSED"}]});
-        let (verdict, _) = look(ConnectorState::Paused, info);
+        let (health, _) = observe(ConnectorState::Paused, info);
         assert_eq!(
-            verdict,
-            Verdict::Ready(Reason::ConnectorSuspended, "paused, as specified".into())
+            health,
+            Health::Ready(Reason::ConnectorSuspended, "paused, as specified".into())
         );
     }
 }

@@ -10,11 +10,11 @@ use kube::api::{Api, ApiResource, DynamicObject, Patch, PatchParams};
 use serde::Deserialize as _;
 use serde_json::json;
 
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::context::Context;
 
 #[derive(Debug)]
-pub(super) struct Stored {
+pub(super) struct StoredDetails {
     pub(super) annotations: BTreeMap<String, String>,
     pub(super) details: ConnectorDetails,
     /// Whether the status lacks annotation records, because the object is new or an older CRD
@@ -24,14 +24,12 @@ pub(super) struct Stored {
     version: Option<String>,
 }
 
-impl Stored {
+impl StoredDetails {
     /// Returns `None` if the spec has changed or the details are from a newer release.
-    pub(super) async fn read(
-        object: &Connector,
-        ctx: &Context,
-    ) -> Result<Option<Self>, ApiFailure> {
+    pub(super) async fn read(object: &Connector, ctx: &Context) -> Result<Option<Self>, KubeError> {
         let namespace = object.namespace().unwrap_or_default();
-        let found = api::get_any::<Connector>(&ctx.client, &namespace, &object.name_any()).await?;
+        let found =
+            api::get_dynamic::<Connector>(&ctx.client, &namespace, &object.name_any()).await?;
         let found = found.filter(|found| {
             found.uid() == object.uid() && found.metadata.generation == object.metadata.generation
         });
@@ -55,7 +53,7 @@ impl Stored {
         object: &Connector,
         ctx: &Context,
         details: &ConnectorDetails,
-    ) -> Result<bool, ApiFailure> {
+    ) -> Result<bool, KubeError> {
         if *details == self.details {
             return Ok(true);
         }
@@ -69,7 +67,7 @@ impl Stored {
         let api = Api::<DynamicObject>::namespaced_with(ctx.client.clone(), &namespace, &kind);
         let written = api.patch_status(&name, &PatchParams::default(), &patch).await;
         let written = written
-            .map_err(|e| ApiFailure::new(format!("write the status of Connector {name}"), e))?;
+            .map_err(|e| KubeError::new(format!("write the status of Connector {name}"), e))?;
         self.details = details_of(&written).unwrap_or_default();
         // Requests do not depend on the selector.
         self.details.selector.clone_from(&details.selector);

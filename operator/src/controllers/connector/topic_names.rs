@@ -19,12 +19,12 @@ pub(super) fn list<'a>(config: &'a Config, key: &str) -> impl Iterator<Item = &'
 }
 
 /// Parses a literal topic name that is not a config provider reference.
-pub(super) fn whole(text: &str) -> Name {
+pub(super) fn literal(text: &str) -> Name {
     text.chars().all(is_legal).then(|| text.to_owned())
 }
 
 /// Returns the prefix up to the first character that is invalid in a topic name.
-fn beginning(text: &str) -> Name {
+fn prefix_of(text: &str) -> Name {
     match text.find(|c| !is_legal(c)) {
         None if !text.is_empty() => Some(text.to_owned()),
         None | Some(0) => None,
@@ -71,18 +71,18 @@ fn of_alternative(regex: &str) -> Name {
             break;
         }
     }
-    beginning(&name)
+    prefix_of(&name)
 }
 
 /// Returns a source's topics before and after each router, since a router may not match.
 pub(super) fn of_source(config: &Config) -> Vec<Name> {
     let mut names: Vec<_> =
-        list(config, "topic").chain(list(config, "kafka.topic")).map(whole).collect();
+        list(config, "topic").chain(list(config, "kafka.topic")).map(literal).collect();
     match list(config, "topic.prefix").chain(list(config, "database.server.name")).next() {
-        Some(prefix) => names.push(beginning(&format!("{prefix}*"))),
+        Some(prefix) => names.push(prefix_of(&format!("{prefix}*"))),
         None => {
             let tables = list(config, "table.whitelist");
-            names.extend(tables.filter_map(|table| table.rsplit('.').next()).map(whole));
+            names.extend(tables.filter_map(|table| table.rsplit('.').next()).map(literal));
         }
     }
     for alias in list(config, "transforms") {
@@ -94,7 +94,7 @@ pub(super) fn of_source(config: &Config) -> Vec<Name> {
             }
             _ => continue,
         };
-        let route = |name: &Name| beginning(&format.replace(topic, name.as_deref().unwrap_or("*")));
+        let route = |name: &Name| prefix_of(&format.replace(topic, name.as_deref().unwrap_or("*")));
         let routed: Vec<_> = names.iter().map(route).collect();
         names.extend(routed);
         names.sort();

@@ -11,13 +11,13 @@ use kube::ResourceExt as _;
 
 use super::{marker, permissions, workers};
 use crate::kubernetes::api;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::names;
-use crate::reconciler::references::{awaited, ready_reason};
+use crate::reconciler::references::{missing_reference, ready_reason};
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct Desired {
     pub(crate) name: String,
     pub(crate) url: String,
     /// Includes the class, name, task count and mark.
@@ -29,17 +29,17 @@ pub(crate) struct Wanted {
 pub(crate) fn validate<'a>(
     object: &Connector,
     found: Option<&'a Connect>,
-) -> Result<(Wanted, &'a Connect), Verdict> {
+) -> Result<(Desired, &'a Connect), Health> {
     let spec = &object.spec;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!(
             "spec.config may not set {key}: use the fields class and tasksMax; the name is the object's"
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     if spec.autoscaling.is_some() && !permissions::is_sink(&spec.config) {
         let text = "spec.autoscaling needs a sink connector: a source has no lag";
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     let found = serving(object, found)?;
     let connect = found.name_any();
@@ -50,28 +50,28 @@ pub(crate) fn validate<'a>(
     config.insert("tasks.max".to_owned(), spec.tasks_max.to_string());
     marker::put(&mut config, &namespace, &connect, &name);
     let url = names::connect::url(&connect, &namespace);
-    Ok((Wanted { name, url, config, state: spec.state }, found))
+    Ok((Desired { name, url, config, state: spec.state }, found))
 }
 
 /// Returns the Connect if the Connector may use it and any worker is ready.
-fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Connect, Verdict> {
+fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Connect, Health> {
     let Some(name) = object.connect_name() else {
         let text = "the spec must have either connectRef or workers";
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     };
     let Some(connect) = found else {
         let namespace = object.namespace().unwrap_or_default();
         let text = format!(
             "there is no Connect {name} in namespace {namespace}: create it or correct spec.connectRef.name"
         );
-        return Err(awaited(object, Reason::ConnectNotFound, text, Timestamp::now()));
+        return Err(missing_reference(object, Reason::ConnectNotFound, text, Timestamp::now()));
     };
     if api::is_deleted(connect) {
         let text = format!("Connect {name} is being deleted");
-        return Err(Verdict::working(Reason::ConnectNotReady, text));
+        return Err(Health::reconciling(Reason::ConnectNotReady, text));
     }
-    if let Some(verdict) = workers::refusal(object, connect) {
-        return Err(verdict);
+    if let Some(health) = workers::ownership_conflict(object, connect) {
+        return Err(health);
     }
     let status = connect.status.as_ref();
     if status.is_some_and(|status| status.ready_replicas > 0) {
@@ -79,11 +79,11 @@ fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Con
     }
     if connect.spec.replicas == 0 && status.is_none_or(|status| status.replicas == 0) {
         let text = format!("Connect {name} is scaled to zero");
-        return Err(Verdict::Ready(Reason::ConnectorSuspended, text));
+        return Err(Health::Ready(Reason::ConnectorSuspended, text));
     }
     Err(workers::unready(object, connect).unwrap_or_else(|| {
         let reason = status.map(|status| ready_reason(&status.conditions)).unwrap_or_default();
         let text = format!("waiting for Connect {name}, which is not ready: {reason}");
-        Verdict::working(Reason::ConnectNotReady, text)
+        Health::reconciling(Reason::ConnectNotReady, text)
     }))
 }

@@ -8,13 +8,13 @@ use crds::connector::resource::{Connector, Workers, workers_name};
 use crds::pod::PodSettings;
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::{self, Verdict};
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::{self, Health};
 use crate::kubernetes::inherit;
 use crate::kubernetes::labels::{CONNECTOR_KEY, Labels};
 use crate::kubernetes::ownership::{Owner, owner_of};
 use crate::names::connect::group_id;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 
 const CONFIG_TOPIC: &str = "config.storage.topic";
@@ -24,7 +24,7 @@ pub(super) async fn apply(
     object: &Connector,
     found: Option<Connect>,
     ctx: &Context,
-) -> Result<Option<Connect>, ApiFailure> {
+) -> Result<Option<Connect>, KubeError> {
     let Some(next) = next(object, found.as_ref()) else { return Ok(found) };
     let written = match found {
         None => api::create(&ctx.client, Connector::MANAGER, &next).await?,
@@ -46,7 +46,8 @@ fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
     let mut next =
         Connect { metadata: owner(object).adopt(&found.metadata), spec, ..found.clone() };
     inherit::stamp(&mut next.metadata);
-    (next != *found && refusal(object, found).is_none() && !api::is_deleted(found)).then_some(next)
+    (next != *found && ownership_conflict(object, found).is_none() && !api::is_deleted(found))
+        .then_some(next)
 }
 
 /// Preserves the Connect's image, pod settings and configuration, except for the config topic.
@@ -73,15 +74,15 @@ fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> C
     spec
 }
 
-/// Returns a verdict if the Connector needs a dedicated Connect but does not own this one, or
+/// Returns a health status if the Connector needs a dedicated Connect but does not own this one, or
 /// another Connector owns it.
-pub(super) fn refusal(object: &Connector, connect: &Connect) -> Option<Verdict> {
+pub(super) fn ownership_conflict(object: &Connector, connect: &Connect) -> Option<Health> {
     if object.spec.workers.is_some() {
         return owner(object).check(connect).err().map(|conflict| {
             if conflict.is_transient() {
-                Verdict::working(Reason::ConnectNotReady, conflict.to_string())
+                Health::reconciling(Reason::ConnectNotReady, conflict.to_string())
             } else {
-                conflict.verdict()
+                conflict.health()
             }
         });
     }
@@ -90,12 +91,12 @@ pub(super) fn refusal(object: &Connector, connect: &Connect) -> Option<Verdict> 
     connect.owner_references().first()?;
     let name = connect.name_any();
     let text = format!("Connect {name} runs Connector {other} and no other: use another Connect");
-    Some(Verdict::stalled(Reason::Conflict, text))
+    Some(Health::stalled(Reason::Conflict, text))
 }
 
 /// Whether this Connect is to run the Connector.
 pub(crate) fn runs_on(object: &Connector, connect: &Connect) -> bool {
-    object.connect_name() == connect.metadata.name && refusal(object, connect).is_none()
+    object.connect_name() == connect.metadata.name && ownership_conflict(object, connect).is_none()
 }
 
 fn labels(connector: &str) -> Labels<'_> {
@@ -107,7 +108,7 @@ fn owner(object: &Connector) -> Owner {
 }
 
 /// Surfaces an unready dedicated Connect in the Connector's status, where users look.
-pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Verdict> {
+pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Health> {
     object.spec.workers.as_ref()?;
     let generation = connect.metadata.generation;
     let status = connect.status.as_ref().filter(|status| status.observed_generation == generation);
@@ -116,11 +117,11 @@ pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Verdict> 
         return None;
     }
     let ready = conditions.iter().find(|condition| condition.type_ == "Ready");
-    let why = ready.map_or("waiting for the operator", |ready| ready.message.as_str());
-    let text = format!("Connect {}: {why}", connect.name_any());
+    let cause = ready.map_or("waiting for the operator", |ready| ready.message.as_str());
+    let text = format!("Connect {}: {cause}", connect.name_any());
     Some(match conditions::is_stalled(conditions) {
-        true => Verdict::stalled(Reason::ConnectNotReady, text),
-        false => Verdict::working(Reason::ConnectNotReady, text),
+        true => Health::stalled(Reason::ConnectNotReady, text),
+        false => Health::reconciling(Reason::ConnectNotReady, text),
     })
 }
 

@@ -67,7 +67,7 @@ impl Autoscaler {
             lag.min(previous) > target
                 && (previous - lag).saturating_mul(RECOVERY_SAMPLES) < lag - target
         });
-        let wanted = match sample {
+        let desired = match sample {
             Some(sample) if is_behind && now - self.changed_at >= SETTLING => {
                 (replicas * 2).min(sample.partitions).max(replicas)
             }
@@ -76,7 +76,7 @@ impl Autoscaler {
             }
             _ => replicas,
         };
-        Some(wanted.min(spec.max).max(spec.min)).filter(|wanted| *wanted != replicas)
+        Some(desired.min(spec.max).max(spec.min)).filter(|desired| *desired != replicas)
     }
 
     fn record_change(&mut self, spec: &Autoscaling, replicas: i32, now: Instant) {

@@ -15,12 +15,12 @@ use serde_json::{Value, json};
 
 use super::autoscale::Autoscaler;
 use super::scrape::Groups;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::kubernetes::conditions;
-use crate::leader_election::installation::Keeper;
+use crate::leader_election::installation::Manager;
 use crate::reconciler::context::Context;
 use crate::reconciler::lag_throttle::Written;
-use crate::reconciler::{self, Reconciled};
+use crate::reconciler::{self, Reconcile};
 
 pub(super) struct Consumer {
     resource: ApiResource,
@@ -70,7 +70,7 @@ impl Consumer {
         }
     }
 
-    fn new<K: Reconciled>(
+    fn new<K: Reconcile>(
         object: &K,
         group: String,
         replicas: i32,
@@ -99,7 +99,7 @@ impl Consumer {
         groups: &Groups,
         history: &mut History,
         now: Instant,
-    ) -> Result<(), ApiFailure> {
+    ) -> Result<(), KubeError> {
         // This comes first, because it is conditional on the version, which the status changes.
         let scaled = self.scale(ctx, groups, &mut history.autoscaler, now).await;
         let lag = groups.lag(&self.group);
@@ -120,7 +120,7 @@ impl Consumer {
         groups: &Groups,
         autoscaler: &mut Option<Autoscaler>,
         now: Instant,
-    ) -> Result<(), ApiFailure> {
+    ) -> Result<(), KubeError> {
         let Some(spec) = &self.autoscaling else {
             *autoscaler = None;
             return Ok(());
@@ -154,10 +154,10 @@ impl Consumer {
     }
 
     /// Patches a subresource. Returns `false` if another operator is responsible for the object.
-    async fn patch(&self, ctx: &Context, part: &str, patch: Value) -> Result<bool, ApiFailure> {
+    async fn patch(&self, ctx: &Context, part: &str, patch: Value) -> Result<bool, KubeError> {
         let Self { resource, namespace, name, .. } = self;
-        if !ctx.tenure.holds().await?
-            || !matches!(ctx.installation.keeper(namespace, false).await?, Keeper::This)
+        if !ctx.lease_check.holds().await?
+            || !matches!(ctx.installation.manager(namespace, false).await?, Manager::This)
         {
             return Ok(false);
         }
@@ -165,6 +165,6 @@ impl Consumer {
         let result =
             api.patch_subresource(part, name, &PatchParams::default(), &Patch::Merge(patch)).await;
         let action = format!("write the {part} of {} {name}", resource.kind);
-        result.map(|_| true).map_err(|error| ApiFailure::new(action, error))
+        result.map(|_| true).map_err(|error| KubeError::new(action, error))
     }
 }

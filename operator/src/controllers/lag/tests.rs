@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::kubernetes::api::Namespaced;
-use crate::reconciler::lag_throttle::Pace;
+use crate::reconciler::lag_throttle::LagThrottle;
 use crate::testing::FakeApi;
 
 const BASE: &str = "/apis/vltava.dev/v1alpha1/namespaces/shop";
@@ -92,7 +92,7 @@ async fn publishes_complete_sums_without_churn() {
 
 #[test]
 fn busy_app_does_not_change_its_status_on_every_reconcile() {
-    let (pace, start) = (Pace::default(), Instant::now());
+    let (pace, start) = (LagThrottle::default(), Instant::now());
     let with_lag = |lag: Option<i64>| -> StreamsAppStatus {
         let workers = json!([{"pod": "a", "state": "RUNNING", "lag": lag}]);
         serde_json::from_value(json!({"lag": lag, "workers": workers})).unwrap()

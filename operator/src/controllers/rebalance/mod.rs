@@ -15,70 +15,72 @@ use crds::rebalance::LimitBefore;
 use crds::{Reason, Rebalance, RebalanceStatus};
 use kube::ResourceExt as _;
 
-use self::plan::{Situation, Step};
+use self::plan::{ObservedState, Step};
 use crate::clients::access;
 use crate::clients::safety::{
-    Answer, Brokers, Done, Order, Question, SafetyFailure, begin_limited,
+    Brokers, Command, CommandResult, Query, Response, SafetyError, start_throttled,
 };
 use crate::cluster_info::bandwidth;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::{self, ClusterFound};
+use crate::reconciler::references::{self, ResolvedCluster};
 use crate::reconciler::{Outcome, reconciled};
 
 reconciled!(Rebalance, RebalanceStatus, rebalance);
 
 /// Interval for refreshing a proposal, since partitions grow and move.
-const RESYNC: Duration = Duration::from_secs(60);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval for checking progress and starting the next moves.
-const POLL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Requeue delay after recording an intent.
-const SOON: Duration = Duration::from_millis(50);
+const IMMEDIATE_REQUEUE: Duration = Duration::from_millis(50);
 
 async fn reconcile(
     object: &Rebalance,
     ctx: &Context,
-) -> Result<Outcome<RebalanceStatus>, ApiFailure> {
+) -> Result<Outcome<RebalanceStatus>, KubeError> {
     if api::is_deleted(object) {
-        return Ok(Outcome::Gone);
+        return Ok(Outcome::Deleted);
     }
     let namespace = object.namespace().unwrap_or_default();
     let name = &object.spec.cluster_ref.name;
     // Bypass the cache, since the stored phase is authoritative.
     let fresh = api::get::<Rebalance>(&ctx.client, &namespace, &object.name_any()).await?;
     let status = fresh.and_then(|fresh| fresh.status).unwrap_or_default();
-    let found = ClusterFound::get(ctx, &namespace, name).await?;
-    if let Err(verdict) = references::cluster_there(object, found.as_ref(), name) {
-        return Ok(Outcome::Found { verdict, status, again: Some(POLL) });
+    let found = ResolvedCluster::get(ctx, &namespace, name).await?;
+    if let Err(health) = references::cluster_exists(object, found.as_ref(), name) {
+        return Ok(Outcome::Reconciled { health, status, requeue: Some(POLL_INTERVAL) });
     }
     let owner = api::get::<Cluster>(&ctx.client, &namespace, name).await?;
     let mut limits = match limits(object, owner.as_ref()) {
         Ok(limits) => limits,
-        Err(verdict) => return Ok(Outcome::Found { verdict, status, again: Some(POLL) }),
+        Err(health) => {
+            return Ok(Outcome::Reconciled { health, status, requeue: Some(POLL_INTERVAL) });
+        }
     };
-    let scales =
+    let is_scaling =
         owner.and_then(|owner| owner.status).is_some_and(|status| status.scaling.is_some());
-    let situation = Situation {
+    let observed = ObservedState {
         approved: object.spec.approved,
         phase: status.phase.unwrap_or_default(),
-        is_of_this_spec: status.observed_generation == object.metadata.generation,
-        scales,
-        owes_note: limits.own && status.limit_before.is_none(),
+        is_current_generation: status.observed_generation == object.metadata.generation,
+        is_scaling,
+        must_record_throttle: limits.own && status.limit_before.is_none(),
     };
-    let step = plan::next(&situation);
-    let parts = access::look(&ctx.client, &namespace, name).await?;
+    let step = plan::next(&observed);
+    let parts = access::read_cluster(&ctx.client, &namespace, name).await?;
     let brokers = parts.brokers((&ctx.http, &ctx.kafka), (name, &namespace));
-    if step == Step::Begin && situation.owes_note {
-        limits.first = noted_by_another(object, ctx).await?;
+    if step == Step::Begin && observed.must_record_throttle {
+        limits.first = recorded_by_another(object, ctx).await?;
     }
-    let (status, verdict) = carry_out(&step, status, limits, &brokers).await;
-    let again = match (&step, &verdict) {
-        (Step::Begin | Step::Stop, Verdict::Working(..)) => SOON,
-        (_, Verdict::Ready(..)) => RESYNC,
-        _ => POLL,
+    let (status, health) = execute_step(&step, status, limits, &brokers).await;
+    let requeue = match (&step, &health) {
+        (Step::Begin | Step::Stop, Health::Reconciling(..)) => IMMEDIATE_REQUEUE,
+        (_, Health::Ready(..)) => RESYNC_INTERVAL,
+        _ => POLL_INTERVAL,
     };
-    Ok(Outcome::Found { verdict, status, again: Some(again) })
+    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
 }
 
 /// Per-broker throttle settings.
@@ -92,26 +94,26 @@ struct Limits {
     first: Option<LimitBefore>,
 }
 
-fn limits(object: &Rebalance, cluster: Option<&Cluster>) -> Result<Limits, Verdict> {
+fn limits(object: &Rebalance, cluster: Option<&Cluster>) -> Result<Limits, Health> {
     if let Some(text) = object.spec.bandwidth.as_deref() {
         let bandwidth = bandwidth::bytes_per_second(text).map_err(|problem| {
-            Verdict::stalled(Reason::InvalidSpec, format!("spec.bandwidth {problem}"))
+            Health::stalled(Reason::InvalidSpec, format!("spec.bandwidth {problem}"))
         })?;
         return Ok(Limits { bandwidth: Some(bandwidth), own: true, first: None });
     }
     let bandwidth = cluster.map_or(Ok(None), bandwidth::of_cluster).map_err(|problem| {
         let text = format!("the Cluster's spec.rebalance.bandwidth {problem}");
-        Verdict::working(Reason::ClusterNotReady, text)
+        Health::reconciling(Reason::ClusterNotReady, text)
     })?;
     Ok(Limits { bandwidth, own: false, first: None })
 }
 
 /// Returns the throttle that another Rebalance will restore. The current throttle is temporary and
 /// must not outlive both.
-async fn noted_by_another(
+async fn recorded_by_another(
     object: &Rebalance,
     ctx: &Context,
-) -> Result<Option<LimitBefore>, ApiFailure> {
+) -> Result<Option<LimitBefore>, KubeError> {
     let namespace = object.namespace().unwrap_or_default();
     let cluster = &object.spec.cluster_ref.name;
     limit_before(ctx, &namespace, cluster, object.metadata.uid.as_deref()).await
@@ -122,82 +124,88 @@ pub(crate) async fn limit_before(
     ctx: &Context,
     namespace: &str,
     cluster: &str,
-    beside: Option<&str>,
-) -> Result<Option<LimitBefore>, ApiFailure> {
-    let mut noted = None;
-    api::each::<Rebalance>(&ctx.client, namespace, |other| {
+    excluded_uid: Option<&str>,
+) -> Result<Option<LimitBefore>, KubeError> {
+    let mut recorded = None;
+    api::for_each::<Rebalance>(&ctx.client, namespace, |other| {
         let of = other.data.pointer("/spec/clusterRef/name").and_then(|name| name.as_str());
-        if of == Some(cluster) && (beside.is_none() || other.metadata.uid.as_deref() != beside) {
+        if of == Some(cluster)
+            && (excluded_uid.is_none() || other.metadata.uid.as_deref() != excluded_uid)
+        {
             let note = other.data.pointer("/status/limitBefore").cloned();
-            noted = noted.or_else(|| serde_json::from_value(note?).ok());
+            recorded = recorded.or_else(|| serde_json::from_value(note?).ok());
         }
     })
     .await?;
-    Ok(noted)
+    Ok(recorded)
 }
 
 /// Restores the previous throttle, if one was recorded.
-async fn put_back(status: &RebalanceStatus, brokers: &impl Brokers) -> Result<(), SafetyFailure> {
+async fn restore_throttle(
+    status: &RebalanceStatus,
+    brokers: &impl Brokers,
+) -> Result<(), SafetyError> {
     let Some(before) = status.limit_before else { return Ok(()) };
     let limit = before.bytes_per_second.and_then(|limit| u64::try_from(limit).ok());
-    brokers.order(&Order::Limit(limit)).await.map(drop)
+    brokers.execute(&Command::SetThrottle(limit)).await.map(drop)
 }
 
 /// Executes the next step and returns its outcome.
-async fn carry_out(
+async fn execute_step(
     step: &Step,
     status: RebalanceStatus,
     limits: Limits,
     brokers: &impl Brokers,
-) -> (RebalanceStatus, Verdict) {
+) -> (RebalanceStatus, Health) {
     match step {
-        Step::Wait(verdict) => (status, verdict.clone()),
-        Step::Rest => plan::rested(status),
+        Step::Wait(health) => (status, health.clone()),
+        Step::Idle => plan::idle(status),
         Step::Begin if limits.own && status.limit_before.is_none() => {
-            let before = match brokers.ask(&Question::Bandwidth).await {
-                Ok(Answer::Bandwidth(before)) => {
+            let before = match brokers.query(&Query::Bandwidth).await {
+                Ok(Response::Bandwidth(before)) => {
                     let now = LimitBefore { bytes_per_second: before.bytes_per_second };
                     Ok(limits.first.unwrap_or(now))
                 }
-                Ok(_) => Err(SafetyFailure::mismatched()),
+                Ok(_) => Err(SafetyError::mismatched()),
                 Err(failure) => Err(failure),
             };
             plan::begun(status, Some(before))
         }
         Step::Begin => plan::begun(status, None),
         Step::Propose => {
-            let answer = match brokers.ask(&Question::Proposal).await {
-                Ok(Answer::Proposal(proposal)) => Ok(proposal),
-                Ok(_) => Err(SafetyFailure::mismatched()),
+            let response = match brokers.query(&Query::Proposal).await {
+                Ok(Response::Proposal(proposal)) => Ok(proposal),
+                Ok(_) => Err(SafetyError::mismatched()),
                 Err(failure) => Err(failure),
             };
-            plan::proposed(status, answer)
+            plan::proposed(status, response)
         }
         Step::Move => {
-            let mut answer = match begin_limited(brokers, limits.bandwidth, &Order::Spread).await {
-                Ok(Done::Moves(moves)) => Ok(moves),
-                Ok(_) => Err(SafetyFailure::mismatched()),
-                Err(failure) => Err(failure),
-            };
+            let mut response =
+                match start_throttled(brokers, limits.bandwidth, &Command::Spread).await {
+                    Ok(CommandResult::Moves(moves)) => Ok(moves),
+                    Ok(_) => Err(SafetyError::mismatched()),
+                    Err(failure) => Err(failure),
+                };
             // Restore before recording completion, so that a crash in between repeats both.
-            if answer.as_ref().is_ok_and(plan::is_done)
-                && let Err(failure) = put_back(&status, brokers).await
+            if response.as_ref().is_ok_and(plan::is_done)
+                && let Err(failure) = restore_throttle(&status, brokers).await
             {
-                answer = Err(failure);
+                response = Err(failure);
             }
-            plan::moved(status, limits.bandwidth, answer)
+            plan::moved(status, limits.bandwidth, response)
         }
         Step::Stop => {
             // Stopping the moves off every broker stops all moves.
-            let stopped = match brokers.ask(&Question::Registered).await {
-                Ok(Answer::Registered(ids)) => {
-                    brokers.order(&Order::StopMoves(ids)).await.map(drop)
+            let stopped = match brokers.query(&Query::Registered).await {
+                Ok(Response::Registered(ids)) => {
+                    brokers.execute(&Command::CancelMoves(ids)).await.map(drop)
                 }
-                Ok(_) => Err(SafetyFailure::mismatched()),
+                Ok(_) => Err(SafetyError::mismatched()),
                 Err(failure) => Err(failure),
             };
             let stopped = match stopped {
-                Ok(()) => put_back(&status, brokers).await,
+                Ok(()) => restore_throttle(&status, brokers).await,
                 failed => failed,
             };
             plan::stopped(status, stopped)

@@ -3,27 +3,27 @@
 use crds::rebalance::{LimitBefore, Progress, Proposal, ProposedMove, RebalancePhase};
 use crds::{Reason, RebalanceStatus};
 
-use crate::clients::safety::{MovesAnswer, Obstacle, ProposalAnswer, SafetyFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::safety::{MovesResponse, Obstacle, ProposalResponse, SafetyError};
+use crate::kubernetes::conditions::Health;
 use crate::workload::format_bytes;
 
 /// Maximum number of moves listed in the status.
 const MAX_LISTED: usize = 20;
 // Stored in the status and matched after an upgrade, so the text must not change.
-const ALL_MADE: &str = "all moves are made";
+const COMPLETED_MESSAGE: &str = "all moves are made";
 
 /// The planner's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Situation {
+pub(crate) struct ObservedState {
     pub(crate) approved: bool,
     /// The last recorded phase.
     pub(crate) phase: RebalancePhase,
     /// Whether the phase was recorded for the current spec.
-    pub(crate) is_of_this_spec: bool,
+    pub(crate) is_current_generation: bool,
     /// Whether the cluster is moving partitions to scale.
-    pub(crate) scales: bool,
+    pub(crate) is_scaling: bool,
     /// Whether the previous throttle must still be recorded before overriding it.
-    pub(crate) owes_note: bool,
+    pub(crate) must_record_throttle: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -37,75 +37,78 @@ pub(crate) enum Step {
     /// Cancel the running moves.
     Stop,
     /// Nothing to do.
-    Rest,
-    Wait(Verdict),
+    Idle,
+    Wait(Health),
 }
 
-pub(crate) fn next(situation: &Situation) -> Step {
-    let executing = situation.phase == RebalancePhase::Executing;
-    match situation.approved {
+pub(crate) fn next(observed: &ObservedState) -> Step {
+    let executing = observed.phase == RebalancePhase::Executing;
+    match observed.approved {
         false if executing => Step::Stop,
         false => Step::Propose,
-        true if situation.phase == RebalancePhase::Completed && situation.is_of_this_spec => {
-            Step::Rest
+        true if observed.phase == RebalancePhase::Completed && observed.is_current_generation => {
+            Step::Idle
         }
-        true if situation.scales => {
+        true if observed.is_scaling => {
             let text = "waiting until the Cluster has finished scaling";
-            Step::Wait(Verdict::working(Reason::ClusterNotReady, text))
+            Step::Wait(Health::reconciling(Reason::ClusterNotReady, text))
         }
-        true if executing && !situation.owes_note => Step::Move,
+        true if executing && !observed.must_record_throttle => Step::Move,
         true => Step::Begin,
     }
 }
 
-type Noted = (RebalanceStatus, Verdict);
+type StatusUpdate = (RebalanceStatus, Health);
 
-fn unknown(status: RebalanceStatus, doing: &str, failure: &SafetyFailure) -> Noted {
-    let text = format!("{doing}: waiting for the brokers' answer: {failure}");
-    (status, Verdict::working(Reason::SafetyUnknown, text))
+fn unknown(status: RebalanceStatus, operation: &str, failure: &SafetyError) -> StatusUpdate {
+    let text = format!("{operation}: waiting for the brokers' answer: {failure}");
+    (status, Health::reconciling(Reason::SafetyUnknown, text))
 }
 
 pub(crate) fn proposed(
     status: RebalanceStatus,
-    answer: Result<ProposalAnswer, SafetyFailure>,
-) -> Noted {
-    let answer = match answer {
-        Ok(answer) => answer,
+    response: Result<ProposalResponse, SafetyError>,
+) -> StatusUpdate {
+    let response = match response {
+        Ok(response) => response,
         Err(failure) => return unknown(status, "planning", &failure),
     };
-    let shown = answer.partitions.into_iter().take(MAX_LISTED).map(|planned| ProposedMove {
+    let shown = response.partitions.into_iter().take(MAX_LISTED).map(|planned| ProposedMove {
         topic: planned.topic,
         partition: planned.partition,
         from: planned.from,
         to: planned.to,
     });
     let proposal = Proposal {
-        moves: count(answer.moves),
-        bytes: count(answer.bytes),
+        moves: count(response.moves),
+        bytes: count(response.bytes),
         partitions: shown.collect(),
-        notes: answer
+        notes: response
             .blocked
             .iter()
             .map(blocked)
-            .chain(answer.notes.clone())
+            .chain(response.notes.clone())
             .take(MAX_LISTED)
             .collect(),
     };
     let notes: String = proposal.notes.iter().map(|note| format!("; {note}")).collect();
-    let verdict = if proposal.moves == 0 {
-        let text =
-            if answer.blocked.is_empty() { "the brokers are balanced" } else { "nothing can move" };
-        Verdict::Ready(Reason::ProposalReady, format!("{text}{notes}"))
+    let health = if proposal.moves == 0 {
+        let text = if response.blocked.is_empty() {
+            "the brokers are balanced"
+        } else {
+            "nothing can move"
+        };
+        Health::Ready(Reason::ProposalReady, format!("{text}{notes}"))
     } else {
         let text = format!(
             "{} partitions would move and {} be copied; set spec.approved to true to do it{notes}",
             proposal.moves,
             format_bytes(proposal.bytes)
         );
-        Verdict::Ready(Reason::ProposalReady, text)
+        Health::Ready(Reason::ProposalReady, text)
     };
     let phase = Some(RebalancePhase::Proposed);
-    (RebalanceStatus { phase, proposal: Some(proposal), progress: None, ..status }, verdict)
+    (RebalanceStatus { phase, proposal: Some(proposal), progress: None, ..status }, health)
 }
 
 fn blocked(obstacle: &Obstacle) -> String {
@@ -118,28 +121,28 @@ fn blocked(obstacle: &Obstacle) -> String {
 /// Records the start of execution and any throttle to restore.
 pub(crate) fn begun(
     status: RebalanceStatus,
-    before: Option<Result<LimitBefore, SafetyFailure>>,
-) -> Noted {
+    before: Option<Result<LimitBefore, SafetyError>>,
+) -> StatusUpdate {
     let limit_before = match before {
         None => status.limit_before,
         Some(Ok(before)) => Some(before),
         Some(Err(failure)) => return unknown(status, "limiting the moves", &failure),
     };
     let phase = Some(RebalancePhase::Executing);
-    let verdict = Verdict::working(Reason::Rebalancing, "the moves begin");
-    (RebalanceStatus { phase, limit_before, ..status }, verdict)
+    let health = Health::reconciling(Reason::Rebalancing, "the moves begin");
+    (RebalanceStatus { phase, limit_before, ..status }, health)
 }
 
-pub(crate) fn is_done(moves: &MovesAnswer) -> bool {
+pub(crate) fn is_done(moves: &MovesResponse) -> bool {
     moves.planned == 0 && moves.moving == 0
 }
 
 pub(crate) fn moved(
     status: RebalanceStatus,
     limit: Option<u64>,
-    answer: Result<MovesAnswer, SafetyFailure>,
-) -> Noted {
-    let moves = match answer {
+    response: Result<MovesResponse, SafetyError>,
+) -> StatusUpdate {
+    let moves = match response {
         Ok(moves) => moves,
         Err(failure) => return unknown(status, "moving partitions", &failure),
     };
@@ -151,10 +154,10 @@ pub(crate) fn moved(
             ..status
         };
         return match moves.blocked.first() {
-            None => (status, Verdict::ready(ALL_MADE)),
+            None => (status, Health::ready(COMPLETED_MESSAGE)),
             Some(first) => {
-                let text = format!("{ALL_MADE} except blocked ones: {}", blocked(first));
-                (status, Verdict::ready(text))
+                let text = format!("{COMPLETED_MESSAGE} except blocked ones: {}", blocked(first));
+                (status, Health::ready(text))
             }
         };
     }
@@ -172,27 +175,28 @@ pub(crate) fn moved(
             format!(", at most {} per second per broker", format_bytes(count(limit)))
         })
     );
-    let verdict = Verdict::working(Reason::Rebalancing, text);
-    (RebalanceStatus { progress: Some(progress), ..status }, verdict)
+    let health = Health::reconciling(Reason::Rebalancing, text);
+    (RebalanceStatus { progress: Some(progress), ..status }, health)
 }
 
-pub(crate) fn stopped(status: RebalanceStatus, result: Result<(), SafetyFailure>) -> Noted {
+pub(crate) fn stopped(status: RebalanceStatus, result: Result<(), SafetyError>) -> StatusUpdate {
     match result {
         Err(failure) => unknown(status, "stopping", &failure),
         Ok(()) => {
             let phase = Some(RebalancePhase::Proposed);
-            let verdict = Verdict::working(Reason::Rebalancing, "the moves have been stopped");
-            (RebalanceStatus { phase, progress: None, limit_before: None, ..status }, verdict)
+            let health = Health::reconciling(Reason::Rebalancing, "the moves have been stopped");
+            (RebalanceStatus { phase, progress: None, limit_before: None, ..status }, health)
         }
     }
 }
 
 /// Keeps a completed rebalance's message, which lists what could not move.
-pub(crate) fn rested(status: RebalanceStatus) -> Noted {
+pub(crate) fn idle(status: RebalanceStatus) -> StatusUpdate {
     let mut messages = status.conditions.iter().map(|condition| condition.message.as_str());
-    let verdict =
-        Verdict::ready(messages.find(|text| text.starts_with(ALL_MADE)).unwrap_or(ALL_MADE));
-    (status, verdict)
+    let health = Health::ready(
+        messages.find(|text| text.starts_with(COMPLETED_MESSAGE)).unwrap_or(COMPLETED_MESSAGE),
+    );
+    (status, health)
 }
 
 fn count(number: u64) -> i64 {

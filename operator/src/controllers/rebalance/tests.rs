@@ -7,14 +7,14 @@ use crds::Reason;
 use crds::rebalance::RebalancePhase;
 
 use super::*;
-use crate::clients::safety::{BandwidthAnswer, MovesAnswer, ProposalAnswer, ProposedMoveAnswer};
+use crate::clients::safety::{BandwidthResponse, MovesResponse, PlannedMove, ProposalResponse};
 
 /// A model of misplaced and moving partitions.
 #[derive(Clone, Default)]
-struct World {
+struct Model {
     misplaced: u64,
     moving: u64,
-    silent: bool,
+    unresponsive: bool,
     stops: usize,
     /// The current throttle.
     limit: Option<u64>,
@@ -22,63 +22,63 @@ struct World {
     seen: BTreeSet<Option<u64>>,
 }
 
-struct Played(Mutex<World>);
+struct FakeBrokers(Mutex<Model>);
 
-impl Brokers for Played {
-    async fn ask(&self, question: &Question) -> Result<Answer, SafetyFailure> {
-        let world = self.0.lock().unwrap();
-        if world.silent {
-            return Err(SafetyFailure::Unknown("no answer".into()));
+impl Brokers for FakeBrokers {
+    async fn query(&self, query: &Query) -> Result<Response, SafetyError> {
+        let model = self.0.lock().unwrap();
+        if model.unresponsive {
+            return Err(SafetyError::Unknown("no answer".into()));
         }
-        Ok(match question {
-            Question::Proposal => Answer::Proposal(ProposalAnswer {
-                moves: world.misplaced,
-                bytes: world.misplaced * 1024,
+        Ok(match query {
+            Query::Proposal => Response::Proposal(ProposalResponse {
+                moves: model.misplaced,
+                bytes: model.misplaced * 1024,
                 partitions: (0..100)
-                    .map(|partition| ProposedMoveAnswer { partition, ..Default::default() })
+                    .map(|partition| PlannedMove { partition, ..Default::default() })
                     .collect(),
                 blocked: Vec::new(),
                 notes: vec!["traffic is not known".into()],
             }),
-            Question::Bandwidth => Answer::Bandwidth(BandwidthAnswer {
-                bytes_per_second: world.limit.map(|limit| limit as i64),
+            Query::Bandwidth => Response::Bandwidth(BandwidthResponse {
+                bytes_per_second: model.limit.map(|limit| limit as i64),
             }),
-            Question::Registered => Answer::Registered(vec![0, 1, 2]),
+            Query::Registered => Response::Registered(vec![0, 1, 2]),
             other => panic!("asked {other:?}"),
         })
     }
 
-    async fn order(&self, order: &Order) -> Result<Done, SafetyFailure> {
-        let mut world = self.0.lock().unwrap();
-        if world.silent {
-            return Err(SafetyFailure::Unknown("no answer".into()));
+    async fn execute(&self, command: &Command) -> Result<CommandResult, SafetyError> {
+        let mut model = self.0.lock().unwrap();
+        if model.unresponsive {
+            return Err(SafetyError::Unknown("no answer".into()));
         }
-        match order {
-            Order::Limit(limit) => {
-                world.limit = *limit;
-                Ok(Done::Done)
+        match command {
+            Command::SetThrottle(limit) => {
+                model.limit = *limit;
+                Ok(CommandResult::Done)
             }
-            Order::Spread => {
-                if world.misplaced > 0 {
-                    let limit = world.limit;
-                    world.seen.insert(limit);
+            Command::Spread => {
+                if model.misplaced > 0 {
+                    let limit = model.limit;
+                    model.seen.insert(limit);
                 }
-                world.moving = 0;
-                let planned = world.misplaced.min(2);
-                (world.misplaced, world.moving) = (world.misplaced - planned, planned);
-                Ok(Done::Moves(MovesAnswer {
+                model.moving = 0;
+                let planned = model.misplaced.min(2);
+                (model.misplaced, model.moving) = (model.misplaced - planned, planned);
+                Ok(CommandResult::Moves(MovesResponse {
                     planned,
                     moving: planned,
-                    left: world.misplaced + planned,
+                    left: model.misplaced + planned,
                     bytes_left: 0,
                     blocked: Vec::new(),
                 }))
             }
-            Order::StopMoves(ids) => {
+            Command::CancelMoves(ids) => {
                 assert_eq!(*ids, [0, 1, 2]);
-                world.stops += 1;
-                world.misplaced += std::mem::take(&mut world.moving);
-                Ok(Done::Done)
+                model.stops += 1;
+                model.misplaced += std::mem::take(&mut model.moving);
+                Ok(CommandResult::Done)
             }
             other => panic!("told {other:?}"),
         }
@@ -87,24 +87,24 @@ impl Brokers for Played {
 
 /// A Rebalance, its brokers and its stored status.
 struct Run {
-    brokers: Arc<Played>,
+    brokers: Arc<FakeBrokers>,
     status: RebalanceStatus,
     approved: bool,
     generation: i64,
-    scales: bool,
+    is_scaling: bool,
     limits: Limits,
 }
 
 impl Run {
     fn of(misplaced: u64) -> Self {
-        let world = World { misplaced, ..World::default() };
+        let model = Model { misplaced, ..Model::default() };
         let status = RebalanceStatus::default();
         Self {
-            brokers: Arc::new(Played(Mutex::new(world))),
+            brokers: Arc::new(FakeBrokers(Mutex::new(model))),
             status,
             approved: false,
             generation: 1,
-            scales: false,
+            is_scaling: false,
             limits: Limits::default(),
         }
     }
@@ -114,28 +114,28 @@ impl Run {
         self.generation += 1;
     }
 
-    async fn pass(&mut self, killed: bool) -> Verdict {
-        let situation = Situation {
+    async fn pass(&mut self, killed: bool) -> Health {
+        let observed = ObservedState {
             approved: self.approved,
             phase: self.status.phase.unwrap_or_default(),
-            is_of_this_spec: self.status.observed_generation == Some(self.generation),
-            scales: self.scales,
-            owes_note: self.limits.own && self.status.limit_before.is_none(),
+            is_current_generation: self.status.observed_generation == Some(self.generation),
+            is_scaling: self.is_scaling,
+            must_record_throttle: self.limits.own && self.status.limit_before.is_none(),
         };
-        let step = plan::next(&situation);
-        let (status, verdict) =
-            carry_out(&step, self.status.clone(), self.limits, &*self.brokers).await;
+        let step = plan::next(&observed);
+        let (status, health) =
+            execute_step(&step, self.status.clone(), self.limits, &*self.brokers).await;
         if !killed {
             self.status = RebalanceStatus { observed_generation: Some(self.generation), ..status };
         }
-        verdict
+        health
     }
 
-    fn world(&self) -> World {
+    fn model(&self) -> Model {
         self.brokers.0.lock().unwrap().clone()
     }
 
-    fn change(&self, change: impl FnOnce(&mut World)) {
+    fn change(&self, change: impl FnOnce(&mut Model)) {
         change(&mut self.brokers.0.lock().unwrap());
     }
 }
@@ -144,13 +144,13 @@ impl Run {
 async fn moves_nothing_before_approval() {
     let mut run = Run::of(5);
     for _ in 0..3 {
-        let verdict = run.pass(false).await;
-        assert_eq!(verdict.reason(), Reason::ProposalReady);
-        assert!(verdict.message().contains("5 partitions would move"), "{verdict:?}");
+        let health = run.pass(false).await;
+        assert_eq!(health.reason(), Reason::ProposalReady);
+        assert!(health.message().contains("5 partitions would move"), "{health:?}");
     }
     let proposal = run.status.proposal.clone().unwrap();
     assert_eq!((proposal.moves, proposal.bytes, proposal.partitions.len()), (5, 5 * 1024, 20));
-    assert_eq!((run.world().misplaced, run.world().moving), (5, 0));
+    assert_eq!((run.model().misplaced, run.model().moving), (5, 0));
 }
 
 #[tokio::test]
@@ -165,11 +165,11 @@ async fn executes_once_despite_crash_at_any_step() {
             passes += 1;
             assert!(passes < 12, "it never ends");
         }
-        assert_eq!((run.world().misplaced, run.world().moving), (0, 0), "killed at {killed_at}");
+        assert_eq!((run.model().misplaced, run.model().moving), (0, 0), "killed at {killed_at}");
         // A later imbalance does not restart the rebalance.
-        run.change(|world| world.misplaced = 3);
-        assert!(matches!(run.pass(false).await, Verdict::Ready(Reason::Ready, _)));
-        assert_eq!(run.world().misplaced, 3);
+        run.change(|model| model.misplaced = 3);
+        assert!(matches!(run.pass(false).await, Health::Ready(Reason::Ready, _)));
+        assert_eq!(run.model().misplaced, 3);
     }
 }
 
@@ -178,8 +178,8 @@ async fn reports_progress() {
     let mut run = Run::of(5);
     run.approve(true);
     run.pass(false).await;
-    let verdict = run.pass(false).await;
-    assert_eq!(verdict.reason(), Reason::Rebalancing);
+    let health = run.pass(false).await;
+    assert_eq!(health.reason(), Reason::Rebalancing);
     let progress = run.status.progress.clone().unwrap();
     assert_eq!((progress.partitions_left, progress.partitions_moving), (5, 2));
 }
@@ -193,7 +193,7 @@ async fn withdrawn_approval_stops_moves_even_after_crash() {
         run.pass(killed).await;
         run.approve(false);
         run.pass(false).await;
-        assert_eq!((run.world().misplaced, run.world().moving, run.world().stops), (5, 0, 1));
+        assert_eq!((run.model().misplaced, run.model().moving, run.model().stops), (5, 0, 1));
         assert_eq!(run.pass(false).await.reason(), Reason::ProposalReady);
         assert_eq!(run.status.phase, Some(RebalancePhase::Proposed));
     }
@@ -204,7 +204,7 @@ async fn missing_response_neither_completes_nor_stops() {
     let mut run = Run::of(5);
     run.approve(true);
     run.pass(false).await;
-    run.change(|world| world.silent = true);
+    run.change(|model| model.unresponsive = true);
     for approved in [true, false] {
         run.approved = approved;
         assert_eq!(run.pass(false).await.reason(), Reason::SafetyUnknown);
@@ -215,10 +215,10 @@ async fn missing_response_neither_completes_nor_stops() {
 #[tokio::test]
 async fn scaling_takes_priority() {
     let mut run = Run::of(5);
-    run.scales = true;
+    run.is_scaling = true;
     run.approve(true);
     assert_eq!(run.pass(false).await.reason(), Reason::ClusterNotReady);
-    assert_eq!(run.world().misplaced, 5);
+    assert_eq!(run.model().misplaced, 5);
 }
 
 const OWN: Limits = Limits { bandwidth: Some(50), own: true, first: None };
@@ -228,7 +228,7 @@ async fn applies_and_restores_throttle_despite_crash_at_any_step() {
     for (before, killed_at) in [None, Some(7)].into_iter().flat_map(|b| (0..7).map(move |k| (b, k)))
     {
         let mut run = Run::of(5);
-        run.change(|world| world.limit = before);
+        run.change(|model| model.limit = before);
         run.limits = OWN;
         run.approve(true);
         let mut passes = 0;
@@ -238,8 +238,8 @@ async fn applies_and_restores_throttle_despite_crash_at_any_step() {
             assert!(passes < 12, "it never ends");
         }
         let what = format!("killed at {killed_at}, {before:?} before");
-        assert_eq!(run.world().seen, BTreeSet::from([Some(50)]), "{what}");
-        assert_eq!(run.world().limit, before, "{what}");
+        assert_eq!(run.model().seen, BTreeSet::from([Some(50)]), "{what}");
+        assert_eq!(run.model().limit, before, "{what}");
         assert_eq!(run.status.limit_before, None, "{what}");
     }
 }
@@ -248,14 +248,14 @@ async fn applies_and_restores_throttle_despite_crash_at_any_step() {
 async fn overlapping_rebalances_restore_original_throttle() {
     for first_ends_first in [true, false] {
         let mut first = Run::of(5);
-        first.change(|world| world.limit = Some(7));
+        first.change(|model| model.limit = Some(7));
         first.limits = OWN;
         first.approve(true);
         first.pass(false).await;
         first.pass(false).await;
         let mut second = Run { brokers: Arc::clone(&first.brokers), ..Run::of(0) };
-        let first_noted = first.status.limit_before;
-        second.limits = Limits { bandwidth: Some(60), own: true, first: first_noted };
+        let first_recorded = first.status.limit_before;
+        second.limits = Limits { bandwidth: Some(60), own: true, first: first_recorded };
         second.approve(true);
         second.pass(false).await;
         second.pass(false).await;
@@ -267,7 +267,7 @@ async fn overlapping_rebalances_restore_original_throttle() {
             run.approve(false);
             run.pass(false).await;
         }
-        assert_eq!(runs[0].world().limit, Some(7), "the first ends first: {first_ends_first}");
+        assert_eq!(runs[0].model().limit, Some(7), "the first ends first: {first_ends_first}");
     }
 }
 
@@ -286,17 +286,17 @@ async fn finds_throttle_recorded_by_other_rebalance() {
     let own = put("own", "demo", serde_json::json!({"limitBefore": {"bytesPerSecond": 1}}));
     put("a", "another", serde_json::json!({"limitBefore": {"bytesPerSecond": 2}}));
     put("b", "demo", serde_json::json!({"phase": "Completed"}));
-    assert_eq!(noted_by_another(&own, &ctx).await.unwrap(), None);
+    assert_eq!(recorded_by_another(&own, &ctx).await.unwrap(), None);
     put("c", "demo", serde_json::json!({"limitBefore": {"bytesPerSecond": 7}}));
-    let noted = noted_by_another(&own, &ctx).await.unwrap();
-    assert_eq!(noted, Some(LimitBefore { bytes_per_second: Some(7) }));
+    let recorded = recorded_by_another(&own, &ctx).await.unwrap();
+    assert_eq!(recorded, Some(LimitBefore { bytes_per_second: Some(7) }));
 }
 
 #[tokio::test]
 async fn stop_restores_throttle_even_after_crash() {
     for killed in [false, true] {
         let mut run = Run::of(5);
-        run.change(|world| world.limit = Some(7));
+        run.change(|model| model.limit = Some(7));
         run.limits = OWN;
         run.approve(true);
         run.pass(false).await;
@@ -304,7 +304,7 @@ async fn stop_restores_throttle_even_after_crash() {
         run.approve(false);
         run.pass(killed).await;
         run.pass(false).await;
-        assert_eq!((run.world().limit, run.status.limit_before), (Some(7), None));
+        assert_eq!((run.model().limit, run.status.limit_before), (Some(7), None));
     }
 }
 
@@ -314,16 +314,16 @@ async fn throttle_can_be_set_and_changed_during_moves() {
     run.approve(true);
     run.pass(false).await;
     run.pass(false).await;
-    assert_eq!(run.world().limit, None);
+    assert_eq!(run.model().limit, None);
     run.limits = OWN;
     run.pass(false).await;
     assert_eq!(run.status.limit_before.map(|before| before.bytes_per_second), Some(None));
-    let verdict = run.pass(false).await;
-    assert_eq!(run.world().limit, Some(50));
-    assert!(verdict.message().contains("at most 50 bytes per second"), "{verdict:?}");
+    let health = run.pass(false).await;
+    assert_eq!(run.model().limit, Some(50));
+    assert!(health.message().contains("at most 50 bytes per second"), "{health:?}");
     run.limits.bandwidth = Some(60);
     run.pass(false).await;
-    assert_eq!(run.world().limit, Some(60));
+    assert_eq!(run.model().limit, Some(60));
 }
 
 #[tokio::test]
@@ -335,7 +335,7 @@ async fn the_clusters_limit_is_set_and_stays() {
         run.pass(false).await;
     }
     assert_eq!(run.status.phase, Some(RebalancePhase::Completed));
-    assert_eq!((run.world().limit, run.world().seen), (Some(9), BTreeSet::from([Some(9)])));
+    assert_eq!((run.model().limit, run.model().seen), (Some(9), BTreeSet::from([Some(9)])));
 }
 
 #[test]
@@ -356,7 +356,7 @@ fn bandwidth_overrides_cluster_and_invalid_value_is_reported() {
         let limits = limits(&rebalance(own), Some(&cluster(clusters)));
         limits
             .map(|limits| (limits.bandwidth, limits.own))
-            .map_err(|verdict| verdict.message().to_owned())
+            .map_err(|health| health.message().to_owned())
     };
     assert_eq!(of(Some("50Mi"), "10Mi"), Ok((Some(50 << 20), true)));
     assert_eq!(of(None, "10Mi"), Ok((Some(10 << 20), false)));
@@ -371,19 +371,20 @@ fn bandwidth_overrides_cluster_and_invalid_value_is_reported() {
 fn completed_rebalance_keeps_listing_blocked_moves() {
     let full =
         crate::clients::safety::Obstacle { message: "disk full".to_owned(), ..Default::default() };
-    let moves = MovesAnswer { planned: 0, moving: 0, left: 0, bytes_left: 0, blocked: vec![full] };
-    let (mut status, verdict) = plan::moved(RebalanceStatus::default(), None, Ok(moves));
-    assert!(verdict.message().ends_with("disk full"), "{verdict:?}");
+    let moves =
+        MovesResponse { planned: 0, moving: 0, left: 0, bytes_left: 0, blocked: vec![full] };
+    let (mut status, health) = plan::moved(RebalanceStatus::default(), None, Ok(moves));
+    assert!(health.message().ends_with("disk full"), "{health:?}");
     let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
-    status.conditions = verdict.conditions(&[], None, now);
-    assert_eq!(plan::rested(status).1, verdict);
+    status.conditions = health.conditions(&[], None, now);
+    assert_eq!(plan::idle(status).1, health);
 }
 
 #[test]
 fn recognizes_completion_message_persisted_by_earlier_release() {
-    assert_eq!(plan::rested(RebalanceStatus::default()).1.message(), "all moves are made");
-    let persisted = Verdict::ready("all moves are made except blocked ones: disk full");
+    assert_eq!(plan::idle(RebalanceStatus::default()).1.message(), "all moves are made");
+    let persisted = Health::ready("all moves are made except blocked ones: disk full");
     let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
     let conditions = persisted.conditions(&[], None, now);
-    assert_eq!(plan::rested(RebalanceStatus { conditions, ..Default::default() }).1, persisted);
+    assert_eq!(plan::idle(RebalanceStatus { conditions, ..Default::default() }).1, persisted);
 }

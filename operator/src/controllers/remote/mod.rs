@@ -13,8 +13,8 @@ use crds::user::resource::User;
 use crds::{Reason, RemoteCluster, RemoteClusterStatus};
 use kube::ResourceExt as _;
 
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::finalizer;
 use crate::kubernetes::labels::{Labels, REMOTE_CLUSTER_KEY};
 use crate::reconciler::context::Context;
@@ -24,8 +24,8 @@ use crate::reconciler::{Outcome, reconciled};
 reconciled!(RemoteCluster, RemoteClusterStatus, remotecluster);
 
 /// Interval for checking a working connection. Changes of the Secret cause no watch event.
-const RESYNC: Duration = Duration::from_secs(30);
-const POLL: Duration = Duration::from_secs(3);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
 fn labels(name: &str) -> Labels<'_> {
     Labels { owner_key: REMOTE_CLUSTER_KEY, owner: name, component: "remote-cluster" }
@@ -34,49 +34,49 @@ fn labels(name: &str) -> Labels<'_> {
 async fn reconcile(
     object: &RemoteCluster,
     ctx: &Context,
-) -> Result<Outcome<RemoteClusterStatus>, ApiFailure> {
+) -> Result<Outcome<RemoteClusterStatus>, KubeError> {
     if api::is_deleted(object) {
         return delete(object, ctx).await;
     }
     finalizer::set(&ctx.client, object, object.spec.bootstrap.is_some()).await?;
     let mut status = object.status.clone().unwrap_or_default();
-    let verdict = match prepare(object, ctx).await? {
+    let health = match prepare(object, ctx).await? {
         Ok(remote) => check(object, &remote, &mut status, ctx).await,
-        Err(verdict) => verdict,
+        Err(health) => health,
     };
-    let again = if matches!(verdict, Verdict::Ready(..)) { RESYNC } else { POLL };
-    Ok(Outcome::Found { verdict, status, again: Some(again) })
+    let requeue = if matches!(health, Health::Ready(..)) { RESYNC_INTERVAL } else { POLL_INTERVAL };
+    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
 }
 
 /// Waits for the Users of an external cluster, which can only be revoked through this connection.
 async fn delete(
     object: &RemoteCluster,
     ctx: &Context,
-) -> Result<Outcome<RemoteClusterStatus>, ApiFailure> {
+) -> Result<Outcome<RemoteClusterStatus>, KubeError> {
     if let Some(user) = remaining_user(object, ctx).await? {
         let text = format!("waiting for User {user} to be deleted");
-        let (verdict, status) = (Verdict::working(Reason::Deleting, text), object.status.clone());
-        return Ok(Outcome::Found {
-            verdict,
+        let (health, status) = (Health::reconciling(Reason::Deleting, text), object.status.clone());
+        return Ok(Outcome::Reconciled {
+            health,
             status: status.unwrap_or_default(),
-            again: Some(POLL),
+            requeue: Some(POLL_INTERVAL),
         });
     }
     finalizer::set(&ctx.client, object, false).await?;
     ctx.kafka.forget(&client_key(object));
-    Ok(Outcome::Gone)
+    Ok(Outcome::Deleted)
 }
 
 /// Returns the name of a User that has yet to be revoked through `object`.
 async fn remaining_user(
     object: &RemoteCluster,
     ctx: &Context,
-) -> Result<Option<String>, ApiFailure> {
+) -> Result<Option<String>, KubeError> {
     if !finalizer::has(object) || is_shadowed(object, ctx).await? {
         return Ok(None);
     }
     let (namespace, mut remaining) = (object.namespace().unwrap_or_default(), None);
-    api::each::<User>(&ctx.client, &namespace, |user| {
+    api::for_each::<User>(&ctx.client, &namespace, |user| {
         let reference = &user.data["spec"]["clusterRef"];
         let is_local = reference["namespace"].as_str().is_none_or(|other| other == namespace);
         if is_local && reference["name"] == object.name_any() && finalizer::has(user) {
@@ -88,7 +88,7 @@ async fn remaining_user(
 }
 
 /// Returns whether references to `object` resolve to a Cluster of the same name.
-async fn is_shadowed(object: &RemoteCluster, ctx: &Context) -> Result<bool, ApiFailure> {
+async fn is_shadowed(object: &RemoteCluster, ctx: &Context) -> Result<bool, KubeError> {
     let namespace = object.namespace().unwrap_or_default();
     Ok(api::metadata::<Cluster>(&ctx.client, &namespace, &object.name_any()).await?.is_some())
 }
@@ -96,11 +96,11 @@ async fn is_shadowed(object: &RemoteCluster, ctx: &Context) -> Result<bool, ApiF
 async fn prepare(
     object: &RemoteCluster,
     ctx: &Context,
-) -> Result<Result<Remote, Verdict>, ApiFailure> {
+) -> Result<Result<Remote, Health>, KubeError> {
     if is_shadowed(object, ctx).await? {
         let name = object.name_any();
         let text = format!("Cluster {name} has the same name and takes precedence: rename one");
-        return Ok(Err(Verdict::stalled(Reason::Conflict, text)));
+        return Ok(Err(Health::stalled(Reason::Conflict, text)));
     }
     network_policy::apply(object, ctx).await?;
     tenant::apply_user(object, ctx).await?;
@@ -113,18 +113,18 @@ async fn check(
     remote: &Remote,
     status: &mut RemoteClusterStatus,
     ctx: &Context,
-) -> Verdict {
+) -> Health {
     let bootstrap = &remote.connection.bootstrap;
     status.bootstrap = Some(bootstrap.clone());
     status.prefix = remote.tenant.as_ref().map(|tenant| tenant.prefix.clone());
     match ctx.kafka.cluster(&client_key(object)).await {
         Ok(cluster) => {
             status.cluster_id = Some(cluster.id);
-            Verdict::ready("connected")
+            Health::ready("connected")
         }
         Err(failure) => {
             let text = format!("cannot connect to {bootstrap}: {failure}");
-            Verdict::working(Reason::Unreachable, text)
+            Health::reconciling(Reason::Unreachable, text)
         }
     }
 }

@@ -10,12 +10,12 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::labels;
 use crate::controllers::connect::operator_peer;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::COMPONENT;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 
-pub(super) async fn apply(object: &RemoteCluster, ctx: &Context) -> Result<(), ApiFailure> {
+pub(super) async fn apply(object: &RemoteCluster, ctx: &Context) -> Result<(), KubeError> {
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let labels = labels(&name);
     // Policies are additive, and a Connect with credentials has a stricter one.

@@ -8,16 +8,16 @@ use crds::user::resource::{User, UserSpec};
 use kube::{Resource as _, ResourceExt as _};
 
 use super::labels;
-use crate::controllers::user::Rights;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::controllers::user::Permissions;
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::ownership::Owner;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 use crate::reconciler::remote::{host, tenant_user_name};
 
 /// Applies the User while the namespace is a tenant, and deletes it otherwise. The User requests
 /// all names, which its controller narrows to the prefix.
-pub(super) async fn apply_user(object: &RemoteCluster, ctx: &Context) -> Result<(), ApiFailure> {
+pub(super) async fn apply_user(object: &RemoteCluster, ctx: &Context) -> Result<(), KubeError> {
     let Some(reference) = &object.spec.cluster_ref else { return Ok(()) };
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let metadata =
@@ -30,13 +30,13 @@ pub(super) async fn apply_user(object: &RemoteCluster, ctx: &Context) -> Result<
             None => Ok(()),
         };
     }
-    let mut rights = Rights::default();
+    let mut permissions = Permissions::default();
     for resource in [Topic, Group, TransactionalId] {
-        rights.allow(resource, "*", &[All]);
+        permissions.allow(resource, "*", &[All]);
     }
     let mut spec = UserSpec::new(&reference.name, AuthenticationType::Tls);
     spec.cluster_ref.namespace = Some(reference.namespace.clone());
-    spec.acls = rights.entries();
+    spec.acls = permissions.entries();
     let user = User { metadata, spec, status: None };
     api::apply(&ctx.client, RemoteCluster::MANAGER, &user).await.map(drop)
 }

@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 
 use crate::clients::HTTP_TIMEOUT;
 use crate::clients::kafka::KafkaClients;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::schema_registry as names;
-use crate::reconciler::references::awaited;
+use crate::reconciler::references::missing_reference;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum RegistryFailure {
+pub(super) enum RegistryError {
     #[error("spec.schema: {0}")]
     Incompatible(String),
     #[error("spec.schema: {0}")]
@@ -24,11 +24,11 @@ pub(super) enum RegistryFailure {
     Unavailable(String),
 }
 
-impl RegistryFailure {
-    pub(super) fn verdict(self) -> Verdict {
+impl RegistryError {
+    pub(super) fn health(self) -> Health {
         match self {
-            Self::Unavailable(_) => Verdict::working(Reason::Unreachable, self.to_string()),
-            _ => Verdict::stalled(Reason::InvalidSpec, self.to_string()),
+            Self::Unavailable(_) => Health::reconciling(Reason::Unreachable, self.to_string()),
+            _ => Health::stalled(Reason::InvalidSpec, self.to_string()),
         }
     }
 }
@@ -50,7 +50,7 @@ impl<'a> Registry<'a> {
     pub(super) async fn of(
         object: &'a Schema,
         (client, http, kafka): (&kube::Client, &reqwest::Client, &KafkaClients),
-    ) -> Result<Result<Self, Verdict>, ApiFailure> {
+    ) -> Result<Result<Self, Health>, KubeError> {
         let (namespace, name) =
             (object.namespace().unwrap_or_default(), &object.spec.registry_ref.name);
         let Some(registry) = api::get::<SchemaRegistry>(client, &namespace, name).await? else {
@@ -58,7 +58,7 @@ impl<'a> Registry<'a> {
                 "there is no SchemaRegistry {name} in namespace {namespace}: create it or correct \
                  spec.registryRef.name"
             );
-            return Ok(Err(awaited(object, Reason::InvalidSpec, text, Timestamp::now())));
+            return Ok(Err(missing_reference(object, Reason::InvalidSpec, text, Timestamp::now())));
         };
         let status = registry.status.unwrap_or_default();
         let (mut url, mut http) = (names::url(name, &namespace), Some(http.clone()));
@@ -71,33 +71,33 @@ impl<'a> Registry<'a> {
             (Some(http), Ok(url)) if status.ready_replicas > 0 => Ok(Self { http, url, object }),
             _ => {
                 let text = format!("waiting for SchemaRegistry {name}");
-                Err(Verdict::working(Reason::Unreachable, text))
+                Err(Health::reconciling(Reason::Unreachable, text))
             }
         })
     }
 
     /// Returns the subject's own compatibility level.
-    pub(super) async fn level(&self) -> Result<Option<String>, RegistryFailure> {
+    pub(super) async fn level(&self) -> Result<Option<String>, RegistryError> {
         let found = self.send(Method::GET, &["config", self.object.subject()], None).await?;
         Ok(found.and_then(|config| Some(config["compatibilityLevel"].as_str()?.to_owned())))
     }
 
-    pub(super) async fn set_level(&self, level: Option<&str>) -> Result<(), RegistryFailure> {
+    pub(super) async fn set_level(&self, level: Option<&str>) -> Result<(), RegistryError> {
         let method = if level.is_some() { Method::PUT } else { Method::DELETE };
         let body = level.map(|level| json!({"compatibility": level}));
         self.send(method, &["config", self.object.subject()], body).await.map(drop)
     }
 
     /// Registers the schema. Returns its existing version if it is already registered.
-    pub(super) async fn register(&self) -> Result<Registered, RegistryFailure> {
+    pub(super) async fn register(&self) -> Result<Registered, RegistryError> {
         let path = ["subjects", self.object.subject(), "versions"];
         let response = self.send(Method::POST, &path, Some(self.schema())).await?;
         Registered::deserialize(response.unwrap_or_default())
-            .map_err(|error| RegistryFailure::Unavailable(error.to_string()))
+            .map_err(|error| RegistryError::Unavailable(error.to_string()))
     }
 
     /// Fails as [`Self::register`] would, without changing anything.
-    pub(super) async fn check(&self) -> Result<(), RegistryFailure> {
+    pub(super) async fn check(&self) -> Result<(), RegistryError> {
         let subject = self.object.subject();
         let known = self.send(Method::POST, &["subjects", subject], Some(self.schema())).await?;
         if known.is_some() {
@@ -110,7 +110,7 @@ impl<'a> Registry<'a> {
         }
         let messages = result["messages"].as_array().into_iter().flatten();
         let first = messages.filter_map(Value::as_str).next().unwrap_or_default();
-        Err(RegistryFailure::Incompatible(format!("incompatible with subject {subject}: {first}")))
+        Err(RegistryError::Incompatible(format!("incompatible with subject {subject}: {first}")))
     }
 
     fn schema(&self) -> Value {
@@ -124,9 +124,9 @@ impl<'a> Registry<'a> {
         method: Method,
         path: &[&str],
         body: Option<Value>,
-    ) -> Result<Option<Value>, RegistryFailure> {
+    ) -> Result<Option<Value>, RegistryError> {
         let unavailable =
-            |error: reqwest::Error| RegistryFailure::Unavailable(error.without_url().to_string());
+            |error: reqwest::Error| RegistryError::Unavailable(error.without_url().to_string());
         let mut url = self.url.clone();
         if let Ok(mut segments) = url.path_segments_mut() {
             segments.clear().extend(path);
@@ -143,9 +143,9 @@ impl<'a> Registry<'a> {
         match status {
             _ if status.is_success() => Ok(Some(body)),
             StatusCode::NOT_FOUND => Ok(None),
-            StatusCode::CONFLICT => Err(RegistryFailure::Incompatible(message)),
-            StatusCode::UNPROCESSABLE_ENTITY => Err(RegistryFailure::Invalid(message)),
-            _ => Err(RegistryFailure::Unavailable(format!("{status}: {message}"))),
+            StatusCode::CONFLICT => Err(RegistryError::Incompatible(message)),
+            StatusCode::UNPROCESSABLE_ENTITY => Err(RegistryError::Invalid(message)),
+            _ => Err(RegistryError::Unavailable(format!("{status}: {message}"))),
         }
     }
 }

@@ -6,7 +6,7 @@ use crds::schema_registry::PORT;
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::names::schema_registry as names;
 use crate::reconciler::children::{Children, Shared};
 use crate::workload::{
@@ -17,25 +17,25 @@ use crate::workload::{
 const GRACE_S: i64 = 30;
 const PORTS: [(&str, i32); 1] = [("rest", PORT as i32)];
 
-pub(super) fn build(wanted: &Wanted) -> Children {
-    let Wanted { name, namespace, owner, .. } = wanted;
+pub(super) fn build(desired: &Desired) -> Children {
+    let Desired { name, namespace, owner, .. } = desired;
     let labels = names::labels(name);
     let meta = |name| labels.meta(name, namespace, owner.clone());
     let set = StatefulSetPlan {
         meta: ObjectMeta {
-            annotations: Some(wanted.image.annotation()),
+            annotations: Some(desired.image.annotation()),
             ..meta(names::common(name))
         },
         selector: labels.selector(),
-        replicas: wanted.replicas,
+        replicas: desired.replicas,
         service: names::headless(name),
-        template: template(wanted),
+        template: template(desired),
         claims: Vec::new(),
         delete_claims: false,
     };
     Children {
         shared: Shared {
-            account: wanted.pod.service_account(meta(names::common(name))),
+            account: desired.pod.service_account(meta(names::common(name))),
             config: None,
             services: vec![
                 workload::headless(meta(names::headless(name)), labels.selector(), &PORTS),
@@ -48,43 +48,43 @@ pub(super) fn build(wanted: &Wanted) -> Children {
     }
 }
 
-fn template(wanted: &Wanted) -> PodTemplateSpec {
-    let args = args(wanted);
+fn template(desired: &Desired) -> PodTemplateSpec {
+    let args = args(desired);
     let mut pod = PodPlan {
-        labels: names::labels(&wanted.name),
+        labels: names::labels(&desired.name),
         extra_labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
         config_hash: hash::of(args.iter().map(String::as_str)),
-        service_account: names::common(&wanted.name),
+        service_account: names::common(&desired.name),
         container: "registry",
-        image: wanted.image.name.clone(),
+        image: desired.image.name.clone(),
         args,
         env: Vec::new(),
         ports: PORTS.into(),
         probes: Probes { port: PORT.into(), live: "/livez", ready: "/readyz" },
-        resources: workload::resources(wanted.resources.as_ref(), ["50m", "64Mi"], "512Mi"),
+        resources: workload::resources(desired.resources.as_ref(), ["50m", "64Mi"], "512Mi"),
         volumes: Vec::new(),
         mounts: Vec::new(),
         grace_s: GRACE_S,
-        apart: true,
-        last_words: true,
+        spread_zones: true,
+        logs_on_error: true,
     };
-    if let Some(login) = &wanted.login {
+    if let Some(login) = &desired.login {
         login.add_to(&mut pod);
     }
-    if let Some(remote) = &wanted.remote {
+    if let Some(remote) = &desired.remote {
         remote.add_to(&mut pod);
     }
-    wanted.pod.added_to(pod.template())
+    desired.pod.apply_to(pod.template())
 }
 
 /// `$(POD_NAME)` is filled in by the kubelet.
-fn args(wanted: &Wanted) -> Vec<String> {
-    let url = names::instance_url(&wanted.name, &wanted.namespace, "$(POD_NAME)");
-    let config = &wanted.config;
+fn args(desired: &Desired) -> Vec<String> {
+    let url = names::instance_url(&desired.name, &desired.namespace, "$(POD_NAME)");
+    let config = &desired.config;
     let mut args = vec![
         "registry".to_owned(),
-        format!("--bootstrap={}", wanted.bootstrap),
+        format!("--bootstrap={}", desired.bootstrap),
         format!("--listen=0.0.0.0:{PORT}"),
         format!("--advertise-url={url}"),
         format!("--topic={}", config.topic),

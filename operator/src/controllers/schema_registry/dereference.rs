@@ -5,32 +5,35 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::controllers::user::worker::{Found, Kind};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::controllers::user::worker::{Kind, WorkerAuth};
+use crate::kubernetes::api::{self, KubeError};
 use crate::names::schema_registry as names;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug)]
 pub(super) struct Live {
-    pub(super) cluster: Option<ClusterFound>,
+    pub(super) cluster: Option<ResolvedCluster>,
     pub(super) set: Option<StatefulSet>,
     pub(super) pods: Vec<Pod>,
-    pub(super) login: Found,
+    pub(super) login: WorkerAuth,
 }
 
-pub(super) async fn dereference(
-    object: &SchemaRegistry,
-    ctx: &Context,
-) -> Result<Live, ApiFailure> {
+pub(super) async fn dereference(object: &SchemaRegistry, ctx: &Context) -> Result<Live, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let (common, labels) = (names::common(&name), names::labels(&name).query());
     let owner = names::labels(&name).owned_by(object.controller_owner_ref(&()));
     let (cluster, set, pods, login) = tokio::try_join!(
-        ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
+        ResolvedCluster::get(ctx, &namespace, &object.spec.cluster_ref.name),
         api::get_owned(&ctx.client, &owner, &namespace, &common),
         api::list(&ctx.client, &namespace, &labels),
-        Found::read(ctx, Kind::SchemaRegistry, &namespace, &name, &object.spec.cluster_ref.name),
+        WorkerAuth::read(
+            ctx,
+            Kind::SchemaRegistry,
+            &namespace,
+            &name,
+            &object.spec.cluster_ref.name
+        ),
     )?;
     Ok(Live { cluster, set, pods, login })
 }

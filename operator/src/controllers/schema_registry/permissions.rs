@@ -4,12 +4,12 @@ use crds::SchemaRegistryConfig;
 use crds::user::AclOperation::{Create, DescribeConfigs, Read, Write};
 use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 
-use crate::controllers::user::Rights;
+use crate::controllers::user::Permissions;
 
-pub(super) fn of(config: &SchemaRegistryConfig) -> Rights {
-    let mut rights = Rights::of_workers();
-    rights.allow(Topic, &config.topic, &[Read, Write, Create, DescribeConfigs]);
-    rights.allow(Group, &config.group_id, &[Read]);
-    rights.allow(TransactionalId, &format!("schema-registry-{}", config.topic), &[Write]);
-    rights
+pub(super) fn of(config: &SchemaRegistryConfig) -> Permissions {
+    let mut permissions = Permissions::of_workers();
+    permissions.allow(Topic, &config.topic, &[Read, Write, Create, DescribeConfigs]);
+    permissions.allow(Group, &config.group_id, &[Read]);
+    permissions.allow(TransactionalId, &format!("schema-registry-{}", config.topic), &[Write]);
+    permissions
 }

@@ -8,14 +8,14 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::dereference::Live;
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Verdict;
-use crate::reconciler::references::{cluster_ready, cluster_there};
+use crate::kubernetes::conditions::Health;
+use crate::reconciler::references::{cluster_exists, cluster_ready};
 use crate::reconciler::remote::Remote;
 use crate::workload::{Image, PodExtras};
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Debug)]
-pub(super) struct Wanted {
+pub(super) struct Desired {
     pub(super) name: String,
     pub(super) namespace: String,
     pub(super) owner: Option<OwnerReference>,
@@ -34,20 +34,20 @@ pub(super) fn validate(
     object: &SchemaRegistry,
     live: &Live,
     default_image: &str,
-) -> Result<Wanted, Verdict> {
+) -> Result<Desired, Health> {
     let spec = &object.spec;
     let reference = &spec.cluster_ref.name;
     // Wait for all brokers, since the first instance derives the topic's replication factor from
     // their count.
     let cluster = match live.set {
         None => cluster_ready(object, live.cluster.as_ref(), reference)?,
-        Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,
+        Some(_) => cluster_exists(object, live.cluster.as_ref(), reference)?,
     };
     cluster.check_prefix("spec.config[kafkastore.topic]", &spec.config.topic)?;
     cluster.check_prefix("spec.config[schema.registry.group.id]", &spec.config.group_id)?;
     let login = live.login.login(live.set.as_ref());
     let kept = live.login.image_source(live.set.as_ref());
-    Ok(Wanted {
+    Ok(Desired {
         name: object.name_any(),
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),

@@ -5,16 +5,16 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::clients::kafka::KafkaFailure;
-use crate::controllers::user::worker::{Found, Kind};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::clients::kafka::KafkaError;
+use crate::controllers::user::worker::{Kind, WorkerAuth};
+use crate::kubernetes::api::{self, KubeError};
 use crate::names::streams_app as names;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug, Default)]
 pub(crate) struct Live {
-    pub(crate) cluster: Option<ClusterFound>,
+    pub(crate) cluster: Option<ResolvedCluster>,
     pub(crate) set: Option<StatefulSet>,
     /// Holds the last applied version of the application.
     pub(crate) config: Option<ConfigMap>,
@@ -22,7 +22,7 @@ pub(crate) struct Live {
     /// Claims of current and former workers.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
     pub(crate) topics: Topics,
-    pub(crate) login: Found,
+    pub(crate) login: WorkerAuth,
     /// Whether workers of different images must not run together.
     pub(crate) needs_one_image: bool,
 }
@@ -32,28 +32,28 @@ pub(crate) struct Live {
 pub(crate) enum Topics {
     /// All exist, or no check is needed.
     #[default]
-    There,
+    Present,
     /// Missing topics, with and without a Topic object.
-    Missing { promised: Vec<String>, unknown: Vec<String> },
+    Missing { declared: Vec<String>, unknown: Vec<String> },
     /// The broker request failed.
-    Unasked(String),
+    Unknown(String),
 }
 
-pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Live, ApiFailure> {
+pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Live, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let (common, labels) = (names::common(&name), names::labels(&name).query());
     let owner = names::labels(&name).owned_by(object.controller_owner_ref(&()));
     let (cluster, set, config, pods, claims, login) = tokio::try_join!(
-        ClusterFound::get(ctx, &namespace, &object.spec.cluster_ref.name),
+        ResolvedCluster::get(ctx, &namespace, &object.spec.cluster_ref.name),
         api::get_owned(&ctx.client, &owner, &namespace, &common),
         api::get_owned(&ctx.client, &owner, &namespace, &common),
         api::list(&ctx.client, &namespace, &labels),
         api::list(&ctx.client, &namespace, &labels),
-        Found::read(ctx, Kind::StreamsApp, &namespace, &name, &object.spec.cluster_ref.name),
+        WorkerAuth::read(ctx, Kind::StreamsApp, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
     let topics = match &cluster {
         Some(cluster) if cluster.serves => topics(object, ctx, &cluster.address).await,
-        _ => Topics::There,
+        _ => Topics::Present,
     };
     let needs_one_image = ctx.apps.is_some_and(|library| {
         serde_json::to_value(&object.spec)
@@ -65,23 +65,23 @@ pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Li
 async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {
     let mut names: Vec<String> = object.spec.topics().map(str::to_owned).collect();
     if names.is_empty() {
-        return Topics::There;
+        return Topics::Present;
     }
     names.sort();
     names.dedup();
     match ctx.kafka.missing(address, &names).await {
-        Ok(missing) if missing.is_empty() => Topics::There,
+        Ok(missing) if missing.is_empty() => Topics::Present,
         Ok(missing) => {
-            let (promised, unknown) =
-                missing.into_iter().partition(|topic| is_promised(object, ctx, topic));
-            Topics::Missing { promised, unknown }
+            let (declared, unknown) =
+                missing.into_iter().partition(|topic| is_declared(object, ctx, topic));
+            Topics::Missing { declared, unknown }
         }
-        Err(KafkaFailure::Refused(text) | KafkaFailure::Later(text)) => Topics::Unasked(text),
+        Err(KafkaError::Rejected(text) | KafkaError::Retriable(text)) => Topics::Unknown(text),
     }
 }
 
 /// Returns whether a Topic object declares this topic in the application's cluster.
-fn is_promised(object: &StreamsApp, ctx: &Context, topic: &str) -> bool {
+fn is_declared(object: &StreamsApp, ctx: &Context, topic: &str) -> bool {
     let namespace = object.namespace().unwrap_or_default();
-    !ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, topic).is_empty()
+    !ctx.topics.objects_for_topic(&namespace, &object.spec.cluster_ref.name, topic).is_empty()
 }

@@ -4,14 +4,14 @@ use crds::streams_app::resource::RESET;
 use serde_json::Value;
 
 use super::dereference::Live;
-use super::events::Notice;
-use super::validate::{Wanted, refusal};
+use super::events::AppEvent;
+use super::validate::{Desired, rejection};
 use crate::config::app_library::AppLibrary;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::names::streams_app::APP_FILE;
 
 /// Maximum number of Events per edit.
-const MAX_NOTICES: usize = 32;
+const MAX_EVENTS: usize = 32;
 
 /// Returns the last applied version of the application.
 pub(super) fn running(live: &Live) -> Option<&str> {
@@ -23,18 +23,18 @@ pub(super) fn spec_of(app: &str) -> Option<Value> {
     Some(serde_json::from_str::<Value>(app).ok()?.get_mut("spec")?.take())
 }
 
-/// Returns the edit's state change notices, or the verdict that rejects it.
+/// Returns the edit's state change notices, or the health status that rejects it.
 pub(super) fn check(
     library: &dyn AppLibrary,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<Vec<Notice>, Verdict> {
-    let running = running(live).filter(|running| *running != wanted.app);
-    let Some((running, edited)) = running.and_then(spec_of).zip(spec_of(&wanted.app)) else {
+) -> Result<Vec<AppEvent>, Health> {
+    let running = running(live).filter(|running| *running != desired.app);
+    let Some((running, edited)) = running.and_then(spec_of).zip(spec_of(&desired.app)) else {
         return Ok(Vec::new());
     };
     match library.check_edit(&running, &edited) {
-        Ok(notes) => Ok(notes.into_iter().take(MAX_NOTICES).map(Notice::StateChanged).collect()),
-        Err(problems) => Err(refusal(&problems, &format!(" (annotation {RESET})"))),
+        Ok(notes) => Ok(notes.into_iter().take(MAX_EVENTS).map(AppEvent::StateChanged).collect()),
+        Err(problems) => Err(rejection(&problems, &format!(" (annotation {RESET})"))),
     }
 }

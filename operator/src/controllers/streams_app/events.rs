@@ -7,7 +7,7 @@ use crate::reconciler;
 use crate::reconciler::context::Context;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Notice {
+pub(super) enum AppEvent {
     /// An edit abandons or reinitializes some state.
     StateChanged(String),
     Reset,
@@ -15,7 +15,7 @@ pub(super) enum Notice {
     ResetSkipped(&'static str),
 }
 
-impl Notice {
+impl AppEvent {
     pub(super) async fn publish(self, object: &StreamsApp, ctx: &Context) {
         let (type_, reason, note) = match self {
             Self::StateChanged(note) => (EventType::Warning, "StateChanged", note),
@@ -23,8 +23,8 @@ impl Notice {
                 let note = "the state and the offsets are deleted: the input is read again";
                 (EventType::Normal, "Reset", note.to_owned())
             }
-            Self::ResetSkipped(why) => {
-                let note = format!("annotation {RESET} resets nothing: {why}");
+            Self::ResetSkipped(cause) => {
+                let note = format!("annotation {RESET} resets nothing: {cause}");
                 (EventType::Warning, "ResetSkipped", note)
             }
         };

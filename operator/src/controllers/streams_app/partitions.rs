@@ -5,26 +5,26 @@ use crds::Reason;
 use super::dereference::{Live, Topics};
 use super::edit;
 use super::reset::Request;
-use super::validate::{Wanted, refusal};
-use crate::kubernetes::conditions::Verdict;
+use super::validate::{Desired, rejection};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
 
 /// Skips the running version, so that topic changes never block scaling or upgrades.
-pub(super) async fn check(ctx: &Context, wanted: &Wanted, live: &Live) -> Result<(), Verdict> {
+pub(super) async fn check(ctx: &Context, desired: &Desired, live: &Live) -> Result<(), Health> {
     let serves = live.cluster.as_ref().is_some_and(|cluster| cluster.serves);
-    let is_new = edit::running(live) != Some(wanted.app.as_str()) && !wanted.has_own_topology;
-    let library = ctx.apps.filter(|_| is_new && serves && live.topics == Topics::There);
+    let is_new = edit::running(live) != Some(desired.app.as_str()) && !desired.has_own_topology;
+    let library = ctx.apps.filter(|_| is_new && serves && live.topics == Topics::Present);
     let Some(library) = library else { return Ok(()) };
-    let Some(spec) = edit::spec_of(&wanted.app) else { return Ok(()) };
+    let Some(spec) = edit::spec_of(&desired.app) else { return Ok(()) };
     // A reset needs a StatefulSet, so leftover internal topics must not block creating one.
-    let keeps_state = live.set.is_some() && wanted.reset != Request::Due;
-    let (address, id) = (&wanted.address, &wanted.application_id);
+    let keeps_state = live.set.is_some() && desired.reset != Request::Due;
+    let (address, id) = (&desired.address, &desired.application_id);
     match ctx.kafka.check_app_partitions(address, library, id, &spec, keeps_state).await {
         Ok(problems) if problems.is_empty() => Ok(()),
-        Ok(problems) => Err(refusal(&problems, "")),
+        Ok(problems) => Err(rejection(&problems, "")),
         Err(failure) => {
             let text = format!("the partitions of the topics cannot be checked: {failure}");
-            Err(Verdict::working(Reason::Unreachable, text))
+            Err(Health::reconciling(Reason::Unreachable, text))
         }
     }
 }

@@ -8,46 +8,47 @@ use crds::user::AclOperation::{
 use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 
 use super::dereference::Live;
-use crate::controllers::user::Rights;
+use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 
 /// Workers look up this topic to detect transaction support.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
 /// Blocks the switch to authentication if the workers would lose access to their topics.
-pub(super) fn refusal(object: &StreamsApp, live: &Live) -> Option<Verdict> {
+pub(super) fn rejection(object: &StreamsApp, live: &Live) -> Option<Health> {
     let set = live.set.as_ref();
     let begins = live.login.login(set).is_some() && set.and_then(Login::of).is_none();
     let text = "the topology is in the image, and the cluster allows only topics that are named: list them in spec.access";
     (begins && object.spec.has_own_topology() && object.spec.access.is_none())
-        .then(|| Verdict::stalled(Reason::InvalidSpec, text))
+        .then(|| Health::stalled(Reason::InvalidSpec, text))
 }
 
-pub(super) fn of(object: &StreamsApp) -> Rights {
-    let (spec, id, mut rights) = (&object.spec, object.application_id(), Rights::of_workers());
+pub(super) fn of(object: &StreamsApp) -> Permissions {
+    let (spec, id, mut permissions) =
+        (&object.spec, object.application_id(), Permissions::of_workers());
     let tables = spec.tables.iter().map(|table| &*table.topic);
     for topic in spec.sources.iter().map(|source| &*source.topic).chain(tables) {
-        rights.allow(Topic, topic, &[Read, DescribeConfigs]);
+        permissions.allow(Topic, topic, &[Read, DescribeConfigs]);
     }
     for (_, topic) in spec.pipelines.iter().flat_map(|p| &p.to).flat_map(|to| to.topics()) {
-        rights.allow(Topic, topic, &[Write, DescribeConfigs]);
+        permissions.allow(Topic, topic, &[Write, DescribeConfigs]);
     }
     for topic in spec.processing.iter().flat_map(|p| p.side_topics()) {
-        rights.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
+        permissions.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
     }
     // Workers raise the limits of internal topics, and delete records of repartition topics that
     // they have read.
     let own = format!("{id}-*");
-    rights.allow(Topic, &own, &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs]);
-    rights.allow(TransactionalId, &own, &[Write]);
-    rights.allow(Topic, TRANSACTIONS_TOPIC, &[Describe]);
+    permissions.allow(Topic, &own, &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs]);
+    permissions.allow(TransactionalId, &own, &[Write]);
+    permissions.allow(Topic, TRANSACTIONS_TOPIC, &[Describe]);
     // They set the group's number of standby replicas.
-    rights.allow(Group, id, &[Read, AlterConfigs]);
+    permissions.allow(Group, id, &[Read, AlterConfigs]);
     if spec.has_own_topology() {
         // For the image's command `reset`.
-        rights.allow(Group, id, &[Delete]);
+        permissions.allow(Group, id, &[Delete]);
     }
-    rights.add_access(spec.access.as_ref());
-    rights
+    permissions.add_access(spec.access.as_ref());
+    permissions
 }

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::names::streams_app as names;
 use crate::reconciler::context::Context;
 use crate::workload::running_since;
@@ -35,16 +35,16 @@ pub(crate) struct WorkerReport {
 /// may not resolve.
 pub(crate) async fn probe(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     pods: &[Pod],
 ) -> Vec<Result<WorkerReport, String>> {
-    let asks = (0..wanted.replicas).map(|ordinal| async move {
-        if !runs(pods, &names::pod(&wanted.name, ordinal)) {
+    let requests = (0..desired.replicas).map(|ordinal| async move {
+        if !runs(pods, &names::pod(&desired.name, ordinal)) {
             return Err("its pod does not run".to_owned());
         }
-        ask(ctx, names::status_url(&wanted.name, ordinal, &wanted.namespace)).await
+        fetch_status(ctx, names::status_url(&desired.name, ordinal, &desired.namespace)).await
     });
-    stream::iter(asks).buffered(CONCURRENCY).collect().await
+    stream::iter(requests).buffered(CONCURRENCY).collect().await
 }
 
 /// Returns whether unready pods may be stuck. They are not during a rebalance or restoration, or if
@@ -59,10 +59,10 @@ fn runs(pods: &[Pod], name: &str) -> bool {
     pod.and_then(running_since).is_some()
 }
 
-async fn ask(ctx: &Context, url: String) -> Result<WorkerReport, String> {
-    let answer = ctx.http.get(url).send().await.map_err(|e| e.to_string())?;
-    let answer = answer.error_for_status().map_err(|e| e.to_string())?;
-    answer.json().await.map_err(|e| e.to_string())
+async fn fetch_status(ctx: &Context, url: String) -> Result<WorkerReport, String> {
+    let response = ctx.http.get(url).send().await.map_err(|e| e.to_string())?;
+    let response = response.error_for_status().map_err(|e| e.to_string())?;
+    response.json().await.map_err(|e| e.to_string())
 }
 
 #[cfg(test)]

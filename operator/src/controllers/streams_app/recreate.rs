@@ -15,15 +15,15 @@ const MAX_OVERDUE_S: i64 = 30;
 /// Whether the StatefulSet's template is of another version than `config_hash`.
 pub(super) fn is_edited(live: &Live, config_hash: &str) -> bool {
     let template = live.set.as_ref().and_then(|set| set.spec.as_ref()?.template.metadata.as_ref());
-    template.is_some_and(|template| is_of_another(template, config_hash))
+    template.is_some_and(|template| has_other_hash(template, config_hash))
 }
 
 /// Returns whether all workers must stay stopped. A single worker is replaced by its StatefulSet,
 /// and pods on lost nodes are ignored.
 pub(super) fn must_stop_all(live: &Live, config_hash: &str, replicas: i32, now: Timestamp) -> bool {
-    are_several(live, replicas)
+    has_multiple_workers(live, replicas)
         && (is_edited(live, config_hash)
-            || awaited(live, now).any(|pod| is_of_another(&pod.metadata, config_hash)))
+            || running_pods(live, now).any(|pod| has_other_hash(&pod.metadata, config_hash)))
 }
 
 /// Returns whether starting workers with `image` could run them next to those of another image.
@@ -31,25 +31,26 @@ pub(super) fn may_mix_images(live: &Live, image: &str, replicas: i32, now: Times
     let pod = live.set.as_ref().and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
     let current = pod.and_then(|pod| pod.containers.first()?.image.as_deref());
     // The pods' own images cannot be compared, because admission webhooks may rewrite them.
-    let is_stopping = replicas > 0 && is_stopped(live) && awaited(live, now).next().is_some();
+    let is_stopping = replicas > 0 && is_stopped(live) && running_pods(live, now).next().is_some();
     is_stopping
-        || (are_several(live, replicas) && current.is_some_and(|name| !is_same_image(name, image)))
+        || (has_multiple_workers(live, replicas)
+            && current.is_some_and(|name| !is_same_image(name, image)))
 }
 
 /// Ignores the registry and an added digest. If a webhook rewrites them in the StatefulSet, an
 /// exact comparison would keep the workers stopped indefinitely.
-fn is_same_image(current: &str, wanted: &str) -> bool {
+fn is_same_image(current: &str, desired: &str) -> bool {
     let current = current.rsplit('/').next().unwrap_or(current);
-    let wanted = wanted.rsplit('/').next().unwrap_or(wanted);
-    current.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with('@'))
+    let desired = desired.rsplit('/').next().unwrap_or(desired);
+    current.strip_prefix(desired).is_some_and(|rest| rest.is_empty() || rest.starts_with('@'))
 }
 
-fn are_several(live: &Live, replicas: i32) -> bool {
+fn has_multiple_workers(live: &Live, replicas: i32) -> bool {
     replicas > 1 || live.pods.len() > 1 || is_stopped(live)
 }
 
 /// The pods whose workers may still run.
-pub(super) fn awaited(live: &Live, now: Timestamp) -> impl Iterator<Item = &Pod> {
+pub(super) fn running_pods(live: &Live, now: Timestamp) -> impl Iterator<Item = &Pod> {
     live.pods.iter().filter(move |pod| !is_overdue(&pod.metadata, now))
 }
 
@@ -63,7 +64,7 @@ pub(super) fn is_stopped(live: &Live) -> bool {
     live.set.as_ref().and_then(|set| set.spec.as_ref()?.replicas) == Some(0)
 }
 
-fn is_of_another(metadata: &ObjectMeta, config_hash: &str) -> bool {
+fn has_other_hash(metadata: &ObjectMeta, config_hash: &str) -> bool {
     config_hash_of(metadata).is_some_and(|hash| hash != config_hash)
 }
 

@@ -11,12 +11,12 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::dereference::Live;
-use super::validate::Wanted;
+use super::validate::Desired;
 use super::{edit, recreate};
-use crate::clients::kafka::KafkaFailure;
+use crate::clients::kafka::KafkaError;
 use crate::config::app_library::AppLibrary;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
 use crate::workload::hash;
 
@@ -63,38 +63,38 @@ pub(super) fn request(object: &StreamsApp, set: Option<&StatefulSet>) -> (Reques
 }
 
 /// Records a skipped value.
-pub(super) async fn record(ctx: &Context, wanted: &Wanted, live: &Live) -> Result<(), ApiFailure> {
+pub(super) async fn record(ctx: &Context, desired: &Desired, live: &Live) -> Result<(), KubeError> {
     let Some(set) = &live.set else { return Ok(()) };
-    let patch = json!({"metadata": {"annotations": {RESETS: wanted.resets}}});
-    api::merge(&ctx.client, set, "annotate", patch).await
+    let patch = json!({"metadata": {"annotations": {RESETS: desired.resets}}});
+    api::merge_patch(&ctx.client, set, "annotate", patch).await
 }
 
-/// Advances a pending reset, returning a verdict until it is done. Nothing else may be applied
-/// meanwhile, since an accompanying edit is not checked against the state.
+/// Advances a pending reset, returning a health status until it is done. Nothing else may be
+/// applied meanwhile, since an accompanying edit is not checked against the state.
 pub(super) async fn advance(
     ctx: &Context,
     library: &dyn AppLibrary,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<Result<(), Verdict>, ApiFailure> {
-    let waits = |text: &str| Verdict::working(Reason::Applying, format!("resetting: {text}"));
-    if let Err(why) = ctx.may_act(&wanted.namespace).await? {
-        return Ok(Err(waits(&why)));
+) -> Result<Result<(), Health>, KubeError> {
+    let waits = |text: &str| Health::reconciling(Reason::Applying, format!("resetting: {text}"));
+    if let Err(cause) = ctx.may_act(&desired.namespace).await? {
+        return Ok(Err(waits(&cause)));
     }
     if let Some(set) = live.set.as_ref().filter(|_| !recreate::is_stopped(live)) {
-        api::merge(&ctx.client, set, "stop", json!({"spec": {"replicas": 0}})).await?;
+        api::merge_patch(&ctx.client, set, "stop", json!({"spec": {"replicas": 0}})).await?;
         return Ok(Err(waits("the workers stop first")));
     }
-    if recreate::awaited(live, Timestamp::now()).next().is_some() {
+    if recreate::running_pods(live, Timestamp::now()).next().is_some() {
         return Ok(Err(waits("waiting for their pods to end")));
     }
-    let versions = edit::running(live).into_iter().chain([wanted.app.as_str()]);
+    let versions = edit::running(live).into_iter().chain([desired.app.as_str()]);
     let versions: Vec<_> = versions.filter_map(edit::spec_of).collect();
-    let reset = ctx.kafka.reset_app(&wanted.address, library, &wanted.application_id, &versions);
+    let reset = ctx.kafka.reset_app(&desired.address, library, &desired.application_id, &versions);
     Ok(reset.await.map_err(|failure| match failure {
-        KafkaFailure::Later(text) => waits(&text),
-        KafkaFailure::Refused(text) => {
-            Verdict::stalled(Reason::BrokerRefused, format!("annotation {RESET}: {text}"))
+        KafkaError::Retriable(text) => waits(&text),
+        KafkaError::Rejected(text) => {
+            Health::stalled(Reason::BrokerRefused, format!("annotation {RESET}: {text}"))
         }
     }))
 }
@@ -121,19 +121,23 @@ mod tests {
     #[test]
     fn each_new_value_is_due_once() {
         let mut set = None::<StatefulSet>;
-        let mut ask = |value: &str, image| {
+        let mut fetch_status = |value: &str, image| {
             let (request, record) = request(&app(value, image), set.as_ref());
             let annotations = set.get_or_insert_default().annotations_mut();
             annotations.insert(RESETS.to_owned(), record);
             request
         };
-        let is_skipped = |request, why| matches!(request, Request::Skipped(t) if t.contains(why));
-        assert!(is_skipped(ask("1", None), "created with it"));
-        assert_eq!(ask("1", None), Request::Nothing);
-        assert_eq!(ask("2", None), Request::Due);
-        assert_eq!([ask(" 2 ", None), ask("", None), ask("2", None)], [Request::Nothing; 3]);
-        assert!(is_skipped(ask("1", None), "this value before"));
-        assert!(is_skipped(ask("3", Some("own:1")), "only the image"));
-        assert_eq!(ask("3", None), Request::Nothing);
+        let is_skipped =
+            |request, cause| matches!(request, Request::Skipped(t) if t.contains(cause));
+        assert!(is_skipped(fetch_status("1", None), "created with it"));
+        assert_eq!(fetch_status("1", None), Request::Nothing);
+        assert_eq!(fetch_status("2", None), Request::Due);
+        assert_eq!(
+            [fetch_status(" 2 ", None), fetch_status("", None), fetch_status("2", None)],
+            [Request::Nothing; 3]
+        );
+        assert!(is_skipped(fetch_status("1", None), "this value before"));
+        assert!(is_skipped(fetch_status("3", Some("own:1")), "only the image"));
+        assert_eq!(fetch_status("3", None), Request::Nothing);
     }
 }

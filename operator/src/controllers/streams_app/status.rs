@@ -7,61 +7,61 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use super::dereference::Live;
 use super::probe::WorkerReport;
 use super::recreate;
-use super::validate::Wanted;
-use crate::kubernetes::conditions::Verdict;
+use super::validate::Desired;
+use crate::kubernetes::conditions::Health;
 use crate::names::streams_app as names;
 use crate::reconciler::volumes;
-use crate::workload::{pods_verdict, set_state};
+use crate::workload::{pods_health, set_state};
 
 pub(crate) fn status(
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
     applied: &StatefulSet,
     reports: &[Result<WorkerReport, String>],
-) -> (Verdict, StreamsAppStatus) {
+) -> (Health, StreamsAppStatus) {
     let set = set_state(applied);
-    let pods: Vec<_> = (0..wanted.replicas).map(|i| names::pod(&wanted.name, i)).collect();
+    let pods: Vec<_> = (0..desired.replicas).map(|i| names::pod(&desired.name, i)).collect();
     let known = || reports.iter().filter_map(|r| r.as_ref().ok());
     let status = StreamsAppStatus {
-        application_id: Some(wanted.application_id.clone()),
+        application_id: Some(desired.application_id.clone()),
         replicas: set.replicas,
         ready_replicas: set.ready,
-        selector: Some(names::labels(&wanted.name).query()),
+        selector: Some(names::labels(&desired.name).query()),
         volumes: volumes::count(&live.claims),
         tasks: sum(known().map(tasks)),
         lag: sum(known().map(|r| r.lag)),
         workers: pods.iter().zip(reports).map(|(pod, report)| worker(pod, report)).collect(),
         ..Default::default()
     };
-    if wanted.stops_all {
+    if desired.stop_all {
         let text = "all workers stop before those of the edited application start";
-        return (Verdict::working(Reason::AppStarting, text), status);
+        return (Health::reconciling(Reason::AppStarting, text), status);
     }
     // A worker's error takes precedence over the pod state because it is actionable.
-    let verdict = failed(&pods, reports)
+    let health = failed(&pods, reports)
         .or_else(|| waits_for_registry(&pods, reports))
-        .or_else(|| pods_verdict("workers", &pods, &live.pods, set))
+        .or_else(|| pods_health("workers", &pods, &live.pods, set))
         .unwrap_or_else(|| running(&pods, reports));
-    (verdict, status)
+    (health, status)
 }
 
-/// Returns the status when `verdict` blocks the apply. Running workers continue, and those stopped
+/// Returns the status when `health` blocks the apply. Running workers continue, and those stopped
 /// for an edit or a reset stay stopped.
-pub(crate) fn held_back(
+pub(crate) fn blocked(
     mut status: StreamsAppStatus,
     live: &Live,
-    mut verdict: Verdict,
-) -> (Verdict, StreamsAppStatus) {
+    mut health: Health,
+) -> (Health, StreamsAppStatus) {
     if let Some(set) = live.set.as_ref().map(set_state) {
         (status.replicas, status.ready_replicas) = (set.replicas, set.ready);
     }
     if recreate::is_stopped(live) {
         status = StreamsAppStatus { tasks: None, lag: None, workers: Vec::new(), ..status };
-        if let Verdict::Working(_, text) | Verdict::Stalled(_, text) = &mut verdict {
+        if let Health::Reconciling(_, text) | Health::Stalled(_, text) = &mut health {
             text.insert_str(0, "all workers are stopped: ");
         }
     }
-    (verdict, status)
+    (health, status)
 }
 
 /// Returns `None` if no worker reported a value.
@@ -85,38 +85,35 @@ fn worker(pod: &str, report: &Result<WorkerReport, String>) -> WorkerStatus {
 }
 
 /// Reports a permanently failed worker. Workers in `PENDING_ERROR` retry automatically.
-fn failed(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<Verdict> {
+fn failed(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<Health> {
     let mut known = pods.iter().zip(reports).filter_map(|(pod, r)| Some((pod, r.as_ref().ok()?)));
     let (pod, report) = known.find(|(_, r)| r.state == "ERROR")?;
-    let why = report.message.as_deref().unwrap_or("no reason given; see its log");
-    Some(Verdict::stalled(Reason::AppFailed, format!("worker {pod} stopped: {why}")))
+    let cause = report.message.as_deref().unwrap_or("no reason given; see its log");
+    Some(Health::stalled(Reason::AppFailed, format!("worker {pod} stopped: {cause}")))
 }
 
 /// A waiting worker processes nothing, even if `RUNNING`. At startup, its pod is also unready.
-fn waits_for_registry(
-    pods: &[String],
-    reports: &[Result<WorkerReport, String>],
-) -> Option<Verdict> {
+fn waits_for_registry(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<Health> {
     pods.iter().zip(reports).find_map(|(pod, report)| {
-        let why = report.as_ref().ok()?.schema_registry_wait.as_deref()?;
-        let text = format!("worker {pod} is waiting for the schema registry: {why}");
-        Some(Verdict::working(Reason::AppStarting, text))
+        let cause = report.as_ref().ok()?.schema_registry_wait.as_deref()?;
+        let text = format!("worker {pod} is waiting for the schema registry: {cause}");
+        Some(Health::reconciling(Reason::AppStarting, text))
     })
 }
 
-fn running(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Verdict {
+fn running(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Health {
     let all = pods.len();
     let waits = pods.iter().zip(reports).find_map(|(pod, report)| match report {
         Ok(r) if r.state == "RUNNING" => None,
-        Ok(WorkerReport { state, message: Some(why), .. }) => {
-            Some(format!("worker {pod} is {state}: {why}"))
+        Ok(WorkerReport { state, message: Some(cause), .. }) => {
+            Some(format!("worker {pod} is {state}: {cause}"))
         }
         Ok(WorkerReport { state, .. }) => Some(format!("worker {pod} is {state}")),
         Err(e) => Some(format!("worker {pod} does not answer: {e}")),
     });
     match waits {
-        Some(text) => Verdict::working(Reason::AppStarting, text),
-        None => Verdict::ready(if all == 1 {
+        Some(text) => Health::reconciling(Reason::AppStarting, text),
+        None => Health::ready(if all == 1 {
             "1 worker runs".to_owned()
         } else {
             format!("{all} workers run")
@@ -137,13 +134,13 @@ mod tests {
         let pods = ["a-0".to_owned(), "a-1".to_owned()];
         assert_eq!(
             running(&pods, &[report("RUNNING"), report("RUNNING")]),
-            Verdict::ready("2 workers run")
+            Health::ready("2 workers run")
         );
-        let verdict = running(&pods, &[report("RUNNING"), report("REBALANCING")]);
-        assert_eq!(verdict, Verdict::working(Reason::AppStarting, "worker a-1 is REBALANCING"));
+        let health = running(&pods, &[report("RUNNING"), report("REBALANCING")]);
+        assert_eq!(health, Health::reconciling(Reason::AppStarting, "worker a-1 is REBALANCING"));
         assert!(matches!(
             running(&pods, &[report("RUNNING"), Err("refused".into())]),
-            Verdict::Working(..)
+            Health::Reconciling(..)
         ));
     }
 
@@ -155,27 +152,24 @@ mod tests {
             message: Some("no such topic".into()),
             ..Default::default()
         };
-        let verdict = failed(&pods, &[Ok(broken)]).unwrap();
-        assert_eq!(
-            verdict,
-            Verdict::stalled(Reason::AppFailed, "worker a-0 stopped: no such topic")
-        );
+        let health = failed(&pods, &[Ok(broken)]).unwrap();
+        assert_eq!(health, Health::stalled(Reason::AppFailed, "worker a-0 stopped: no such topic"));
         assert_eq!(failed(&pods, &[report("RUNNING")]), None);
     }
 
     #[test]
     fn reports_waiting_for_schema_registry() {
-        let verdict = |field: &str| {
-            let answer = serde_json::json!({"state": "RUNNING", field: "no such subject"});
-            let report = serde_json::from_value(answer).unwrap();
+        let health = |field: &str| {
+            let response = serde_json::json!({"state": "RUNNING", field: "no such subject"});
+            let report = serde_json::from_value(response).unwrap();
             waits_for_registry(&["a-0".to_owned()], &[Ok(report)])
         };
         let text = "worker a-0 is waiting for the schema registry: no such subject";
         assert_eq!(
-            verdict("schemaRegistryWait"),
-            Some(Verdict::working(Reason::AppStarting, text))
+            health("schemaRegistryWait"),
+            Some(Health::reconciling(Reason::AppStarting, text))
         );
-        assert_eq!(verdict("message"), None);
+        assert_eq!(health("message"), None);
     }
 
     #[test]

@@ -14,8 +14,8 @@ use super::dereference::{Live, Topics};
 use super::{recreate, reset};
 use crate::config::{AppCheck, AppProblem};
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Verdict;
-use crate::reconciler::references::{awaited, cluster_serving, cluster_there};
+use crate::kubernetes::conditions::Health;
+use crate::reconciler::references::{cluster_exists, cluster_serving, missing_reference};
 use crate::reconciler::remote::Remote;
 use crate::workload::{Image, PodExtras, hash, live_claims};
 
@@ -27,7 +27,7 @@ const OPERATOR_FIELDS: &[&str] =
 
 /// Desired state of the application. Later steps do not read the spec.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct Desired {
     pub(crate) name: String,
     pub(crate) namespace: String,
     pub(crate) owner: Option<OwnerReference>,
@@ -43,7 +43,7 @@ pub(crate) struct Wanted {
     pub(crate) app: String,
     pub(crate) config_hash: String,
     /// Whether workers from before an edit still exist.
-    pub(crate) stops_all: bool,
+    pub(crate) stop_all: bool,
     pub(crate) reset: reset::Request,
     /// Reset history, including this reset.
     pub(crate) resets: String,
@@ -67,7 +67,7 @@ pub(crate) fn validate(
     live: &Live,
     default_image: &str,
     check: AppCheck,
-) -> Result<Wanted, Verdict> {
+) -> Result<Desired, Health> {
     let spec = &object.spec;
     let has_own_topology = spec.has_own_topology();
     if !has_own_topology {
@@ -79,18 +79,18 @@ pub(crate) fn validate(
             spec.replicas,
             crds::common::MAX_REPLICAS
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     let reference = &spec.cluster_ref.name;
     // New workers crash without a broker, but running workers tolerate an outage.
     let cluster = match live.set {
         None => cluster_serving(object, live.cluster.as_ref(), reference)?,
-        Some(_) => cluster_there(object, live.cluster.as_ref(), reference)?,
+        Some(_) => cluster_exists(object, live.cluster.as_ref(), reference)?,
     };
     cluster.check_prefix("spec.applicationId", object.application_id())?;
     spec.topics().try_for_each(|topic| cluster.check_prefix("topic", topic))?;
     cluster.check_autoscaling(spec.autoscaling.as_ref())?;
-    topics_there(object, &live.topics, reference, live.set.is_some())?;
+    check_topics(object, &live.topics, reference, live.set.is_some())?;
     let app = app(object)?;
     // Changing an image with a built-in topology changes the application version.
     let own_image = spec.image.as_deref().filter(|_| has_own_topology);
@@ -102,11 +102,11 @@ pub(crate) fn validate(
     let image =
         Image::choose(spec.image.as_deref(), live.login.image_source(unedited), default_image);
     let now = Timestamp::now();
-    let stops_all = recreate::must_stop_all(live, &config_hash, spec.replicas, now)
+    let stop_all = recreate::must_stop_all(live, &config_hash, spec.replicas, now)
         || (live.needs_one_image
             && recreate::may_mix_images(live, &image.name, spec.replicas, now));
     let login = live.login.login(live.set.as_ref());
-    Ok(Wanted {
+    Ok(Desired {
         name: object.name_any(),
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
@@ -116,7 +116,7 @@ pub(crate) fn validate(
         login,
         remote: cluster.remote().cloned(),
         replicas: spec.replicas,
-        stops_all,
+        stop_all,
         app,
         config_hash,
         reset,
@@ -134,35 +134,35 @@ pub(crate) fn validate(
 }
 
 /// Rejects an application that does not compile, leaving running workers unchanged.
-fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Verdict> {
+fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Health> {
     let spec = serde_json::to_value(&object.spec);
     let spec = spec
-        .map_err(|e| Verdict::stalled(Reason::InvalidSpec, format!("the spec is not JSON: {e}")))?;
+        .map_err(|e| Health::stalled(Reason::InvalidSpec, format!("the spec is not JSON: {e}")))?;
     let problems = check(&spec);
-    if problems.is_empty() { Ok(()) } else { Err(refusal(&problems, "")) }
+    if problems.is_empty() { Ok(()) } else { Err(rejection(&problems, "")) }
 }
 
 /// Reports the first problem followed by `hint`, and counts the rest.
-pub(super) fn refusal(problems: &[AppProblem], hint: &str) -> Verdict {
+pub(super) fn rejection(problems: &[AppProblem], hint: &str) -> Health {
     let first = problems.first().map(|first| format!("spec.{}: {}", first.path, first.message));
     let more = match problems.len() {
         0 | 1 => String::new(),
         n => format!(" (and {} more)", n - 1),
     };
-    Verdict::stalled(Reason::InvalidSpec, format!("{}{hint}{more}", first.unwrap_or_default()))
+    Health::stalled(Reason::InvalidSpec, format!("{}{hint}{more}", first.unwrap_or_default()))
 }
 
 /// Checks that the topics exist before a pod starts or restarts, as Kafka Streams does.
-fn topics_there(
+fn check_topics(
     object: &StreamsApp,
     topics: &Topics,
     cluster: &str,
     runs: bool,
-) -> Result<(), Verdict> {
+) -> Result<(), Health> {
     match topics {
-        Topics::There => Ok(()),
-        Topics::Unasked(_) if runs => Ok(()),
-        Topics::Unasked(text) => Err(Verdict::working(
+        Topics::Present => Ok(()),
+        Topics::Unknown(_) if runs => Ok(()),
+        Topics::Unknown(text) => Err(Health::reconciling(
             Reason::Unreachable,
             format!("the broker does not answer: {text}"),
         )),
@@ -171,11 +171,11 @@ fn topics_there(
             let text = format!(
                 "Cluster {cluster} has no topic {list}: create a Topic or correct the name"
             );
-            Err(awaited(object, Reason::TopicNotFound, text, Timestamp::now()))
+            Err(missing_reference(object, Reason::TopicNotFound, text, Timestamp::now()))
         }
-        Topics::Missing { promised, .. } => {
-            let list = promised.join(", ");
-            Err(Verdict::working(
+        Topics::Missing { declared, .. } => {
+            let list = declared.join(", ");
+            Err(Health::reconciling(
                 Reason::WaitingForTopic,
                 format!("waiting for Topic {list} to be created"),
             ))
@@ -183,10 +183,10 @@ fn topics_there(
     }
 }
 
-fn app(object: &StreamsApp) -> Result<String, Verdict> {
-    let refuse = |text: String| Verdict::stalled(Reason::InvalidSpec, text);
+fn app(object: &StreamsApp) -> Result<String, Health> {
+    let reject = |text: String| Health::stalled(Reason::InvalidSpec, text);
     let mut spec = serde_json::to_value(&object.spec)
-        .map_err(|e| refuse(format!("the spec is not JSON: {e}")))?;
+        .map_err(|e| reject(format!("the spec is not JSON: {e}")))?;
     if let Value::Object(fields) = &mut spec {
         fields.retain(|field, _| !OPERATOR_FIELDS.contains(&field.as_str()));
         fields.insert("applicationId".to_owned(), json!(object.application_id()));
@@ -198,13 +198,13 @@ fn app(object: &StreamsApp) -> Result<String, Verdict> {
         "spec": spec,
     });
     let text = serde_json::to_string_pretty(&whole)
-        .map_err(|e| refuse(format!("the spec is not JSON: {e}")))?;
+        .map_err(|e| reject(format!("the spec is not JSON: {e}")))?;
     if text.len() > MAX_APP_BYTES {
         let text = format!(
             "the application has {} bytes, and a ConfigMap takes {MAX_APP_BYTES}: divide it",
             text.len()
         );
-        return Err(refuse(text));
+        return Err(reject(text));
     }
     Ok(text + "\n")
 }

@@ -103,7 +103,7 @@ impl App {
 
     /// Reconciles and returns the StatefulSet's replicas and the `Ready` message.
     async fn pass(&self) -> (i64, String) {
-        one::<StreamsApp>(&guard(&self.api, "x"), &self.ctx).await.unwrap();
+        reconcile_object::<StreamsApp>(&guard(&self.api, "x"), &self.ctx).await.unwrap();
         let replicas = self.api.get(WORKERS).unwrap()["spec"]["replicas"].as_i64().unwrap();
         (replicas, self.status()["conditions"][0]["message"].as_str().unwrap().to_owned())
     }
@@ -118,8 +118,8 @@ async fn state_incompatible_edit_stops_nothing() {
     let app = App::start().await;
     let before = (app.api.get(WORKERS), app.api.get(FILE));
     app.edit("misreads");
-    let refusal = "spec.pipelines[0]: reset (annotation vltava.dev/reset)";
-    assert_eq!(app.pass().await, (2, refusal.to_owned()));
+    let rejection = "spec.pipelines[0]: reset (annotation vltava.dev/reset)";
+    assert_eq!(app.pass().await, (2, rejection.to_owned()));
     assert_eq!(app.status()["conditions"][2]["reason"], "InvalidSpec");
     assert_eq!((app.api.get(WORKERS), app.api.get(FILE)), before);
 
@@ -135,12 +135,12 @@ async fn an_edit_that_does_not_fit_the_partitions_stops_nothing_unless_a_reset_m
     cluster["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z");
     cluster["status"] = json!({"readyReplicas": 1});
     app.api.put(&path::<Cluster>("main"), cluster);
-    let (file, refused) = (app.api.get(FILE), (2, "spec.pipelines: partitions".to_owned()));
+    let (file, rejected) = (app.api.get(FILE), (2, "spec.pipelines: partitions".to_owned()));
     app.edit("wider");
-    assert_eq!(app.pass().await, refused);
+    assert_eq!(app.pass().await, rejected);
     app.edit("uneven");
     app.change(|app| app["metadata"]["annotations"] = json!({"vltava.dev/reset": "monday"}));
-    assert_eq!(app.pass().await, refused);
+    assert_eq!(app.pass().await, rejected);
     assert_eq!(app.api.get(FILE), file);
     app.edit("wider");
     assert_eq!(app.pass().await, (0, "resetting: the workers stop first".to_owned()));

@@ -1,12 +1,12 @@
 //! Rejected claims and claims owned by other objects.
 
-use super::identity::{claim_of, message, three_founded};
+use super::identity::{claim_of, message, three_bootstrapped};
 use super::*;
 
 #[tokio::test]
 async fn failed_resize_does_not_block_other_claims() {
-    let (api, ctx) = three_founded().await;
-    api.refuse(&[claim_of(0)]);
+    let (api, ctx) = three_bootstrapped().await;
+    api.reject(&[claim_of(0)]);
     change(&api, "/spec/brokers/replicas", json!(5));
     message(&api, &ctx).await;
     assert!(api.get(&claim_of(3)).is_some() && api.get(&claim_of(4)).is_some());
@@ -14,23 +14,23 @@ async fn failed_resize_does_not_block_other_claims() {
 
 #[tokio::test]
 async fn a_claim_that_was_never_made_is_not_a_lost_one() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     message(&api, &ctx).await;
-    api.refuse(&[claim_of(3), claim_of(4)]);
+    api.reject(&[claim_of(3), claim_of(4)]);
     change(&api, "/spec/brokers/replicas", json!(5));
     for _ in 0..6 {
-        let said = message(&api, &ctx).await;
+        let reported = message(&api, &ctx).await;
         let text = "failed to apply PersistentVolumeClaim data-demo-3: exceeded quota: volumes; ";
-        assert!(said.starts_with(text), "{said}");
+        assert!(reported.starts_with(text), "{reported}");
     }
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(cluster["status"]["scaling"], json!({"adding": [3, 4]}));
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "ApiError".to_owned()));
     // The quota allows one claim, and then both.
-    api.refuse(&[claim_of(3)]);
+    api.reject(&[claim_of(3)]);
     message(&api, &ctx).await;
     assert!(api.get(&claim_of(3)).is_none() && api.get(&claim_of(4)).is_some());
-    api.refuse(&[]);
+    api.reject(&[]);
     message(&api, &ctx).await;
     assert!(api.get(&claim_of(3)).is_some());
     // From now on, a missing claim counts as lost.
@@ -43,7 +43,7 @@ async fn a_claim_that_was_never_made_is_not_a_lost_one() {
 /// Immutability rules depend on the selector being in the status.
 #[tokio::test]
 async fn reports_workers_despite_rejected_volume_change() {
-    async fn pass<K: Reconciled + DeserializeOwned>(
+    async fn pass<K: Reconcile + DeserializeOwned>(
         kind: &str,
         spec: Value,
         set: &str,
@@ -54,16 +54,16 @@ async fn reports_workers_despite_rejected_volume_change() {
         api.put(&path::<Cluster>("main"), object("Cluster", "main", json!({})));
         let set = format!("/apis/apps/v1/namespaces/shop/statefulsets/{set}");
         put_empty_set(&api, &set);
-        api.refuse(&[format!("/api/v1/namespaces/shop/persistentvolumeclaims/{claim}")]);
+        api.reject(&[format!("/api/v1/namespaces/shop/persistentvolumeclaims/{claim}")]);
         api.put(&path::<K>("x"), object(kind, "x", spec));
-        one::<K>(&guard(&api, "x"), &ctx).await.unwrap();
+        reconcile_object::<K>(&guard(&api, "x"), &ctx).await.unwrap();
         assert!(api.get(&set).unwrap()["spec"]["template"].is_object(), "{kind}");
-        let there = api.get(&path::<K>("x")).unwrap();
-        assert!(there["status"]["selector"].is_string(), "{there}");
-        assert_eq!(condition(&there, "Stalled"), ("True".to_owned(), "ApiError".to_owned()));
-        let said = there["status"]["conditions"][0]["message"].as_str().unwrap();
+        let existing = api.get(&path::<K>("x")).unwrap();
+        assert!(existing["status"]["selector"].is_string(), "{existing}");
+        assert_eq!(condition(&existing, "Stalled"), ("True".to_owned(), "ApiError".to_owned()));
+        let reported = existing["status"]["conditions"][0]["message"].as_str().unwrap();
         assert_eq!(
-            said,
+            reported,
             format!("failed to apply PersistentVolumeClaim {claim}: exceeded quota: volumes")
         );
     }
@@ -79,15 +79,15 @@ async fn a_cluster_and_a_connect_do_not_share_a_volume() {
     let (api, ctx) = FakeApi::start().await;
     let cluster = path::<Cluster>("x-connect");
     api.put(&cluster, object("Cluster", "x-connect", json!({})));
-    one::<Cluster>(&guard(&api, "x-connect"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "x-connect"), &ctx).await.unwrap();
     assert_eq!(api.get(CLAIM).unwrap()["metadata"]["labels"]["vltava.dev/cluster"], "x-connect");
     api.writes();
     let connect = path::<Connect>("x");
     let spec = json!({"clusterRef": {"name": "x-connect"}});
     api.put(&connect, object("Connect", "x", spec));
-    one::<Connect>(&guard(&api, "x"), &ctx).await.unwrap();
-    let said = api.get(&connect).unwrap();
-    assert_eq!(condition(&said, "Stalled"), ("True".to_owned(), "Conflict".to_owned()));
+    reconcile_object::<Connect>(&guard(&api, "x"), &ctx).await.unwrap();
+    let reported = api.get(&connect).unwrap();
+    assert_eq!(condition(&reported, "Stalled"), ("True".to_owned(), "Conflict".to_owned()));
     assert_eq!(api.writes(), [format!("{connect}/status")]);
 
     let (api, ctx) = FakeApi::start().await;
@@ -95,9 +95,9 @@ async fn a_cluster_and_a_connect_do_not_share_a_volume() {
     let metadata = json!({"name": "data-x-connect-0", "namespace": "shop", "labels": labels});
     api.put(CLAIM, json!({"metadata": metadata}));
     api.put(&cluster, object("Cluster", "x-connect", json!({})));
-    one::<Cluster>(&guard(&api, "x-connect"), &ctx).await.unwrap();
-    let said = api.get(&cluster).unwrap();
-    assert_eq!(condition(&said, "Stalled"), ("True".to_owned(), "Conflict".to_owned()));
+    reconcile_object::<Cluster>(&guard(&api, "x-connect"), &ctx).await.unwrap();
+    let reported = api.get(&cluster).unwrap();
+    assert_eq!(condition(&reported, "Stalled"), ("True".to_owned(), "Conflict".to_owned()));
     assert_eq!(api.writes(), [format!("{cluster}/status")]);
 }
 
@@ -106,10 +106,10 @@ async fn reports_cause_of_missing_pod_from_events() {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     message(&api, &ctx).await;
-    let refused = "create Pod demo-0-0 in StatefulSet demo-0 failed error: pods \"demo-0-0\" is forbidden: exceeded quota: q";
-    warn(&api, "StatefulSet", "demo-0", refused);
-    let said = message(&api, &ctx).await;
-    assert!(said.ends_with(&format!("StatefulSet demo-0: {refused}")), "{said}");
+    let rejected = "create Pod demo-0-0 in StatefulSet demo-0 failed error: pods \"demo-0-0\" is forbidden: exceeded quota: q";
+    warn(&api, "StatefulSet", "demo-0", rejected);
+    let reported = message(&api, &ctx).await;
+    assert!(reported.ends_with(&format!("StatefulSet demo-0: {rejected}")), "{reported}");
     // The pod cannot be scheduled until its volume exists.
     let scheduled = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         "message": "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims"});
@@ -118,9 +118,9 @@ async fn reports_cause_of_missing_pod_from_events() {
     api.put("/api/v1/namespaces/shop/pods/demo-0-0", pod);
     let unknown = "storageclass.storage.k8s.io \"fats\" not found";
     warn(&api, "PersistentVolumeClaim", "data-demo-0", unknown);
-    let said = message(&api, &ctx).await;
+    let reported = message(&api, &ctx).await;
     let cause = format!("PersistentVolumeClaim data-demo-0: {unknown}");
-    assert!(said.ends_with(&cause), "{said}");
+    assert!(reported.ends_with(&cause), "{reported}");
 }
 
 /// Creates a warning Event like a failing Kubernetes controller.
@@ -134,14 +134,14 @@ fn warn(api: &FakeApi, kind: &str, name: &str, message: &str) {
 
 #[tokio::test]
 async fn adopts_orphaned_stateful_set() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     message(&api, &ctx).await;
     let path = SET.replace("demo-0", "demo-1");
     let mut set = api.get(&path).unwrap();
     set["metadata"].as_object_mut().unwrap().remove("ownerReferences");
     api.put(&path, set.clone());
     message(&api, &ctx).await;
-    let mended = api.get(&path).unwrap();
-    assert_eq!(mended["metadata"]["ownerReferences"][0]["uid"], "u-demo");
-    assert_eq!(mended["spec"], set["spec"], "and its broker does not restart");
+    let repaired = api.get(&path).unwrap();
+    assert_eq!(repaired["metadata"]["ownerReferences"][0]["uid"], "u-demo");
+    assert_eq!(repaired["spec"], set["spec"], "and its broker does not restart");
 }

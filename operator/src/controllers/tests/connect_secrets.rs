@@ -17,7 +17,7 @@ async fn pass(api: &FakeApi, ctx: &Context, secrets: &str) -> Value {
     connect["metadata"]["annotations"] = json!({"vltava.dev/secrets": secrets});
     api.put(&path::<Connect>("x"), connect);
     for _ in 0..2 {
-        one::<Connect>(&guard(api, "x"), ctx).await.unwrap();
+        reconcile_object::<Connect>(&guard(api, "x"), ctx).await.unwrap();
     }
     api.get(&path::<Connect>("x")).unwrap()
 }
@@ -52,7 +52,7 @@ async fn only_own_components_are_admitted_while_a_pod_has_a_secret() {
 #[tokio::test]
 async fn no_secret_is_mounted_if_the_policy_cannot_be_made() {
     let (api, ctx) = FakeApi::start().await;
-    api.refuse(&[POLICY.to_owned()]);
+    api.reject(&[POLICY.to_owned()]);
     pass(&api, &ctx, "").await;
     let before = api.get(SET).unwrap();
     let connect = pass(&api, &ctx, "db").await;

@@ -2,7 +2,7 @@
 
 use crds::connector::resource::Connector;
 
-use super::connectors::{api_with_worker, make};
+use super::connectors::{api_with_worker, create};
 use super::*;
 
 fn finalizers(api: &FakeApi, name: &str) -> Value {
@@ -12,14 +12,14 @@ fn finalizers(api: &FakeApi, name: &str) -> Value {
 #[tokio::test]
 async fn a_connector_without_a_mark_keeps_its_configuration_and_its_object_has_a_finalizer() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
+    create(&api, &ctx, "in").await;
     assert_eq!(finalizers(&api, "in"), Value::Null);
     // As created by an older release or a user.
     let mut unmarked = worker.get("in").unwrap();
     assert!(unmarked.as_object_mut().unwrap().remove("vltava.dev/object").is_some());
     worker.put("in", unmarked.clone());
     for _ in 0..2 {
-        one::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
+        reconcile_object::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
         assert_eq!(worker.get("in").unwrap(), unmarked, "its tasks would restart");
         assert_eq!(finalizers(&api, "in"), json!(["vltava.dev/cleanup"]));
     }
@@ -28,7 +28,7 @@ async fn a_connector_without_a_mark_keeps_its_configuration_and_its_object_has_a
     connector["spec"]["config"]["file"] = json!("b");
     api.put(&path::<Connector>("in"), connector);
     for _ in 0..2 {
-        one::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
+        reconcile_object::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
     }
     assert_eq!(worker.get("in").unwrap()["vltava.dev/object"], "shop/demo/in");
     assert_eq!(finalizers(&api, "in"), json!([]));
@@ -43,7 +43,7 @@ async fn keeps_user_created_connector_while_worker_rejects_config() {
     let spec =
         json!({"connectRef": {"name": "demo"}, "class": "FileStreamSource", "config": config});
     api.put(&path::<Connector>("in"), object("Connector", "in", spec));
-    one::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
+    reconcile_object::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
     assert_eq!(worker.get("in").unwrap(), made);
     // Deleting the object therefore keeps the connector.
     assert_eq!(finalizers(&api, "in"), Value::Null);
@@ -61,7 +61,7 @@ async fn a_connector_whose_worker_hides_a_secret_is_ready_and_gets_the_next_secr
     for password in ["first", "second"] {
         put(password);
         for _ in 0..2 {
-            one::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
+            reconcile_object::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
         }
         assert_eq!(worker.get("in").unwrap()["password"], password);
         let connector = api.get(&path::<Connector>("in")).unwrap();

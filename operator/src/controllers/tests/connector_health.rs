@@ -2,13 +2,13 @@
 
 use crds::connector::resource::Connector;
 
-use super::connectors::{api_with_worker, make};
+use super::connectors::{api_with_worker, create};
 use super::*;
 
 #[tokio::test]
 async fn blocked_task_on_any_worker_makes_connector_unready() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "out").await;
+    create(&api, &ctx, "out").await;
     edit(&api, &path::<Connect>("demo"), |connect| connect["status"]["replicas"] = json!(2));
     let annotations = json!({crds::connector::details::AUTO_RESTART: "true"});
     edit(&api, &path::<Connector>("out"), |out| out["metadata"]["annotations"] = annotations);
@@ -29,7 +29,7 @@ async fn blocked_task_on_any_worker_makes_connector_unready() {
 #[tokio::test]
 async fn state_applies_although_configuration_is_rejected() {
     let (api, _worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
+    create(&api, &ctx, "in").await;
     for state in ["stopped", "running"] {
         edit(&api, &path::<Connector>("in"), |connector| {
             connector["spec"]["state"] = json!(state);

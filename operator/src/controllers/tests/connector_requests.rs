@@ -2,39 +2,39 @@
 
 use crds::connector::resource::Connector;
 
-use super::connectors::{api_with_worker, make};
+use super::connectors::{api_with_worker, create};
 use super::*;
 use crate::reconciler::context::Context;
 
 /// Sets the state and an annotation, reconciles several times with a stale status, and returns the
 /// object.
-async fn ask(api: &FakeApi, ctx: &Context, state: &str, key: &str, value: &str) -> Value {
+async fn request(api: &FakeApi, ctx: &Context, state: &str, key: &str, value: &str) -> Value {
     let mut object = api.get(&path::<Connector>("in")).unwrap();
     object["spec"]["state"] = json!(state);
     object["metadata"]["annotations"][format!("vltava.dev/{key}")] = json!(value);
     api.put(&path::<Connector>("in"), object);
     let cached = guard(api, "in");
     for _ in 0..3 {
-        one::<Connector>(&cached, ctx).await.unwrap();
+        reconcile_object::<Connector>(&cached, ctx).await.unwrap();
     }
-    one::<Connector>(&guard(api, "in"), ctx).await.unwrap();
+    reconcile_object::<Connector>(&guard(api, "in"), ctx).await.unwrap();
     api.get(&path::<Connector>("in")).unwrap()
 }
 
 #[tokio::test]
 async fn offsets_are_shown_and_changed_once_while_the_connector_is_stopped() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
-    let object = ask(&api, &ctx, "stopped", "reset-offsets", "1").await;
+    create(&api, &ctx, "in").await;
+    let object = request(&api, &ctx, "stopped", "reset-offsets", "1").await;
     assert_eq!(worker.requests(), ["DELETE /connectors/in/offsets"]);
     assert_eq!(object["status"]["resetOffsets"]["result"], "Done");
     assert_eq!(object["status"]["offsets"], r#"{"offsets":[{"offset":{"position":3}}]}"#);
     assert_eq!(condition(&object, "Ready").0, "True");
-    let object = ask(&api, &ctx, "running", "reset-offsets", "1").await;
+    let object = request(&api, &ctx, "running", "reset-offsets", "1").await;
     assert_eq!(object["status"].get("offsets"), None);
-    ask(&api, &ctx, "stopped", "alter-offsets", r#"{"offsets":[]}"#).await;
+    request(&api, &ctx, "stopped", "alter-offsets", r#"{"offsets":[]}"#).await;
     assert_eq!(worker.requests(), ["PATCH /connectors/in/offsets"]);
-    let object = ask(&api, &ctx, "running", "reset-offsets", "2").await;
+    let object = request(&api, &ctx, "running", "reset-offsets", "2").await;
     assert_eq!(worker.requests(), [""; 0]);
     assert_eq!(condition(&object, "Stalled"), ("True".to_owned(), "ConnectorRefused".to_owned()));
 }
@@ -42,12 +42,12 @@ async fn offsets_are_shown_and_changed_once_while_the_connector_is_stopped() {
 #[tokio::test]
 async fn a_request_that_cannot_be_recorded_is_not_sent() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
-    api.refuse(&[format!("{}/status", path::<Connector>("in"))]);
-    ask(&api, &ctx, "running", "restart", "1").await;
+    create(&api, &ctx, "in").await;
+    api.reject(&[format!("{}/status", path::<Connector>("in"))]);
+    request(&api, &ctx, "running", "restart", "1").await;
     assert_eq!(worker.requests(), [""; 0]);
-    api.refuse(&[]);
-    ask(&api, &ctx, "running", "restart", "1").await;
+    api.reject(&[]);
+    request(&api, &ctx, "running", "restart", "1").await;
     assert_eq!(
         worker.requests(),
         ["POST /connectors/in/restart?includeTasks=true&onlyFailed=false"]
@@ -57,11 +57,11 @@ async fn a_request_that_cannot_be_recorded_is_not_sent() {
 #[tokio::test]
 async fn a_failed_connector_is_restarted_only_if_its_annotation_allows_it() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
+    create(&api, &ctx, "in").await;
     worker.set_state("FAILED");
-    ask(&api, &ctx, "running", "auto-restart", "false").await;
+    request(&api, &ctx, "running", "auto-restart", "false").await;
     assert_eq!(worker.requests(), [""; 0]);
-    let object = ask(&api, &ctx, "running", "auto-restart", "true").await;
+    let object = request(&api, &ctx, "running", "auto-restart", "true").await;
     let requests = worker.requests();
     assert_eq!(requests[0], "POST /connectors/in/restart?includeTasks=true&onlyFailed=true");
     assert_eq!(object["status"]["autoRestart"]["count"], requests.len());
@@ -70,12 +70,12 @@ async fn a_failed_connector_is_restarted_only_if_its_annotation_allows_it() {
 #[tokio::test]
 async fn skips_annotation_whose_record_was_pruned() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
-    let mut object = ask(&api, &ctx, "stopped", "reset-offsets", "1").await;
+    create(&api, &ctx, "in").await;
+    let mut object = request(&api, &ctx, "stopped", "reset-offsets", "1").await;
     assert_eq!(worker.requests().len(), 1);
     object["status"] = json!({"state": "STOPPED"});
     api.put(&path::<Connector>("in"), object);
-    let object = ask(&api, &ctx, "stopped", "reset-offsets", "1").await;
+    let object = request(&api, &ctx, "stopped", "reset-offsets", "1").await;
     assert_eq!(worker.requests(), [""; 0]);
     assert_eq!(object["status"]["resetOffsets"]["result"], "Skipped");
     assert_eq!(condition(&object, "Ready").0, "True");
@@ -85,12 +85,12 @@ async fn skips_annotation_whose_record_was_pruned() {
 #[tokio::test]
 async fn a_timeout_keeps_the_offsets_and_leaves_a_restart_sent_once_with_an_unknown_result() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
-    let before = ask(&api, &ctx, "stopped", "restart", "").await;
+    create(&api, &ctx, "in").await;
+    let before = request(&api, &ctx, "stopped", "restart", "").await;
     worker.time_out();
-    let after = ask(&api, &ctx, "stopped", "restart", "").await;
+    let after = request(&api, &ctx, "stopped", "restart", "").await;
     assert_eq!(after["status"]["offsets"], before["status"]["offsets"].as_str().unwrap());
-    let object = ask(&api, &ctx, "running", "restart", "1").await;
+    let object = request(&api, &ctx, "running", "restart", "1").await;
     assert_eq!(worker.requests().len(), 1);
     assert_eq!(object["status"]["restart"]["result"], "Sent");
     assert!(object["status"]["conditions"].to_string().contains("may or may not"));

@@ -23,7 +23,7 @@ fn edit<K: Resource<DynamicType = ()>>(api: &FakeApi, name: &str, edit: impl FnO
 
 /// Reconciles the Connector and returns its `Ready` reason.
 async fn pass(api: &FakeApi, ctx: &Context) -> String {
-    one::<Connector>(&guard(api, "out"), ctx).await.unwrap();
+    reconcile_object::<Connector>(&guard(api, "out"), ctx).await.unwrap();
     condition(&api.get(&path::<Connector>("out")).unwrap(), "Ready").1
 }
 
@@ -43,7 +43,7 @@ async fn a_connector_runs_on_a_connect_that_it_owns_and_then_nothing_is_written(
     let (api, worker, ctx) = running().await;
     let owner = &api.get(&path::<Connect>(OWN)).unwrap()["metadata"]["ownerReferences"][0];
     assert_eq!((&owner["uid"], &owner["controller"]), (&json!("u-out"), &json!(true)));
-    one::<Connect>(&guard(&api, OWN), &ctx).await.unwrap();
+    reconcile_object::<Connect>(&guard(&api, OWN), &ctx).await.unwrap();
     assert_eq!(worker.names(), ["out"], "its Connect knows that it has an object");
     api.writes();
     assert_eq!(pass(&api, &ctx).await, "Ready");

@@ -23,7 +23,7 @@ pub(super) async fn api_with_worker() -> (FakeApi, FakeWorker, Context) {
 
 /// Reconciles a Connect while its worker becomes ready.
 pub(super) async fn start_worker(api: &FakeApi, ctx: &Context, connect: &str) {
-    one::<Connect>(&guard(api, connect), ctx).await.unwrap();
+    reconcile_object::<Connect>(&guard(api, connect), ctx).await.unwrap();
     let at = format!("/apis/apps/v1/namespaces/shop/statefulsets/{connect}-connect");
     let mut set = api.get(&at).unwrap();
     set["metadata"]["generation"] = json!(1);
@@ -35,25 +35,25 @@ pub(super) async fn start_worker(api: &FakeApi, ctx: &Context, connect: &str) {
     let status = json!({"conditions": [{"type": "Ready", "status": "True"}]});
     let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": status});
     api.put(&format!("/api/v1/namespaces/shop/pods/{name}"), pod);
-    one::<Connect>(&guard(api, connect), ctx).await.unwrap();
+    reconcile_object::<Connect>(&guard(api, connect), ctx).await.unwrap();
 }
 
-async fn look(api: &FakeApi, ctx: &Context) {
-    one::<Connect>(&guard(api, "demo"), ctx).await.unwrap();
+async fn observe(api: &FakeApi, ctx: &Context) {
+    reconcile_object::<Connect>(&guard(api, "demo"), ctx).await.unwrap();
     let connect = api.get(&path::<Connect>("demo")).unwrap();
     assert_eq!(condition(&connect, "Ready"), ("True".to_owned(), "Ready".to_owned()));
 }
 
 /// Creates a Connector and reconciles it.
-pub(super) async fn make(api: &FakeApi, ctx: &Context, name: &str) {
-    make_for("demo", api, ctx, name).await;
+pub(super) async fn create(api: &FakeApi, ctx: &Context, name: &str) {
+    create_for("demo", api, ctx, name).await;
 }
 
-async fn make_for(connect: &str, api: &FakeApi, ctx: &Context, name: &str) {
+async fn create_for(connect: &str, api: &FakeApi, ctx: &Context, name: &str) {
     let spec = json!({"connectRef": {"name": connect}, "class": "FileStreamSink", "config": {"file": "a"}});
     api.put(&path::<Connector>(name), object("Connector", name, spec));
     for _ in 0..2 {
-        one::<Connector>(&guard(api, name), ctx).await.unwrap();
+        reconcile_object::<Connector>(&guard(api, name), ctx).await.unwrap();
     }
     let connector = api.get(&path::<Connector>(name)).unwrap();
     assert_eq!(condition(&connector, "Ready"), ("True".to_owned(), "Ready".to_owned()));
@@ -63,34 +63,34 @@ async fn make_for(connect: &str, api: &FakeApi, ctx: &Context, name: &str) {
 async fn deletes_orphans_and_keeps_user_created_connectors() {
     let (api, worker, ctx) = api_with_worker().await;
     for name in ["in", "out"] {
-        make(&api, &ctx, name).await;
+        create(&api, &ctx, name).await;
     }
     worker.put("by-hand", json!({"connector.class": "FileStreamSource", "file": "b"}));
     // Simulate a user copying the connector over REST.
     worker.put("copy", worker.get("in").unwrap());
-    look(&api, &ctx).await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), ["by-hand", "copy", "in", "out"]);
     api.remove(&path::<Connector>("in"));
-    look(&api, &ctx).await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), ["by-hand", "copy", "out"]);
 }
 
 #[tokio::test]
 async fn connectors_of_other_connects_stay() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
+    create(&api, &ctx, "in").await;
     // Simulate a configuration copied from another namespace.
     let copied = worker.get("in").unwrap().to_string().replace("shop/", "staging/");
     worker.put("in", serde_json::from_str(&copied).unwrap());
     api.remove(&path::<Connector>("in"));
-    look(&api, &ctx).await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), ["in"]);
     // Another Connect of the namespace keeps its connectors in the same topic.
     let mut another = object("Connect", "another", json!({"clusterRef": {"name": "demo"}}));
     another["status"] = json!({"readyReplicas": 1});
     api.put(&path::<Connect>("another"), another);
-    make_for("another", &api, &ctx, "out").await;
-    look(&api, &ctx).await;
+    create_for("another", &api, &ctx, "out").await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), ["in", "out"]);
 }
 
@@ -99,7 +99,7 @@ async fn deletes_orphans_while_connect_change_is_blocked() {
     type Obstacle = fn(&FakeApi);
     let obstacles: [(&str, Obstacle); 2] = [
         ("ApiError", |api| {
-            api.refuse(&[
+            api.reject(&[
                 "/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-connect-0".into()
             ]);
         }),
@@ -111,10 +111,10 @@ async fn deletes_orphans_while_connect_change_is_blocked() {
     ];
     for (reason, stand_in_the_way) in obstacles {
         let (api, worker, ctx) = api_with_worker().await;
-        make(&api, &ctx, "in").await;
+        create(&api, &ctx, "in").await;
         stand_in_the_way(&api);
         api.remove(&path::<Connector>("in"));
-        one::<Connect>(&guard(&api, "demo"), &ctx).await.unwrap();
+        reconcile_object::<Connect>(&guard(&api, "demo"), &ctx).await.unwrap();
         let connect = api.get(&path::<Connect>("demo")).unwrap();
         assert_eq!(condition(&connect, "Stalled"), ("True".to_owned(), reason.to_owned()));
         assert_eq!(worker.names(), [""; 0], "{reason}");
@@ -124,18 +124,18 @@ async fn deletes_orphans_while_connect_change_is_blocked() {
 #[tokio::test]
 async fn deletes_connector_whose_object_moved_to_another_connect() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
+    create(&api, &ctx, "in").await;
     // Delete and recreate the object.
     let spec = json!({"connectRef": {"name": "another"}, "class": "FileStreamSink"});
     api.put(&path::<Connector>("in"), object("Connector", "in", spec));
-    look(&api, &ctx).await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), [""; 0]);
 }
 
 #[tokio::test]
 async fn a_mark_that_only_a_lagging_worker_shows_deletes_nothing() {
     let (api, worker, ctx) = api_with_worker().await;
-    make(&api, &ctx, "in").await;
+    create(&api, &ctx, "in").await;
     let pods = "/api/v1/namespaces/shop/pods";
     let mut leader = api.get(&format!("{pods}/demo-connect-0")).unwrap();
     leader["metadata"]["name"] = json!("demo-connect-1");
@@ -144,9 +144,9 @@ async fn a_mark_that_only_a_lagging_worker_shows_deletes_nothing() {
     let marked = worker.get("in").unwrap();
     api.remove(&path::<Connector>("in"));
     worker.put("in", json!({"connector.class": "FileStreamSource", "file": "by-hand"}));
-    look(&api, &ctx).await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), ["in"]);
     worker.put("in", marked);
-    look(&api, &ctx).await;
+    observe(&api, &ctx).await;
     assert_eq!(worker.names(), [""; 0]);
 }

@@ -5,7 +5,7 @@ use crds::cluster::resource::Cluster;
 use serde_json::json;
 
 use super::object;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::publish;
 use crate::testing::FakeApi;
 
@@ -16,7 +16,7 @@ async fn each_event_has_its_own_note() {
     let cluster: Cluster = serde_json::from_value(object("Cluster", "demo", json!({}))).unwrap();
     let notes = ["broker 3 has no volume", "broker 1 has one", "broker 3 has no volume"];
     for note in notes {
-        publish(&cluster, &ctx, &Verdict::stalled(Reason::VolumeLost, note)).await;
+        publish(&cluster, &ctx, &Health::stalled(Reason::VolumeLost, note)).await;
     }
     assert_eq!(api.notes(), notes);
 }

@@ -6,10 +6,10 @@ pub(super) const IDENTITY: &str = "/api/v1/namespaces/shop/configmaps/demo-ident
 const FIRST_CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-0";
 
 /// Returns a bootstrapped single-broker cluster.
-async fn founded() -> (FakeApi, crate::reconciler::context::Context) {
+async fn bootstrapped() -> (FakeApi, crate::reconciler::context::Context) {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     start_pods(&api, 0..1, None);
     let mut identity = api.get(IDENTITY).unwrap();
     assert_eq!(identity["data"].get("founded"), None, "no broker has responded yet");
@@ -30,30 +30,30 @@ fn collect_garbage(api: &FakeApi) {
 
 #[tokio::test]
 async fn only_volume_is_not_silently_recreated() {
-    let (api, ctx) = founded().await;
+    let (api, ctx) = bootstrapped().await;
     api.remove(FIRST_CLAIM);
     for _ in 0..2 {
-        one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     }
     assert_eq!(api.get(FIRST_CLAIM), None);
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled"), ("True".to_owned(), "VolumeLost".to_owned()));
     // Allow a new bootstrap. Deleting the ConfigMap suffices for a sole initial voter.
     api.remove(IDENTITY);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert!(api.get(FIRST_CLAIM).is_some());
     assert_eq!(api.get(IDENTITY).unwrap()["data"].get("founded"), None);
 }
 
 #[tokio::test]
 async fn adopts_restored_volume_without_labels() {
-    let (api, ctx) = founded().await;
+    let (api, ctx) = bootstrapped().await;
     let mut claim = api.get(FIRST_CLAIM).unwrap();
     api.remove(FIRST_CLAIM);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     claim["metadata"].as_object_mut().unwrap().remove("labels");
     api.put(FIRST_CLAIM, claim);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled").0, "False");
     assert_eq!(api.get(FIRST_CLAIM).unwrap()["metadata"]["labels"]["vltava.dev/cluster"], "demo");
@@ -61,16 +61,16 @@ async fn adopts_restored_volume_without_labels() {
 
 #[tokio::test]
 async fn recreated_cluster_without_volumes_bootstraps_again() {
-    let (api, ctx) = founded().await;
+    let (api, ctx) = bootstrapped().await;
     let identity = api.get(IDENTITY).unwrap();
     for path in [FIRST_CLAIM, SET, "/api/v1/namespaces/shop/pods/demo-0-0"] {
         api.remove(path);
     }
     collect_garbage(&api);
-    let mut anew = object("Cluster", "demo", json!({"brokers": {"replicas": 3}}));
-    anew["metadata"]["uid"] = json!("u-another");
-    api.put(&path::<Cluster>("demo"), anew);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    let mut rebootstrap = object("Cluster", "demo", json!({"brokers": {"replicas": 3}}));
+    rebootstrap["metadata"]["uid"] = json!("u-another");
+    api.put(&path::<Cluster>("demo"), rebootstrap);
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let now = api.get(IDENTITY).unwrap();
     assert_eq!(now["data"]["clusterId"], identity["data"]["clusterId"]);
     assert_eq!((&now["data"]["voters"], now["data"].get("founded")), (&json!("0,1,2"), None));
@@ -79,11 +79,11 @@ async fn recreated_cluster_without_volumes_bootstraps_again() {
 
 #[tokio::test]
 async fn recreated_cluster_waits_for_previous_deletion() {
-    let (api, ctx) = founded().await;
-    let mut anew = api.get(&path::<Cluster>("demo")).unwrap();
-    anew["metadata"]["uid"] = json!("u-another");
-    api.put(&path::<Cluster>("demo"), anew);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    let (api, ctx) = bootstrapped().await;
+    let mut rebootstrap = api.get(&path::<Cluster>("demo")).unwrap();
+    rebootstrap["metadata"]["uid"] = json!("u-another");
+    api.put(&path::<Cluster>("demo"), rebootstrap);
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(api.writes(), [format!("{}/status", path::<Cluster>("demo"))]);
     // The volume is retained. Another broker's pod is on a permanently lost node.
     collect_garbage(&api);
@@ -94,13 +94,13 @@ async fn recreated_cluster_waits_for_previous_deletion() {
     pod["metadata"]["labels"]["vltava.dev/broker-id"] = json!("1");
     pod["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
     api.put("/api/v1/namespaces/shop/pods/demo-1-0", pod);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(sets(&api.writes()), ["demo-0"]);
     assert_eq!(api.get(IDENTITY).unwrap()["data"]["founded"], "true");
 }
 
 /// Returns a bootstrapped three-broker cluster.
-pub(super) async fn three_founded() -> (FakeApi, crate::reconciler::context::Context) {
+pub(super) async fn three_bootstrapped() -> (FakeApi, crate::reconciler::context::Context) {
     let (api, ctx) = three_brokers(None).await;
     let mut identity = api.get(IDENTITY).unwrap();
     identity["data"]["founded"] = json!("true");
@@ -121,21 +121,21 @@ fn keep_claim(api: &FakeApi, id: i32) {
 }
 
 pub(super) async fn message(api: &FakeApi, ctx: &crate::reconciler::context::Context) -> String {
-    one::<Cluster>(&guard(api, "demo"), ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(api, "demo"), ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     cluster["status"]["conditions"][0]["message"].as_str().unwrap().to_owned()
 }
 
 #[tokio::test]
 async fn volume_deleted_mid_reconcile_is_not_silently_recreated() {
-    let (api, ctx) = founded().await;
+    let (api, ctx) = bootstrapped().await;
     let mut claim = api.get(FIRST_CLAIM).unwrap();
     claim["metadata"]["uid"] = json!("u-0");
     claim["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
     api.put(FIRST_CLAIM, claim);
     api.remove_once_seen(FIRST_CLAIM);
     for _ in 0..2 {
-        one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     }
     assert_eq!(api.get(FIRST_CLAIM), None);
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
@@ -144,34 +144,37 @@ async fn volume_deleted_mid_reconcile_is_not_silently_recreated() {
 
 #[tokio::test]
 async fn replacement_recreates_no_other_volume() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     let mut cluster = api.get(&path::<Cluster>("demo")).unwrap();
     cluster["status"]["scaling"] = json!({"adding": [2], "replacing": {"id": 1, "claimUid": ""}});
     api.put(&path::<Cluster>("demo"), cluster);
     for id in [1, 2] {
         api.remove(&claim_of(id));
     }
-    let said = message(&api, &ctx).await;
+    let reported = message(&api, &ctx).await;
     assert!(api.get(&claim_of(1)).is_some() && api.get(&claim_of(2)).is_none());
-    assert!(said.ends_with("PersistentVolumeClaim data-demo-2 was deleted: restore it"), "{said}");
+    assert!(
+        reported.ends_with("PersistentVolumeClaim data-demo-2 was deleted: restore it"),
+        "{reported}"
+    );
 }
 
 #[tokio::test]
 async fn recreated_cluster_waits_for_its_volume() {
-    let (api, ctx) = founded().await;
+    let (api, ctx) = bootstrapped().await;
     for path in [FIRST_CLAIM, SET, "/api/v1/namespaces/shop/pods/demo-0-0"] {
         api.remove(path);
     }
     collect_garbage(&api);
     keep_claim(&api, 1);
-    let mut anew = object("Cluster", "demo", json!({}));
-    anew["metadata"]["uid"] = json!("u-another");
-    api.put(&path::<Cluster>("demo"), anew);
+    let mut rebootstrap = object("Cluster", "demo", json!({}));
+    rebootstrap["metadata"]["uid"] = json!("u-another");
+    api.put(&path::<Cluster>("demo"), rebootstrap);
     message(&api, &ctx).await;
-    let said = message(&api, &ctx).await;
-    assert_eq!(api.get(FIRST_CLAIM), None, "{said}");
+    let reported = message(&api, &ctx).await;
+    assert_eq!(api.get(FIRST_CLAIM), None, "{reported}");
     let command = "kubectl annotate --overwrite pod demo-0-0 vltava.dev/replace-volume=force";
-    assert!(said.ends_with(command), "{said}");
+    assert!(reported.ends_with(command), "{reported}");
     api.remove(IDENTITY);
     message(&api, &ctx).await;
     assert_eq!(api.get(FIRST_CLAIM), None, "broker 1 would stop the new cluster");
@@ -183,18 +186,18 @@ async fn recreated_cluster_waits_for_its_volume() {
 
 #[tokio::test]
 async fn revert_takes_effect_despite_stale_cache() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     change(&api, "/spec/brokers/replicas", json!(2));
     let seen = guard::<Cluster>(&api, "demo");
     change(&api, "/spec/brokers/replicas", json!(3));
-    one::<Cluster>(&seen, &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&seen, &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(cluster["status"].get("scaling"), None);
 }
 
 #[tokio::test]
 async fn broker_deleted_with_volume_does_not_silently_return_empty() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     message(&api, &ctx).await;
     let (set, pod) = (SET.replace("demo-0", "demo-2"), "/api/v1/namespaces/shop/pods/demo-2-0");
     for path in [&set, pod, &claim_of(2)] {
@@ -217,7 +220,7 @@ fn force(api: &FakeApi, path: &str) {
 
 /// Returns a cluster scaled down from three brokers to one.
 async fn shrunk() -> (FakeApi, crate::reconciler::context::Context) {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     change(&api, "/spec/brokers/replicas", json!(1));
     for id in [1, 2] {
         let pod = format!("/api/v1/namespaces/shop/pods/demo-{id}-0");
@@ -232,7 +235,7 @@ async fn shrunk() -> (FakeApi, crate::reconciler::context::Context) {
 }
 
 /// Asserts that the broker is configured to bootstrap as the sole voter.
-fn votes_alone(api: &FakeApi) {
+fn is_sole_voter(api: &FakeApi) {
     let identity = api.get(IDENTITY).unwrap();
     assert_eq!((&identity["data"]["voters"], identity["data"].get("founded")), (&json!("0"), None));
     let set = api.get(SET).unwrap();
@@ -249,27 +252,27 @@ async fn last_of_three_brokers_bootstraps_as_sole_voter() {
     for _ in 0..2 {
         message(&api, &ctx).await;
     }
-    votes_alone(&api);
+    is_sole_voter(&api);
     let deletes = |write: &String| write.starts_with("DELETE");
     let writes = api.writes();
     let set = writes.iter().position(|write| write == SET).unwrap();
     assert!(set < writes.iter().position(deletes).unwrap(), "{writes:?}");
     message(&api, &ctx).await;
     assert!(api.get(FIRST_CLAIM).unwrap()["metadata"].get("annotations").is_none());
-    votes_alone(&api);
+    is_sole_voter(&api);
 }
 
 #[tokio::test]
 async fn last_broker_without_claim_bootstraps_on_request() {
     let (api, ctx) = shrunk().await;
     api.remove(FIRST_CLAIM);
-    let said = message(&api, &ctx).await;
+    let reported = message(&api, &ctx).await;
     let command = "kubectl annotate --overwrite pod demo-0-0 vltava.dev/replace-volume=force";
-    assert!(said.ends_with(command), "{said}");
+    assert!(reported.ends_with(command), "{reported}");
     assert_eq!(api.get(FIRST_CLAIM), None);
     force(&api, FIRST_POD);
     message(&api, &ctx).await;
-    votes_alone(&api);
+    is_sole_voter(&api);
     assert_eq!(api.get(FIRST_POD), None, "the StatefulSet makes another one");
     message(&api, &ctx).await;
     assert!(api.get(FIRST_CLAIM).is_some());
@@ -285,12 +288,12 @@ async fn former_volumes_block_new_bootstrap() {
         }
         force(&api, forced);
         message(&api, &ctx).await;
-        let said = message(&api, &ctx).await;
-        assert!(said.ends_with("kubectl delete pvc data-demo-1 data-demo-2"), "{said}");
+        let reported = message(&api, &ctx).await;
+        assert!(reported.ends_with("kubectl delete pvc data-demo-1 data-demo-2"), "{reported}");
         assert!(!api.writes().iter().any(|write| write.starts_with("DELETE")));
         assert_eq!(api.get(IDENTITY).unwrap()["data"]["founded"], "true");
         [1, 2].iter().for_each(|id| api.remove(&claim_of(*id)));
         message(&api, &ctx).await;
-        votes_alone(&api);
+        is_sole_voter(&api);
     }
 }

@@ -11,18 +11,18 @@ fn image(api: &FakeApi, set: &str) -> Value {
 
 /// Replaces the whole spec, as applying a file does.
 fn apply<K: Resource<DynamicType = ()>>(api: &FakeApi, kind: &str, spec: Value) {
-    let status = api.get(&path::<K>("demo")).map(|there| there["status"].clone());
+    let status = api.get(&path::<K>("demo")).map(|existing| existing["status"].clone());
     let mut new = object(kind, "demo", spec);
     new["status"] = status.unwrap_or_default();
     api.put(&path::<K>("demo"), new);
 }
 
-async fn passes<K: Reconciled + DeserializeOwned>(
+async fn passes<K: Reconcile + DeserializeOwned>(
     api: &FakeApi,
     ctx: &crate::reconciler::context::Context,
 ) {
     for _ in 0..3 {
-        one::<K>(&guard(api, "demo"), ctx).await.unwrap();
+        reconcile_object::<K>(&guard(api, "demo"), ctx).await.unwrap();
     }
 }
 
@@ -46,7 +46,7 @@ async fn reverting_manifest_restores_broker_image() {
     start_pods(&api, 0..1, None);
     assert_eq!(image(&api, "demo-0"), "vltava:1");
     // Without capacity for a trial, the broker gets the image.
-    api.refuse(&["/api/v1/namespaces/shop/pods/demo-preflight".to_owned()]);
+    api.reject(&["/api/v1/namespaces/shop/pods/demo-preflight".to_owned()]);
     apply::<Cluster>(&api, "Cluster", json!({"brokers": {"replicas": 1}, "image": TYPO}));
     passes::<Cluster>(&api, &ctx).await;
     assert_eq!(image(&api, "demo-0"), TYPO);
@@ -82,7 +82,10 @@ async fn an_upgrade_of_the_operator_changes_no_image() {
     let set = |id: i32| format!("/apis/apps/v1/namespaces/shop/statefulsets/demo-{id}");
     for id in 0..3 {
         let mut old = api.get(&set(id)).unwrap();
-        old["metadata"]["annotations"].as_object_mut().unwrap().remove(crate::workload::IMAGE_FROM);
+        old["metadata"]["annotations"]
+            .as_object_mut()
+            .unwrap()
+            .remove(crate::workload::IMAGE_SOURCE);
         api.put(&set(id), old);
     }
     let config = crate::config::OperatorConfig { image: "vltava:2".into(), ..ctx.config.clone() };
@@ -93,9 +96,9 @@ async fn an_upgrade_of_the_operator_changes_no_image() {
     let spec =
         json!({"brokers": {"replicas": 3}, "config": {"num.partitions": "1"}, "image": "vltava:1"});
     apply::<Cluster>(&api, "Cluster", spec);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
-    let noted =
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    let recorded =
         api.get(&set(1)).unwrap()["metadata"]["annotations"]["vltava.dev/image-from"].clone();
-    assert_eq!(noted, "spec");
+    assert_eq!(recorded, "spec");
     assert_eq!(image(&api, "demo-1"), "vltava:1");
 }

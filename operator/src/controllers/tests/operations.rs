@@ -11,7 +11,7 @@ const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/demo-1";
 async fn restarted(api: &FakeApi, ctx: &Context) -> Vec<String> {
     api.writes();
     for _ in 0..2 {
-        one::<Cluster>(&guard(api, "demo"), ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(api, "demo"), ctx).await.unwrap();
     }
     sets(&api.writes()).iter().map(ToString::to_string).collect()
 }
@@ -66,15 +66,15 @@ async fn brokers_move_to_the_operators_image_when_the_annotation_names_it() {
     let (api, ctx) = three_brokers(Some(1)).await;
     let config = OperatorConfig { image: "vltava:3".into(), ..ctx.config.clone() };
     let ctx = Context { config, ..ctx };
-    let ask = |image: &str| {
+    let request = |image: &str| {
         edit(&api, |c| c["metadata"]["annotations"] = json!({"vltava.dev/upgrade-to": image}));
     };
     let available =
         || api.get(&path::<Cluster>("demo")).unwrap()["status"]["availableImage"].take();
-    ask("vltava:2");
+    request("vltava:2");
     assert_eq!(restarted(&api, &ctx).await, [""; 0], "it was meant for an earlier operator");
     assert_eq!(available(), "vltava:3");
-    ask("vltava:3");
+    request("vltava:3");
     assert_eq!(restarted(&api, &ctx).await, ["demo-1"]);
     let template = api.get(SET).unwrap()["spec"]["template"].take();
     assert_eq!(template["spec"]["containers"][0]["image"], "vltava:3");

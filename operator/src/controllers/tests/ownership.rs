@@ -6,7 +6,7 @@ use super::restore::restore;
 use super::*;
 
 /// Checks that each child is adopted after a restore, and left alone if it is not the resource's.
-async fn check_children<K: Reconciled>(spec: Value) {
+async fn check_children<K: Reconcile>(spec: Value) {
     let (api, mut ctx) = FakeApi::start().await;
     ctx.kafka = KafkaClients::retrying_for(1);
     users::put_cluster(&api, "disabled");

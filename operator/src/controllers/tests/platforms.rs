@@ -5,7 +5,7 @@ use crds::SchemaRegistry;
 use super::*;
 use crate::workload::platform::Platform;
 
-async fn check_pods<K: Reconciled>(mut spec: Value, set: &str) {
+async fn check_pods<K: Reconcile>(mut spec: Value, set: &str) {
     let (api, mut ctx) = FakeApi::start().await;
     ctx.platform = Platform { is_ipv6: true, assigns_ids: true };
     users::put_cluster(&api, "disabled");

@@ -41,7 +41,7 @@ pub(super) fn check(pod: &Value) {
     }
 }
 
-async fn check_kind<K: Reconciled>(mut spec: Value, set: &str) {
+async fn check_kind<K: Reconcile>(mut spec: Value, set: &str) {
     let (api, ctx) = FakeApi::start().await;
     users::put_cluster(&api, "disabled");
     spec["pod"] = settings();

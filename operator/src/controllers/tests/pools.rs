@@ -1,6 +1,6 @@
 //! The objects of node pools, and how a node's pool survives their loss.
 
-use super::identity::{IDENTITY, claim_of, message, three_founded};
+use super::identity::{IDENTITY, claim_of, message, three_bootstrapped};
 use super::*;
 use crate::reconciler::context::Context;
 
@@ -49,7 +49,7 @@ async fn settle(api: &FakeApi, ctx: &Context) -> Value {
 
 /// Returns a cluster with brokers 0 to 2, brokers 3 and 4 in a pool, and controllers 5 to 7.
 async fn with_pools() -> (FakeApi, Context) {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     set_pools(&api, json!([fast(), controllers()]));
     settle(&api, &ctx).await;
     start_pods(&api, 3..8, None);
@@ -68,7 +68,7 @@ fn recreate(api: &FakeApi, spec: Value) {
 
 #[tokio::test]
 async fn builds_the_objects_of_each_pool() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     settle(&api, &ctx).await;
     assert_eq!(api.get(IDENTITY).unwrap()["data"].get("pools"), None);
     assert_eq!(
@@ -117,7 +117,7 @@ async fn new_controllers_change_the_addresses_but_not_the_initial_voters() {
 
 #[tokio::test]
 async fn rejects_controllers_for_brokers_of_the_first_release() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     edit(&api, &path::<Cluster>("demo"), |cluster| cluster["status"]["version"] = json!("0.1.0"));
     set_pools(&api, json!([controllers()]));
     assert!(message(&api, &ctx).await.ends_with("upgrade the brokers first"));
@@ -160,7 +160,7 @@ async fn moving_two_brokers_keeps_replication_defaults() {
 
 #[tokio::test]
 async fn pool_overrides_single_pod_settings() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     let pod = json!({"nodeSelector": {"disk": "hdd"}, "priorityClassName": "high"});
     edit(&api, &path::<Cluster>("demo"), |cluster| cluster["spec"]["pod"] = pod);
     set_pools(&api, json!([{"name": "a", "pod": {"nodeSelector": {"zone": "1"}}}]));
@@ -183,13 +183,13 @@ async fn resumes_after_failure_of_any_write() {
     for failing in
         [IDENTITY.to_owned(), claim_of(3), extra_claim_of(3), set_of(4), set_of(6), status]
     {
-        let (api, ctx) = three_founded().await;
+        let (api, ctx) = three_bootstrapped().await;
         set_pools(&api, json!([fast(), controllers()]));
-        api.refuse(std::slice::from_ref(&failing));
+        api.reject(std::slice::from_ref(&failing));
         for _ in 0..3 {
-            Box::pin(one::<Cluster>(&guard(&api, "demo"), &ctx)).await.ok();
+            Box::pin(reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx)).await.ok();
         }
-        api.refuse(&[]);
+        api.reject(&[]);
         settle(&api, &ctx).await;
         for (id, pool) in [(3, "fast"), (4, "fast"), (5, "quorum"), (6, "quorum"), (7, "quorum")] {
             assert_eq!(pool_of(&api, &set_of(id)), pool, "{failing}");
@@ -236,7 +236,7 @@ async fn restarts_nodes_of_removed_pool_to_drain_them() {
 
 #[tokio::test]
 async fn does_not_adopt_retained_claim_of_another_pool() {
-    let (api, ctx) = three_founded().await;
+    let (api, ctx) = three_bootstrapped().await;
     for (id, pool) in [(3, json!({})), (4, json!({"vltava.dev/pool": "old"}))] {
         let mut labels = pool;
         labels["vltava.dev/cluster"] = json!("demo");
@@ -304,6 +304,6 @@ async fn pools_keep_their_nodes_during_hibernation() {
 async fn previews_quorum_move() {
     let (api, ctx) = three_brokers(None).await;
     set_pools(&api, json!([]));
-    let said = warnings(&api, &ctx, "/spec/pools", json!([controllers()])).await;
-    assert_eq!(said, json!(["the metadata quorum would move to controllers 3, 4, 5"]));
+    let reported = warnings(&api, &ctx, "/spec/pools", json!([controllers()])).await;
+    assert_eq!(reported, json!(["the metadata quorum would move to controllers 3, 4, 5"]));
 }

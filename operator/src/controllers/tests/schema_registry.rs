@@ -19,7 +19,7 @@ pub(super) fn put_cluster(api: &FakeApi, ready: &str) {
 async fn pass(api: &FakeApi, ctx: &Context, mut spec: Value) -> Value {
     spec["clusterRef"] = json!({"name": "main"});
     api.put(&path::<SchemaRegistry>("x"), object("SchemaRegistry", "x", spec));
-    one::<SchemaRegistry>(&guard(api, "x"), ctx).await.unwrap();
+    reconcile_object::<SchemaRegistry>(&guard(api, "x"), ctx).await.unwrap();
     api.get(&path::<SchemaRegistry>("x")).unwrap()
 }
 

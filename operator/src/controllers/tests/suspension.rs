@@ -35,7 +35,7 @@ async fn paused_cluster_keeps_its_status_and_only_labels_pods() {
     let before = api.get(&cluster).unwrap()["status"].take();
     api.writes();
     for _ in 0..2 {
-        one::<Cluster>(&cached, &ctx).await.unwrap();
+        reconcile_object::<Cluster>(&cached, &ctx).await.unwrap();
     }
     assert_eq!(api.writes(), [pod(0), pod(1), pod(2), format!("{cluster}/status")]);
     let mut after = api.get(&cluster).unwrap()["status"].take();

@@ -10,7 +10,7 @@ use crate::leader_election::installation::Installation;
 const FINALIZERS: &str = "/metadata/finalizers";
 
 /// Creates a Topic for `lines` with the `delete` policy.
-fn make(api: &FakeApi, name: &str, created: u32) {
+fn create(api: &FakeApi, name: &str, created: u32) {
     let spec =
         json!({"clusterRef": {"name": "demo"}, "topicName": "lines", "deletionPolicy": "delete"});
     let mut topic = object("Topic", name, spec);
@@ -38,7 +38,7 @@ async fn pass(
     ctx: &crate::reconciler::context::Context,
     name: &str,
 ) -> (usize, String) {
-    one::<Topic>(&guard(api, name), ctx).await.unwrap();
+    reconcile_object::<Topic>(&guard(api, name), ctx).await.unwrap();
     let topic = api.get(&path::<Topic>(name)).unwrap();
     let message = topic["status"]["conditions"][0]["message"].as_str().unwrap_or_default();
     (topic.pointer(FINALIZERS).unwrap().as_array().unwrap().len(), message.to_owned())
@@ -53,7 +53,7 @@ async fn late_pass(
     let (finalizers, message) = pass(api, ctx, name).await;
     assert!(message.contains("unless another Topic object names it"), "{message}");
     assert_eq!(finalizers, 1);
-    ctx.others.end_graces().await;
+    ctx.topic_deletions.expire_grace_periods().await;
     pass(api, ctx, name).await
 }
 
@@ -61,8 +61,8 @@ async fn late_pass(
 async fn a_topic_that_another_object_names_outlives_either_of_them() {
     for deleted in ["older", "newer"] {
         let (api, ctx) = api_with_cluster().await;
-        make(&api, "older", 1);
-        make(&api, "newer", 2);
+        create(&api, "older", 1);
+        create(&api, "newer", 2);
         delete(&api, deleted);
         assert_eq!(pass(&api, &ctx, deleted).await, (0, String::new()), "{deleted}");
     }
@@ -71,13 +71,13 @@ async fn a_topic_that_another_object_names_outlives_either_of_them() {
 #[tokio::test]
 async fn an_object_that_comes_a_moment_later_keeps_the_topic() {
     let (api, ctx) = api_with_cluster().await;
-    make(&api, "before", 1);
+    create(&api, "before", 1);
     delete(&api, "before");
     let (finalizers, message) = pass(&api, &ctx, "before").await;
     assert!(message.contains("unless another Topic object names it"), "{message}");
     assert_eq!(finalizers, 1);
-    make(&api, "after", 9);
-    ctx.others.end_graces().await;
+    create(&api, "after", 9);
+    ctx.topic_deletions.expire_grace_periods().await;
     assert_eq!(pass(&api, &ctx, "before").await.0, 0);
 }
 
@@ -85,7 +85,7 @@ async fn an_object_that_comes_a_moment_later_keeps_the_topic() {
 async fn of_two_objects_that_are_deleted_one_after_the_other_none_keeps_the_topic() {
     let (api, ctx) = api_with_cluster().await;
     for name in ["lines", "copy", "another"] {
-        make(&api, name, 1);
+        create(&api, name, 1);
     }
     delete(&api, "another");
     assert_eq!(pass(&api, &ctx, "another").await.0, 0);
@@ -104,7 +104,7 @@ async fn batches_lookups_for_concurrent_deletions() {
     let (api, ctx) = api_with_cluster().await;
     let names: Vec<String> = (0..40).map(|number| format!("lines-{number}")).collect();
     for name in &names {
-        make(&api, name, 1);
+        create(&api, name, 1);
         delete(&api, name);
     }
     join_all(names.iter().map(|name| pass(&api, &ctx, name))).await;
@@ -115,8 +115,8 @@ async fn batches_lookups_for_concurrent_deletions() {
 #[tokio::test]
 async fn eventually_deletes_unreferenced_topic() {
     let (api, ctx) = api_with_cluster().await;
-    make(&api, "lines", 1);
-    make(&api, "copy", 2);
+    create(&api, "lines", 1);
+    create(&api, "copy", 2);
     delete(&api, "lines");
     delete(&api, "copy");
     let (finalizers, message) = late_pass(&api, &ctx, "lines").await;
@@ -134,15 +134,15 @@ async fn revert_keeps_topic_despite_stale_cache() {
     ];
     for (what, change) in changes {
         let (api, ctx) = api_with_cluster().await;
-        make(&api, "lines", 1);
+        create(&api, "lines", 1);
         delete(&api, "lines");
         pass(&api, &ctx, "lines").await;
-        ctx.others.end_graces().await;
+        ctx.topic_deletions.expire_grace_periods().await;
         let seen = guard::<Topic>(&api, "lines");
         let mut topic = api.get(&path::<Topic>("lines")).unwrap();
         change(&mut topic);
         api.put(&path::<Topic>("lines"), topic);
-        one::<Topic>(&seen, &ctx).await.unwrap();
+        reconcile_object::<Topic>(&seen, &ctx).await.unwrap();
         let topic = api.get(&path::<Topic>("lines")).unwrap();
         let message = topic["status"]["conditions"][0]["message"].as_str().unwrap();
         assert!(!message.contains("could not be deleted"), "{what}: it was tried: {message}");
@@ -154,7 +154,7 @@ async fn revert_keeps_topic_despite_stale_cache() {
 #[tokio::test]
 async fn topics_do_not_block_namespace_deletion() {
     let (api, ctx) = FakeApi::start().await;
-    make(&api, "lines", 1);
+    create(&api, "lines", 1);
     delete(&api, "lines");
     // The Lease of the namespace is gone with the Cluster.
     api.terminate();
@@ -169,7 +169,7 @@ async fn mass_deletion_needs_a_confirmation_for_each_topic() {
     let (api, ctx) = api_with_cluster().await;
     let names: Vec<String> = (0..11).map(|number| format!("lines-{number}")).collect();
     for name in &names {
-        make(&api, name, 1);
+        create(&api, name, 1);
         delete(&api, name);
     }
     for name in &names {
@@ -181,7 +181,7 @@ async fn mass_deletion_needs_a_confirmation_for_each_topic() {
     edit(&api, &path::<Topic>("lines-0"), |topic| {
         topic["metadata"]["annotations"] = json!({"vltava.dev/confirm-deletion": "true"});
     });
-    ctx.others.end_graces().await;
+    ctx.topic_deletions.expire_grace_periods().await;
     assert!(pass(&api, &ctx, "lines-1").await.1.contains("deleted together"));
     let (_, message) = pass(&api, &ctx, "lines-0").await;
     assert!(message.contains("could not be deleted"), "it was not tried: {message}");

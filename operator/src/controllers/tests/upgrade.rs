@@ -6,7 +6,7 @@ use super::*;
 const CONFIG: &str = "/api/v1/namespaces/shop/configmaps/demo-broker-config";
 
 /// Strips the ConfigMap to the keys that older releases wrote.
-fn forget_notes(api: &FakeApi) {
+fn clear_recorded(api: &FakeApi) {
     let mut identity = api.get(IDENTITY).unwrap();
     let data = identity["data"].as_object_mut().unwrap();
     data.retain(|key, _| ["clusterId", "voters"].contains(&key.as_str()));
@@ -14,7 +14,7 @@ fn forget_notes(api: &FakeApi) {
 }
 
 /// Returns whether the brokers' minimum ISR is two.
-fn waits_for_two(api: &FakeApi) -> bool {
+fn has_min_isr_two(api: &FakeApi) -> bool {
     let config = api.get(CONFIG).unwrap();
     let properties = config["data"]["broker.properties"].as_str().unwrap();
     properties.contains("min.insync.replicas=2")
@@ -24,11 +24,11 @@ fn waits_for_two(api: &FakeApi) -> bool {
 async fn a_cluster_that_lacks_a_stateful_set_does_not_grow() {
     let (api, ctx) = three_brokers(None).await;
     message(&api, &ctx).await;
-    forget_notes(&api);
+    clear_recorded(&api);
     api.remove(&SET.replace("demo-0", "demo-2"));
     for _ in 0..3 {
         message(&api, &ctx).await;
-        assert!(waits_for_two(&api));
+        assert!(has_min_isr_two(&api));
     }
 }
 
@@ -40,11 +40,11 @@ async fn growing_cluster_keeps_min_isr_one_until_release_is_known() {
     message(&api, &ctx).await;
     start_pods(&api, 0..1, None);
     message(&api, &ctx).await;
-    forget_notes(&api);
+    clear_recorded(&api);
     change(&api, "/spec/brokers/replicas", json!(3));
     for _ in 0..5 {
         message(&api, &ctx).await;
-        assert!(!waits_for_two(&api));
+        assert!(!has_min_isr_two(&api));
     }
     assert_eq!(api.get(IDENTITY).unwrap()["data"]["strictMinimum"], "true");
 }

@@ -45,7 +45,7 @@ pub(super) fn secret(api: &FakeApi, name: &str) -> Option<Secret> {
 
 /// Returns the User after a pass.
 pub(super) async fn pass(api: &FakeApi, ctx: &Context, name: &str) -> Value {
-    one::<User>(&guard(api, name), ctx).await.unwrap();
+    reconcile_object::<User>(&guard(api, name), ctx).await.unwrap();
     api.get(&path::<User>(name)).unwrap()
 }
 

@@ -14,8 +14,8 @@ use crate::testing::FakeWorker;
 const SETS: &str = "/apis/apps/v1/namespaces/shop/statefulsets";
 const POD: &str = "/api/v1/namespaces/shop/pods/x-connect-0";
 
-async fn pass<K: Reconciled>(api: &FakeApi, ctx: &Context, name: &str) -> Value {
-    one::<K>(&guard(api, name), ctx).await.unwrap();
+async fn pass<K: Reconcile>(api: &FakeApi, ctx: &Context, name: &str) -> Value {
+    reconcile_object::<K>(&guard(api, name), ctx).await.unwrap();
     api.get(&path::<K>(name)).unwrap()
 }
 

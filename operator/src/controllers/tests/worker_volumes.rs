@@ -4,7 +4,7 @@ use super::*;
 use crate::reconciler::context::Context;
 
 /// A kind with workers. Tests use one worker of object `x`.
-trait Workers: Reconciled + DeserializeOwned {
+trait Workers: Reconcile + DeserializeOwned {
     const SET: &'static str;
     const CLAIM: &'static str;
 
@@ -35,7 +35,7 @@ async fn pass<K: Workers>(api: &FakeApi, ctx: &Context) {
     if api.get(K::SET).is_none() {
         put_empty_set(api, K::SET);
     }
-    one::<K>(&guard(api, "x"), ctx).await.unwrap();
+    reconcile_object::<K>(&guard(api, "x"), ctx).await.unwrap();
 }
 
 fn set_storage<K: Workers>(api: &FakeApi, storage: Value) {

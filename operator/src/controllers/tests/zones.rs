@@ -11,8 +11,8 @@ fn zone(api: &FakeApi) -> Value {
 #[tokio::test]
 async fn labels_pod_when_node_is_unreadable() {
     let (api, ctx) = three_brokers(None).await;
-    api.refuse(&["/api/v1/nodes/n".to_owned()]);
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    api.reject(&["/api/v1/nodes/n".to_owned()]);
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     assert_eq!(zone(&api), "");
 }
 
@@ -20,7 +20,7 @@ async fn labels_pod_when_node_is_unreadable() {
 async fn labels_pod_despite_invalid_spec() {
     let (api, ctx) = three_brokers(None).await;
     change(&api, "/spec/brokers/replicas", json!(0));
-    one::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
+    reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     assert_eq!(condition(&cluster, "Stalled").0, "True");
     assert_eq!(zone(&api), "z1");

@@ -7,8 +7,8 @@ use kube::ResourceExt as _;
 
 use super::plan::Change;
 use crate::clients::access;
-use crate::clients::kafka::{KafkaFailure, within};
-use crate::clients::safety::{Done, MovesAnswer, Order, SafetyFailure, begin_limited};
+use crate::clients::kafka::{KafkaError, with_timeout};
+use crate::clients::safety::{Command, CommandResult, MovesResponse, SafetyError, start_throttled};
 use crate::cluster_info::bandwidth;
 use crate::kubernetes::api;
 use crate::reconciler::context::Context;
@@ -18,13 +18,15 @@ pub(crate) async fn apply(
     address: &str,
     name: &str,
     change: Change,
-) -> Result<(), KafkaFailure> {
+) -> Result<(), KafkaError> {
     match change {
         Change::Create { partitions, replicas, configs } => {
             let replication_factor = replicas.map_or(-1, |r| i16::try_from(r).unwrap_or(i16::MAX));
             let topic = NewTopic { name: name.to_owned(), partitions, replication_factor, configs };
             let admin = ctx.kafka.admin(address);
-            ctx.creations.create(address, topic, |all| within(admin.create_topics(all))).await
+            ctx.topic_creations
+                .create(address, topic, |all| with_timeout(admin.create_topics(all)))
+                .await
         }
         Change::Grow { to, .. } => ctx.kafka.grow_topic(address, name, to).await,
         Change::Configure(changes) => ctx.kafka.alter_topic(address, name, changes).await,
@@ -37,22 +39,22 @@ pub(crate) async fn resize(
     object: &Topic,
     ctx: &Context,
     replicas: i32,
-) -> Result<MovesAnswer, SafetyFailure> {
+) -> Result<MovesResponse, SafetyError> {
     let namespace = object.namespace().unwrap_or_default();
     let cluster = &object.spec.cluster_ref.name;
-    let parts = access::look(&ctx.client, &namespace, cluster)
+    let parts = access::read_cluster(&ctx.client, &namespace, cluster)
         .await
-        .map_err(|failure| SafetyFailure::Unknown(failure.describe()))?;
+        .map_err(|failure| SafetyError::Unknown(failure.describe()))?;
     let brokers = parts.brokers((&ctx.http, &ctx.kafka), (cluster, &namespace));
-    let order = Order::Resize { topic: object.kafka_name().to_owned(), replicas };
+    let command = Command::Resize { topic: object.kafka_name().to_owned(), replicas };
     // The Cluster reports an invalid limit. Nothing is reassigned until it is fixed.
     let limit = api::get::<Cluster>(&ctx.client, &namespace, cluster)
         .await
-        .map_err(|failure| SafetyFailure::Unknown(failure.describe()))?
+        .map_err(|failure| SafetyError::Unknown(failure.describe()))?
         .map_or(Ok(None), |cluster| bandwidth::of_cluster(&cluster))
-        .map_err(|problem| SafetyFailure::Unknown(format!("the Cluster's bandwidth {problem}")))?;
-    match begin_limited(&brokers, limit, &order).await? {
-        Done::Moves(moves) => Ok(moves),
-        Done::Done => Err(SafetyFailure::mismatched()),
+        .map_err(|problem| SafetyError::Unknown(format!("the Cluster's bandwidth {problem}")))?;
+    match start_throttled(&brokers, limit, &command).await? {
+        CommandResult::Moves(moves) => Ok(moves),
+        CommandResult::Done => Err(SafetyError::mismatched()),
     }
 }

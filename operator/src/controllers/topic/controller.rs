@@ -13,7 +13,7 @@ use tracing::Instrument as _;
 use crate::controllers::topic::Triggers;
 use crate::kubernetes::guarded::Guarded;
 use crate::reconciler::context::Context;
-use crate::reconciler::{follow, one, retry};
+use crate::reconciler::{reconcile_object, retry, run_to_completion};
 
 /// Maximum concurrent reconciles, which are mostly I/O-bound.
 const CONCURRENCY: u16 = 64;
@@ -21,7 +21,7 @@ const CONCURRENCY: u16 = 64;
 /// [`crate::reconciler::run`] for Topics.
 pub(crate) async fn run(triggers: Triggers, ctx: Arc<Context>, stop: CancellationToken) {
     let pass = |object: Arc<Guarded<Topic>>, ctx: Arc<Context>| {
-        let pass = async move { one::<Topic>(&object, &ctx).await };
+        let pass = async move { reconcile_object::<Topic>(&object, &ctx).await };
         AbortOnDropHandle::new(tokio::spawn(pass.in_current_span())).map(|ended| {
             ended.unwrap_or_else(|error| match error.try_into_panic() {
                 // As in the controllers of the other kinds.
@@ -34,5 +34,5 @@ pub(crate) async fn run(triggers: Triggers, ctx: Arc<Context>, stop: Cancellatio
     let triggers = triggers.take_until(stop.cancelled_owned());
     let config = Config::default().concurrency(CONCURRENCY);
     let results = applier(pass, retry::<Topic>, ctx, store.clone(), triggers, config).boxed();
-    follow(results, store, metrics).await;
+    run_to_completion(results, store, metrics).await;
 }

@@ -6,40 +6,40 @@ use crds::topic::CONFIRM_DELETION;
 use crds::{Reason, Topic, TopicStatus};
 use kube::ResourceExt as _;
 
-use super::{POLL, STALLED, dereference, internal, plan, validate};
-use crate::clients::kafka::KafkaFailure;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use super::{POLL_INTERVAL, STALLED_INTERVAL, dereference, internal, plan, validate};
+use crate::clients::kafka::KafkaError;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::finalizer;
 use crate::reconciler::Outcome;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
-use crate::reconciler::topics::deletion::{self, Fate};
+use crate::reconciler::references::ResolvedCluster;
+use crate::reconciler::topics::deletion::{self, DeletionDecision};
 use crate::reconciler::topics::grace::GRACE;
 
 /// Deletes the topic if the spec requests it, the cluster exists and no other object refers to it.
 pub(super) async fn delete(
     object: &Topic,
     ctx: &Context,
-) -> Result<Outcome<TopicStatus>, ApiFailure> {
+) -> Result<Outcome<TopicStatus>, KubeError> {
     if !finalizer::has(object) {
-        return Ok(Outcome::Gone);
+        return Ok(Outcome::Deleted);
     }
     let found = dereference::dereference(object, ctx).await?;
     let cluster = found.cluster.as_ref().filter(|cluster| !cluster.deleting);
     if let (Some(cluster), true) = (cluster, validate::needs_finalizer(object)) {
         let (topic, name) = (object.kafka_name(), object.name_any());
-        match ctx.others.fate(&ctx.client, object).await? {
-            Fate::Undecided(left) => {
+        match ctx.topic_deletions.decide(&ctx.client, object).await? {
+            DeletionDecision::Undecided(left) => {
                 let text = format!(
                     "topic {topic} is about to be deleted with all its records, unless another Topic object names it within {} s of \
                      the deletion of this one",
                     GRACE.as_secs()
                 );
                 // Delay slightly so that objects deleted together share one lookup.
-                return Ok(deleting(object, text, left + deletion::FRESH));
+                return Ok(deleting(object, text, left + deletion::MAX_AGE));
             }
-            Fate::Kept(other) => {
+            DeletionDecision::Kept(other) => {
                 tracing::info!(
                     topic,
                     object = name,
@@ -47,7 +47,7 @@ pub(super) async fn delete(
                     "kept a topic: another object names it"
                 );
             }
-            Fate::Unconfirmed => {
+            DeletionDecision::Unconfirmed => {
                 if !object.annotations().contains_key(deletion::HELD) {
                     api::annotate(&ctx.client, object, deletion::HELD, "true").await?;
                 }
@@ -56,53 +56,53 @@ pub(super) async fn delete(
                      {CONFIRM_DELETION}=true, or keep this one with deletionPolicy: retain",
                     deletion::MAX_UNCONFIRMED
                 );
-                let verdict = Verdict::stalled(Reason::Deleting, text);
+                let health = Health::stalled(Reason::Deleting, text);
                 let status = object.status.clone().unwrap_or_default();
-                return Ok(Outcome::Found { verdict, status, again: Some(STALLED) });
+                return Ok(Outcome::Reconciled { health, status, requeue: Some(STALLED_INTERVAL) });
             }
-            Fate::Deleted => return delete_topic(object, ctx, cluster).await,
+            DeletionDecision::Deleted => return delete_topic(object, ctx, cluster).await,
         }
     }
     finalizer::set(&ctx.client, object, false).await?;
-    Ok(Outcome::Gone)
+    Ok(Outcome::Deleted)
 }
 
 /// Deletes the topic and all its records, if the object still asks for that.
 async fn delete_topic(
-    seen: &Topic,
+    cached: &Topic,
     ctx: &Context,
-    cluster: &ClusterFound,
-) -> Result<Outcome<TopicStatus>, ApiFailure> {
-    let (namespace, name) = (seen.namespace().unwrap_or_default(), seen.name_any());
-    if let Err(why) = ctx.may_act(&namespace).await? {
-        return Ok(deleting(seen, why, POLL));
+    cluster: &ResolvedCluster,
+) -> Result<Outcome<TopicStatus>, KubeError> {
+    let (namespace, name) = (cached.namespace().unwrap_or_default(), cached.name_any());
+    if let Err(cause) = ctx.may_act(&namespace).await? {
+        return Ok(deleting(cached, cause, POLL_INTERVAL));
     }
-    if let Some(Err(why)) = &cluster.remote {
-        return Ok(deleting(seen, why.message().to_owned(), POLL));
+    if let Some(Err(cause)) = &cluster.remote {
+        return Ok(deleting(cached, cause.message().to_owned(), POLL_INTERVAL));
     }
     // Bypass the cache, which can be minutes stale. The user may have changed the policy.
     let object = api::get::<Topic>(&ctx.client, &namespace, &name).await?;
-    let is_meant = |object: &Topic| object.uid() == seen.uid() && finalizer::has(object);
-    let Some(object) = object.filter(is_meant) else { return Ok(Outcome::Gone) };
+    let is_target = |object: &Topic| object.uid() == cached.uid() && finalizer::has(object);
+    let Some(object) = object.filter(is_target) else { return Ok(Outcome::Deleted) };
     if let Some(owner) = internal::owner(&object, (ctx, cluster)).await? {
         tracing::info!(topic = object.kafka_name(), owner, "kept an internal topic");
     } else if validate::needs_finalizer(&object)
         && object.kafka_name().starts_with(cluster.prefix())
-        && let Err(failure) = delete_if_taken(&object, ctx, &cluster.address).await
+        && let Err(failure) = delete_if_adopted(&object, ctx, &cluster.address).await
     {
         let text = format!("the topic could not be deleted: {failure}");
-        return Ok(deleting(&object, text, POLL));
+        return Ok(deleting(&object, text, POLL_INTERVAL));
     }
     finalizer::set(&ctx.client, &object, false).await?;
-    Ok(Outcome::Gone)
+    Ok(Outcome::Deleted)
 }
 
 /// Deletes the topic, unless the object was rejected and never modified it.
-async fn delete_if_taken(object: &Topic, ctx: &Context, address: &str) -> Result<(), KafkaFailure> {
+async fn delete_if_adopted(object: &Topic, ctx: &Context, address: &str) -> Result<(), KafkaError> {
     let (topic, name) = (object.kafka_name(), object.name_any());
     let known = object.status.as_ref().and_then(|status| status.topic_id.as_deref());
     let live = ctx.kafka.topic(address, topic).await?;
-    if live.is_some_and(|live| !plan::goes_with(&object.spec, known, &live)) {
+    if live.is_some_and(|live| !plan::is_deletable(&object.spec, known, &live)) {
         tracing::info!(topic, object = name, "kept a topic: the object never took it over");
         return Ok(());
     }
@@ -111,7 +111,11 @@ async fn delete_if_taken(object: &Topic, ctx: &Context, address: &str) -> Result
     Ok(())
 }
 
-fn deleting(object: &Topic, text: String, again: Duration) -> Outcome<TopicStatus> {
+fn deleting(object: &Topic, text: String, requeue: Duration) -> Outcome<TopicStatus> {
     let status = object.status.clone().unwrap_or_default();
-    Outcome::Found { verdict: Verdict::working(Reason::Deleting, text), status, again: Some(again) }
+    Outcome::Reconciled {
+        health: Health::reconciling(Reason::Deleting, text),
+        status,
+        requeue: Some(requeue),
+    }
 }

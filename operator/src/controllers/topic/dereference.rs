@@ -3,30 +3,35 @@
 use crds::Topic;
 use kube::ResourceExt as _;
 
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug)]
-pub(crate) struct Found {
-    pub(crate) cluster: Option<ClusterFound>,
+pub(crate) struct Live {
+    pub(crate) cluster: Option<ResolvedCluster>,
     /// An older object for the same topic of the same cluster.
     pub(crate) older: Option<String>,
 }
 
-pub(crate) async fn dereference(object: &Topic, ctx: &Context) -> Result<Found, ApiFailure> {
+pub(crate) async fn dereference(object: &Topic, ctx: &Context) -> Result<Live, KubeError> {
     let namespace = object.namespace().unwrap_or_default();
     let name = &object.spec.cluster_ref.name;
-    let read = ClusterFound::get(ctx, &namespace, name);
-    let cluster = ctx.recent_clusters.get(ctx, &namespace, name, read).await?;
-    let all =
-        ctx.topics.standing_for(&namespace, &object.spec.cluster_ref.name, object.kafka_name());
-    let older = all.iter().find(|other| other.0.as_ref().is_ok_and(|other| yields(object, other)));
-    Ok(Found { cluster, older: older.map(|older| older.name_any()) })
+    let read = ResolvedCluster::get(ctx, &namespace, name);
+    let cluster = ctx.cluster_reads.get(ctx, &namespace, name, read).await?;
+    let all = ctx.topics.objects_for_topic(
+        &namespace,
+        &object.spec.cluster_ref.name,
+        object.kafka_name(),
+    );
+    let older = all
+        .iter()
+        .find(|other| other.0.as_ref().is_ok_and(|other| is_superseded_by(object, other)));
+    Ok(Live { cluster, older: older.map(|older| older.name_any()) })
 }
 
 /// The older object owns the topic. Otherwise the two would overwrite each other indefinitely.
-fn yields(object: &Topic, other: &Topic) -> bool {
+fn is_superseded_by(object: &Topic, other: &Topic) -> bool {
     let created = |topic: &Topic| topic.metadata.creation_timestamp.as_ref().map(|time| time.0);
     other.metadata.uid != object.metadata.uid
         && !api::is_deleted(other)
@@ -48,13 +53,13 @@ mod tests {
     #[test]
     fn oldest_object_owns_the_topic() {
         let (first, second) = (topic("a", "1", 1), topic("b", "2", 2));
-        assert!(yields(&second, &first));
-        assert!(!yields(&first, &second) && !yields(&first, &first));
+        assert!(is_superseded_by(&second, &first));
+        assert!(!is_superseded_by(&first, &second) && !is_superseded_by(&first, &first));
     }
 
     #[test]
     fn creation_time_tie_has_one_owner() {
         let (first, second) = (topic("a", "1", 1), topic("b", "2", 1));
-        assert_ne!(yields(&first, &second), yields(&second, &first));
+        assert_ne!(is_superseded_by(&first, &second), is_superseded_by(&second, &first));
     }
 }

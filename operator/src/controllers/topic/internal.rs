@@ -7,34 +7,34 @@ use kube::ResourceExt as _;
 
 use super::plan::{Change, Plan};
 use crate::clients::kafka::LiveTopic;
-use crate::kubernetes::api::ApiFailure;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::KubeError;
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
 use crate::reconciler::internal_topics::InternalTopics;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 /// Returns the workload that keeps its state in the object's topic, if any.
 pub(super) async fn owner(
     object: &Topic,
-    (ctx, found): (&Context, &ClusterFound),
-) -> Result<Option<String>, ApiFailure> {
+    (ctx, found): (&Context, &ResolvedCluster),
+) -> Result<Option<String>, KubeError> {
     let (namespace, cluster) =
         (object.namespace().unwrap_or_default(), &object.spec.cluster_ref.name);
     let read = async { InternalTopics::read(&ctx.client, &namespace, cluster).await.map(Arc::new) };
-    let all = ctx.recent_internal_topics.get(ctx, &namespace, cluster, Box::pin(read)).await?;
+    let all = ctx.internal_topic_reads.get(ctx, &namespace, cluster, Box::pin(read)).await?;
     // A tenant's Connect adds the prefix to the names of its topics.
     let name = object.kafka_name();
     let owner = all.owner(name).or_else(|| all.owner(name.strip_prefix(found.prefix())?));
     Ok(owner.map(str::to_owned))
 }
 
-/// Returns a verdict if the object could damage an internal topic.
+/// Returns a health status if the object could damage an internal topic.
 pub(super) async fn conflict(
     object: &Topic,
-    place: (&Context, &ClusterFound),
+    place: (&Context, &ResolvedCluster),
     plan: &Plan,
     live: Option<&LiveTopic>,
-) -> Option<Verdict> {
+) -> Option<Health> {
     let is_harmless = match plan {
         Plan::Nothing => true,
         Plan::Resize(replicas) => live.is_some_and(|live| *replicas >= live.replicas),
@@ -42,19 +42,19 @@ pub(super) async fn conflict(
             configs.get("cleanup.policy").is_some_and(|policy| policy == "compact")
                 && !object.kafka_name().ends_with("-repartition")
         }
-        Plan::Change(_) | Plan::Refused(_) => false,
+        Plan::Change(_) | Plan::Rejected(_) => false,
     };
     if is_harmless && object.spec.deletion_policy != DeletionPolicy::Delete {
         return None;
     }
     let owner = match owner(object, place).await {
         Ok(owner) => owner?,
-        Err(failure) => return Some(failure.verdict()),
+        Err(failure) => return Some(failure.health()),
     };
     let text = format!(
         "topic {} holds the state of {owner}: a Topic may only add replicas to it, with its current \
          partitions and config and with deletionPolicy: retain",
         object.kafka_name()
     );
-    Some(Verdict::stalled(Reason::Conflict, text))
+    Some(Health::stalled(Reason::Conflict, text))
 }

@@ -17,61 +17,61 @@ use std::time::Duration;
 use crds::{Reason, Topic, TopicReassignment, TopicStatus};
 
 pub(crate) use self::triggers::{Triggers, triggers};
-use crate::clients::kafka::{KafkaFailure, LiveTopic};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::{self, Verdict};
+use crate::clients::kafka::{KafkaError, LiveTopic};
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::{self, Health};
 use crate::kubernetes::finalizer;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::{self, ClusterFound};
+use crate::reconciler::references::{self, ResolvedCluster};
 use crate::reconciler::{Outcome, reconciled};
 
 reconciled!(Topic, TopicStatus, topic);
 
 /// Resync interval of a ready topic, with 20% jitter to spread the load.
-const RESYNC: Duration = Duration::from_secs(60);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(60);
 /// Scales the resync interval so that at most 50 topics are checked per second.
 const RESYNC_PER_TOPIC: Duration = Duration::from_millis(20);
 /// Retry interval while waiting for a cluster. Cluster changes also trigger a reconcile.
-const POLL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Poll interval during reassignments.
-const MOVING: Duration = Duration::from_secs(2);
+const REASSIGNING_INTERVAL: Duration = Duration::from_secs(2);
 /// Retry interval while stalled, in case the fix produces no watch event.
-const STALLED: Duration = Duration::from_secs(30);
+const STALLED_INTERVAL: Duration = Duration::from_secs(30);
 /// Delays between lookups of a new topic. The broker's metadata may lag the controller's.
-const UNTIL_SEEN: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
+const LOOKUP_DELAYS: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
 
-async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>, ApiFailure> {
+async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>, KubeError> {
     if api::is_deleted(object) {
         return delete::delete(object, ctx).await;
     }
     finalizer::set(&ctx.client, object, validate::needs_finalizer(object)).await?;
     let found = dereference::dereference(object, ctx).await?;
-    let verdict = match validate::validate(object, &found) {
-        Ok(cluster) => unready::judge(object, cluster, carry_out(object, ctx, cluster).await),
-        Err(verdict) => Ok(Seen::only(verdict)),
+    let health = match validate::validate(object, &found) {
+        Ok(cluster) => unready::classify(object, cluster, execute(object, ctx, cluster).await),
+        Err(health) => Ok(Observed::only(health)),
     };
     let topics = u32::try_from(ctx.topics.store.len()).unwrap_or(u32::MAX);
-    Ok(outcome(object, verdict, RESYNC.max(RESYNC_PER_TOPIC.saturating_mul(topics))))
+    Ok(outcome(object, health, RESYNC_INTERVAL.max(RESYNC_PER_TOPIC.saturating_mul(topics))))
 }
 
-struct Seen {
-    verdict: Verdict,
+struct Observed {
+    health: Health,
     live: Option<LiveTopic>,
     reassignment: Option<TopicReassignment>,
 }
 
-impl Seen {
-    fn only(verdict: Verdict) -> Self {
-        Self { verdict, live: None, reassignment: None }
+impl Observed {
+    fn only(health: Health) -> Self {
+        Self { health, live: None, reassignment: None }
     }
 }
 
 /// Applies at most one change towards the spec, then rechecks the topic.
-async fn carry_out(
+async fn execute(
     object: &Topic,
     ctx: &Context,
-    cluster: &ClusterFound,
-) -> Result<Seen, KafkaFailure> {
+    cluster: &ResolvedCluster,
+) -> Result<Observed, KafkaError> {
     let (name, address) = (object.kafka_name(), &cluster.address);
     let mut live = ctx.kafka.topic(address, name).await?;
     if let Some(live) = &mut live {
@@ -85,56 +85,67 @@ async fn carry_out(
     // Another client may have created a topic with the same name.
     let known = object.status.as_ref().and_then(|status| status.topic_id.as_ref());
     // A known topic may reappear once all brokers are online.
-    let may_be_made = cluster.ready || (cluster.serves && known.is_none());
-    if live.is_none() && !may_be_made {
-        return Ok(Seen::only(references::unready(&object.spec.cluster_ref.name, cluster, None)));
+    let may_create = cluster.ready || (cluster.serves && known.is_none());
+    if live.is_none() && !may_create {
+        return Ok(Observed::only(references::unready(
+            &object.spec.cluster_ref.name,
+            cluster,
+            None,
+        )));
     }
-    let is_taken = live.as_ref().is_some_and(|live| known == Some(&live.id));
-    let seen = |verdict: Verdict| Seen { live: live.clone(), ..Seen::only(verdict) };
-    let as_asked = || {
-        let coming = || Verdict::working(Reason::Applying, "the topic is being created");
-        live.as_ref().map_or_else(coming, |live| plan::ready(object, live, cluster.copies))
+    let is_adopted = live.as_ref().is_some_and(|live| known == Some(&live.id));
+    let observed = |health: Health| Observed { live: live.clone(), ..Observed::only(health) };
+    let converged_health = || {
+        let creating = || Health::reconciling(Reason::Applying, "the topic is being created");
+        live.as_ref()
+            .map_or_else(creating, |live| plan::ready(object, live, cluster.default_replicas))
     };
-    let plan = plan::plan(&object.spec, live.as_ref(), is_taken);
-    if let Some(verdict) = internal::conflict(object, (ctx, cluster), &plan, live.as_ref()).await {
-        return Ok(Seen::only(verdict));
+    let plan = plan::plan(&object.spec, live.as_ref(), is_adopted);
+    if let Some(health) = internal::conflict(object, (ctx, cluster), &plan, live.as_ref()).await {
+        return Ok(Observed::only(health));
     }
     let change = match plan {
-        plan::Plan::Nothing => return Ok(seen(as_asked())),
-        plan::Plan::Refused(verdict) if is_taken => return Ok(seen(verdict)),
+        plan::Plan::Nothing => return Ok(observed(converged_health())),
+        plan::Plan::Rejected(health) if is_adopted => return Ok(observed(health)),
         // Omit the topic id from the status, because the object has not adopted the topic.
-        plan::Plan::Refused(verdict) => return Ok(Seen::only(verdict)),
+        plan::Plan::Rejected(health) => return Ok(Observed::only(health)),
         plan::Plan::Resize(replicas) if cluster.remote.is_some() => {
-            return Ok(seen(plan::remote_resize(replicas, live.as_ref()).unwrap_or_else(as_asked)));
+            return Ok(observed(
+                plan::remote_resize(replicas, live.as_ref()).unwrap_or_else(converged_health),
+            ));
         }
         plan::Plan::Resize(replicas) => {
-            let answer = apply::resize(object, ctx, replicas).await;
-            return Ok(match plan::resizing(replicas, answer) {
-                Some((verdict, reassignment)) => Seen { reassignment, ..seen(verdict) },
-                None => seen(as_asked()),
+            let response = apply::resize(object, ctx, replicas).await;
+            return Ok(match plan::resizing(replicas, response) {
+                Some((health, reassignment)) => Observed { reassignment, ..observed(health) },
+                None => observed(converged_health()),
             });
         }
         plan::Plan::Change(change) => change,
     };
-    let _turn = ctx.partition_limits.lock(cluster).await;
+    let _guard = ctx.partition_locks.lock(cluster).await;
     let guarded = Box::pin(partition_checks::check(object, (&change, live.as_ref()), cluster, ctx));
-    if let Some(verdict) = guarded.await? {
-        return Ok(if is_taken { seen(verdict) } else { Seen::only(verdict) });
+    if let Some(health) = guarded.await? {
+        return Ok(if is_adopted { observed(health) } else { Observed::only(health) });
     }
     tracing::info!(topic = name, ?change, "changing a topic");
     let text = change.describe();
     apply::apply(ctx, address, name, change).await?;
     if live.is_none()
-        && let Some(made) = as_made(object, ctx, cluster).await
+        && let Some(created) = observe_created(object, ctx, cluster).await
     {
-        return Ok(made);
+        return Ok(created);
     }
-    Ok(seen(Verdict::working(Reason::Applying, text)))
+    Ok(observed(Health::reconciling(Reason::Applying, text)))
 }
 
 /// Returns a newly created topic if it is already ready, saving a reconcile and a status write.
-async fn as_made(object: &Topic, ctx: &Context, cluster: &ClusterFound) -> Option<Seen> {
-    let mut pauses = UNTIL_SEEN.into_iter();
+async fn observe_created(
+    object: &Topic,
+    ctx: &Context,
+    cluster: &ResolvedCluster,
+) -> Option<Observed> {
+    let mut pauses = LOOKUP_DELAYS.into_iter();
     let live = loop {
         match ctx.kafka.topic(&cluster.address, object.kafka_name()).await.ok()? {
             Some(live) => break live,
@@ -142,43 +153,43 @@ async fn as_made(object: &Topic, ctx: &Context, cluster: &ClusterFound) -> Optio
         }
     };
     let is_done = matches!(plan::plan(&object.spec, Some(&live), false), plan::Plan::Nothing);
-    let verdict = plan::ready(object, &live, cluster.copies);
-    let is_ready = is_done && matches!(verdict, Verdict::Ready(..));
-    is_ready.then(|| Seen { live: Some(live), ..Seen::only(verdict) })
+    let health = plan::ready(object, &live, cluster.default_replicas);
+    let is_ready = is_done && matches!(health, Health::Ready(..));
+    is_ready.then(|| Observed { live: Some(live), ..Observed::only(health) })
 }
 
 fn outcome(
     object: &Topic,
-    result: Result<Seen, KafkaFailure>,
+    result: Result<Observed, KafkaError>,
     resync: Duration,
 ) -> Outcome<TopicStatus> {
     let mut status = object.status.clone().unwrap_or_default();
     status.topic_name = Some(object.kafka_name().to_owned());
-    let verdict = match result {
-        Ok(Seen { verdict, live, reassignment }) => {
+    let health = match result {
+        Ok(Observed { health, live, reassignment }) => {
             if let Some(live) = live {
                 status.topic_id = Some(live.id);
                 status.partitions = Some(live.partitions);
                 status.replicas = Some(live.replicas);
             }
             // Keep the reassignment status while the cluster cannot be queried.
-            if !matches!(verdict.reason(), Reason::Unreachable | Reason::ClusterNotReady) {
+            if !matches!(health.reason(), Reason::Unreachable | Reason::ClusterNotReady) {
                 status.reassignment = reassignment;
             }
-            verdict
+            health
         }
-        Err(KafkaFailure::Refused(text)) => Verdict::stalled(Reason::BrokerRefused, text),
-        Err(KafkaFailure::Later(text)) => {
-            Verdict::working(Reason::Unreachable, format!("the broker does not answer: {text}"))
+        Err(KafkaError::Rejected(text)) => Health::stalled(Reason::BrokerRefused, text),
+        Err(KafkaError::Retriable(text)) => {
+            Health::reconciling(Reason::Unreachable, format!("the broker does not answer: {text}"))
         }
     };
-    let verdict = conditions::keep_ready(&status.conditions, object.metadata.generation, verdict);
-    let again = match &verdict {
-        Verdict::Ready(..) => backoff::jitter(resync, 0.8..1.2),
-        Verdict::Working(Reason::Applying, _) => Duration::from_millis(50),
-        Verdict::Working(Reason::Reassigning, _) => MOVING,
-        Verdict::Working(..) => POLL,
-        Verdict::Stalled(..) => STALLED,
+    let health = conditions::keep_ready(&status.conditions, object.metadata.generation, health);
+    let requeue = match &health {
+        Health::Ready(..) => backoff::jitter(resync, 0.8..1.2),
+        Health::Reconciling(Reason::Applying, _) => Duration::from_millis(50),
+        Health::Reconciling(Reason::Reassigning, _) => REASSIGNING_INTERVAL,
+        Health::Reconciling(..) => POLL_INTERVAL,
+        Health::Stalled(..) => STALLED_INTERVAL,
     };
-    Outcome::Found { verdict, status, again: Some(again) }
+    Outcome::Reconciled { health, status, requeue: Some(requeue) }
 }

@@ -8,10 +8,10 @@ use crds::{Reason, Topic};
 use kube::ResourceExt as _;
 
 use super::plan::Change;
-use crate::clients::kafka::{self, KafkaFailure, LiveTopic};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::kafka::{self, KafkaError, LiveTopic};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 /// Number of non-empty partitions whose oldest and newest records are inspected.
 const SAMPLED_PARTITIONS: usize = 3;
@@ -20,13 +20,13 @@ const NEWEST_OFFSETS: i64 = 20;
 const SAMPLE_BYTES: u32 = 64 << 10;
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns a verdict if the change must not be made.
+/// Returns a health status if the change must not be made.
 pub(super) async fn check(
     object: &Topic,
     (change, live): (&Change, Option<&LiveTopic>),
-    cluster: &ClusterFound,
+    cluster: &ResolvedCluster,
     ctx: &Context,
-) -> Result<Option<Verdict>, KafkaFailure> {
+) -> Result<Option<Health>, KafkaError> {
     let (from, to) = match *change {
         Change::Create { partitions, .. } => (0, partitions),
         Change::Grow { from, to } => (from, to),
@@ -42,7 +42,7 @@ pub(super) async fn check(
             let text = format!(
                 "spec.partitions: the tenant would have {total} partitions, and its limit is {max}"
             );
-            return Ok(Some(Verdict::stalled(Reason::InvalidSpec, text)));
+            return Ok(Some(Health::stalled(Reason::InvalidSpec, text)));
         }
     }
     let confirmed = object.annotations().get(CONFIRM_PARTITIONS);
@@ -56,26 +56,22 @@ pub(super) async fn check(
              breaks their order, compaction and joins: revert spec.partitions, or confirm with \
              the annotation {CONFIRM_PARTITIONS}={to}"
         );
-        return Ok(Some(Verdict::stalled(Reason::InvalidSpec, text)));
+        return Ok(Some(Health::stalled(Reason::InvalidSpec, text)));
     }
     Ok(None)
 }
 
 /// Returns whether the topic has records, unless a sample shows that they have no keys.
-async fn may_have_keys(
-    client: &Client,
-    name: &str,
-    live: &LiveTopic,
-) -> Result<bool, KafkaFailure> {
+async fn may_have_keys(client: &Client, name: &str, live: &LiveTopic) -> Result<bool, KafkaError> {
     let admin = client.admin();
     let offsets = async |spec| {
         let all =
             (0..live.partitions).map(|index| (TopicPartition::new(name.to_owned(), index), spec));
         let found = admin.list_offsets(&all.collect::<Vec<_>>()).await.into_iter();
-        found.map(|(id, found)| Ok((id, found?.offset))).collect::<Result<Vec<_>, KafkaFailure>>()
+        found.map(|(id, found)| Ok((id, found?.offset))).collect::<Result<Vec<_>, KafkaError>>()
     };
-    let starts = kafka::within(offsets(OffsetSpec::Earliest)).await?;
-    let ends = kafka::within(offsets(OffsetSpec::Latest)).await?;
+    let starts = kafka::with_timeout(offsets(OffsetSpec::Earliest)).await?;
+    let ends = kafka::with_timeout(offsets(OffsetSpec::Latest)).await?;
     let non_empty = starts.into_iter().zip(ends).filter(|(start, end)| start.1 < end.1);
     let (oldest, newest): (Vec<_>, Vec<_>) = non_empty
         .take(SAMPLED_PARTITIONS)

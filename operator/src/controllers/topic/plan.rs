@@ -6,8 +6,8 @@ use crds::{Reason, Topic, TopicReassignment, TopicSpec};
 use kube::ResourceExt as _;
 
 use crate::clients::kafka::{KeyChange, LiveTopic};
-use crate::clients::safety::{MovesAnswer, SafetyFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::safety::{MovesResponse, SafetyError};
+use crate::kubernetes::conditions::Health;
 use crate::workload::format_bytes;
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
@@ -21,7 +21,7 @@ pub(crate) enum Plan {
     /// The replication factor differs, or a reassignment may be in progress.
     Resize(i32),
     /// The spec cannot be applied.
-    Refused(Verdict),
+    Rejected(Health),
 }
 
 /// A single admin request.
@@ -48,8 +48,8 @@ impl Change {
     }
 }
 
-/// Plans the next action. `is_taken` is whether the status already has this topic's id.
-pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -> Plan {
+/// Plans the next action. `is_adopted` is whether the status already has this topic's id.
+pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_adopted: bool) -> Plan {
     let Some(live) = live else {
         let configs = spec.config.clone();
         return Plan::Change(Change::Create {
@@ -58,8 +58,8 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -
             configs,
         });
     };
-    if !is_taken && let Some(verdict) = unnamed_cleanup(spec, live) {
-        return Plan::Refused(verdict);
+    if !is_adopted && let Some(health) = unnamed_cleanup(spec, live) {
+        return Plan::Rejected(health);
     }
     if live.partitions > spec.partitions {
         let text = format!(
@@ -67,7 +67,7 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -
              partitions; set it to {} or create a new topic",
             live.partitions, spec.partitions, live.partitions
         );
-        return Plan::Refused(Verdict::stalled(Reason::PartitionsReduced, text));
+        return Plan::Rejected(Health::stalled(Reason::PartitionsReduced, text));
     }
     if live.partitions < spec.partitions {
         return Plan::Change(Change::Grow { from: live.partitions, to: spec.partitions });
@@ -89,13 +89,13 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_taken: bool) -
 /// Returns whether the topic may be deleted with its object. `known` is the topic id in the status.
 /// Without it, the object may never have adopted the topic, so the topic must look as if it was
 /// created from the spec.
-pub(super) fn goes_with(spec: &TopicSpec, known: Option<&str>, live: &LiveTopic) -> bool {
+pub(super) fn is_deletable(spec: &TopicSpec, known: Option<&str>, live: &LiveTopic) -> bool {
     known == Some(&live.id)
         || matches!(plan(spec, Some(live), false), Plan::Nothing | Plan::Resize(_))
 }
 
 /// Rejects an adoption if the spec omits settings whose removal could lose records.
-fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Verdict> {
+fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Health> {
     let unnamed = spec.unnamed_cleanup(&live.overrides);
     if unnamed.is_empty() {
         return None;
@@ -105,7 +105,7 @@ fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Verdict> {
          value to change it; nothing is changed until then",
         unnamed.join(" and ")
     );
-    Some(Verdict::stalled(Reason::InvalidSpec, text))
+    Some(Health::stalled(Reason::InvalidSpec, text))
 }
 
 /// Returns whether the topic definitely has this replication factor. A replica being added is
@@ -114,31 +114,31 @@ fn fits(live: &LiveTopic, replicas: i32) -> bool {
     live.replicas == replicas && live.most_replicas == replicas && live.incomplete == 0
 }
 
-/// Returns a verdict if a RemoteCluster's topic has another replication factor. Only the
+/// Returns a health status if a RemoteCluster's topic has another replication factor. Only the
 /// administrator of that cluster can reassign partitions.
-pub(crate) fn remote_resize(replicas: i32, live: Option<&LiveTopic>) -> Option<Verdict> {
+pub(crate) fn remote_resize(replicas: i32, live: Option<&LiveTopic>) -> Option<Health> {
     let actual = live.map(|live| live.replicas).filter(|actual| *actual != replicas)?;
     let text = format!(
         "the topic has {actual} replicas, which cannot be changed through a RemoteCluster: \
          reassign its partitions there, or set spec.replicas to {actual}"
     );
-    Some(Verdict::stalled(Reason::ReplicationFactorDiffers, text))
+    Some(Health::stalled(Reason::ReplicationFactorDiffers, text))
 }
 
 /// Reports the progress of a replication factor change, or nothing once it is complete.
 pub(crate) fn resizing(
     replicas: i32,
-    answer: Result<MovesAnswer, SafetyFailure>,
-) -> Option<(Verdict, Option<TopicReassignment>)> {
+    response: Result<MovesResponse, SafetyError>,
+) -> Option<(Health, Option<TopicReassignment>)> {
     let head = format!("changing to {replicas} replicas");
-    let moves = match answer {
+    let moves = match response {
         Ok(moves) => moves,
-        Err(SafetyFailure::Refused(text)) => {
-            return Some((Verdict::stalled(Reason::ReplicationFactorDiffers, text), None));
+        Err(SafetyError::Rejected(text)) => {
+            return Some((Health::stalled(Reason::ReplicationFactorDiffers, text), None));
         }
         Err(failure) => {
             let text = format!("{head}: waiting for the brokers' answer: {failure}");
-            return Some((Verdict::working(Reason::Unreachable, text), None));
+            return Some((Health::reconciling(Reason::Unreachable, text), None));
         }
     };
     if moves.left == 0 {
@@ -146,7 +146,7 @@ pub(crate) fn resizing(
     }
     if let (0, 0, Some(blocked)) = (moves.planned, moves.moving, moves.blocked.first()) {
         let text = blocked.message.clone();
-        return Some((Verdict::stalled(Reason::ReplicationFactorDiffers, text), None));
+        return Some((Health::stalled(Reason::ReplicationFactorDiffers, text), None));
     }
     let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let progress = TopicReassignment {
@@ -161,40 +161,40 @@ pub(crate) fn resizing(
         moves.moving,
         format_bytes(progress.bytes_left)
     );
-    Some((Verdict::working(Reason::Reassigning, text), Some(progress)))
+    Some((Health::reconciling(Reason::Reassigning, text), Some(progress)))
 }
 
 /// Returns the keys to set, and the keys to delete because the spec does not have them.
 fn config_changes(
-    wanted: &BTreeMap<String, String>,
+    desired: &BTreeMap<String, String>,
     live: &BTreeMap<String, String>,
 ) -> Vec<(String, KeyChange)> {
-    let set = wanted.iter().filter(|(key, value)| {
+    let set = desired.iter().filter(|(key, value)| {
         !live.get(*key).is_some_and(|live| client::same_config_value(live, value))
     });
     let set = set.map(|(key, value)| (key.clone(), KeyChange::Set(value.clone())));
-    let gone = live.keys().filter(|key| !wanted.contains_key(*key));
+    let gone = live.keys().filter(|key| !desired.contains_key(*key));
     set.chain(gone.map(|key| (key.clone(), KeyChange::Clear))).collect()
 }
 
-/// Returns the verdict for a topic that matches its spec. Without `spec.replicas`, a topic keeps
-/// the cluster default from its creation. `copies` is the current default.
-pub(crate) fn ready(object: &Topic, live: &LiveTopic, copies: i32) -> Verdict {
+/// Returns the health status for a topic that matches its spec. Without `spec.replicas`, a topic
+/// keeps the cluster default from its creation. `default_replicas` is the current default.
+pub(crate) fn ready(object: &Topic, live: &LiveTopic, default_replicas: i32) -> Health {
     if live.leaderless > 0 {
         let text = format!("{} of {} partitions have no leader", live.leaderless, live.partitions);
-        return Verdict::working(Reason::EndpointNotReady, text);
+        return Health::reconciling(Reason::EndpointNotReady, text);
     }
-    if object.spec.replicas.is_none() && live.replicas < copies {
+    if object.spec.replicas.is_none() && live.replicas < default_replicas {
         let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
         let text = format!(
-            "matches the spec, with replicas: {}, while new topics of the cluster get {copies}; \
+            "matches the spec, with replicas: {}, while new topics of the cluster get {default_replicas}; \
              to match them: kubectl -n {namespace} patch topics.vltava.dev {name} --type merge \
-             -p '{{\"spec\":{{\"replicas\":{copies}}}}}'",
+             -p '{{\"spec\":{{\"replicas\":{default_replicas}}}}}'",
             live.replicas
         );
-        return Verdict::ready(text);
+        return Health::ready(text);
     }
-    Verdict::ready("matches the spec")
+    Health::ready("matches the spec")
 }
 
 #[cfg(test)]

@@ -17,9 +17,9 @@ use crate::kubernetes::watches::{Scope, any, on_change};
 use crate::kubernetes::{api, conditions, finalizer};
 use crate::reconciler::topics::cache::CacheWriter;
 
-type Due = ObjectRef<Guarded<Topic>>;
+type TopicRef = ObjectRef<Guarded<Topic>>;
 
-pub(crate) type Triggers = BoxStream<'static, Result<Due, watcher::Error>>;
+pub(crate) type Triggers = BoxStream<'static, Result<TopicRef, watcher::Error>>;
 
 /// Watches Topics and Clusters, and updates the cache.
 pub(crate) fn triggers(scope: &Scope, mut writer: CacheWriter) -> Triggers {
@@ -27,17 +27,20 @@ pub(crate) fn triggers(scope: &Scope, mut writer: CacheWriter) -> Triggers {
     let of_cluster = on_change::<Cluster, Topic>(store, |t| &t.spec.cluster_ref.name);
     let clusters = watcher::watcher(scope.api::<Cluster>(), any()).touched_objects();
     let topics = watcher::watcher(scope.api::<Topic>(), any());
-    let topics = topics.map_ok(move |event| due(&mut writer, &event));
+    let topics = topics.map_ok(move |event| affected(&mut writer, &event));
     let all = stream::select(topics.boxed(), clusters.map_ok(of_cluster).boxed());
-    let all = all.map_ok(|due| stream::iter(due).map(Ok::<Due, watcher::Error>)).try_flatten();
+    let all = all
+        .map_ok(|affected| stream::iter(affected).map(Ok::<TopicRef, watcher::Error>))
+        .try_flatten();
     all.backoff(WatchBackoff::default()).boxed()
 }
 
 /// Applies an event to the cache and returns the affected Topics.
-fn due(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Due> {
+fn affected(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<TopicRef> {
     let before = writer.apply(event);
-    let refs =
-        |all: Vec<Arc<Guarded<Topic>>>| all.iter().map(|object| Due::from_obj(object)).collect();
+    let refs = |all: Vec<Arc<Guarded<Topic>>>| {
+        all.iter().map(|object| TopicRef::from_obj(object)).collect()
+    };
     let object = match event {
         Event::Apply(object) => object,
         // The cache applies a paginated list only after the last page.
@@ -48,14 +51,14 @@ fn due(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Due> {
     let Ok(now) = &object.0 else {
         return vec![ObjectRef::from_obj(object)];
     };
-    let edition = |topic: &Topic| (topic.uid(), topic.metadata.generation);
-    match before.filter(|before| edition(before) == edition(now)) {
+    let revision = |topic: &Topic| (topic.uid(), topic.metadata.generation);
+    match before.filter(|before| revision(before) == revision(now)) {
         Some(before) if is_own_progress(before, now) => Vec::new(),
         Some(_) => vec![ObjectRef::from_obj(object)],
         // It may take the topic from another object.
         None => {
             let (namespace, cluster) = (now.namespace().unwrap_or_default(), &now.spec.cluster_ref);
-            refs(writer.cache.standing_for(&namespace, &cluster.name, now.kafka_name()))
+            refs(writer.cache.objects_for_topic(&namespace, &cluster.name, now.kafka_name()))
         }
     }
 }
@@ -81,7 +84,7 @@ mod tests {
     use k8s_openapi::jiff::Timestamp;
 
     use super::*;
-    use crate::kubernetes::conditions::Verdict;
+    use crate::kubernetes::conditions::Health;
     use crate::reconciler::topics::cache::TopicCache;
     use crate::reconciler::topics::cache::tests::topic;
 
@@ -89,24 +92,24 @@ mod tests {
     fn listed_topics_reconcile_once_cached() {
         let (cache, mut writer) = TopicCache::with_writer();
         for event in [Event::Init, Event::InitApply(Guarded(Ok(topic("lines", "lines"))))] {
-            assert!(due(&mut writer, &event).is_empty());
+            assert!(affected(&mut writer, &event).is_empty());
         }
-        let due = due(&mut writer, &Event::InitDone);
-        assert!(due.len() == 1 && cache.store.get(&due[0]).is_some());
+        let affected = affected(&mut writer, &Event::InitDone);
+        assert!(affected.len() == 1 && cache.store.get(&affected[0]).is_some());
     }
 
     #[test]
     fn reconciles_once_on_creation_and_once_per_change() {
         let (_, mut writer) = TopicCache::with_writer();
         let mut passes = |object: &Topic| -> Vec<String> {
-            let due = due(&mut writer, &Event::Apply(Guarded(Ok(object.clone()))));
-            due.into_iter().map(|object| object.name).collect()
+            let affected = affected(&mut writer, &Event::Apply(Guarded(Ok(object.clone()))));
+            affected.into_iter().map(|object| object.name).collect()
         };
         let mut lines = topic("lines", "lines");
         assert_eq!(passes(&lines), ["lines"]);
         lines.finalizers_mut().push(finalizer::NAME.to_owned());
         assert!(passes(&lines).is_empty());
-        let conditions = Verdict::ready("").conditions(&[], Some(1), Time(Timestamp::UNIX_EPOCH));
+        let conditions = Health::ready("").conditions(&[], Some(1), Time(Timestamp::UNIX_EPOCH));
         lines.status = Some(crds::TopicStatus { conditions, ..Default::default() });
         assert!(passes(&lines).is_empty());
         let changes: [fn(&mut Topic); 5] = [

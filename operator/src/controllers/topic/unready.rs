@@ -2,32 +2,35 @@
 
 use crds::{Reason, Topic};
 
-use super::Seen;
-use crate::clients::kafka::KafkaFailure;
-use crate::reconciler::references::{self, ClusterFound};
+use super::Observed;
+use crate::clients::kafka::KafkaError;
+use crate::reconciler::references::{self, ResolvedCluster};
 
 /// Classifies a reconcile result. Broker failures do not stall the topic while the cluster is
 /// unready, because they may be transient.
-pub(super) fn judge(
+pub(super) fn classify(
     object: &Topic,
-    cluster: &ClusterFound,
-    result: Result<Seen, KafkaFailure>,
-) -> Result<Seen, KafkaFailure> {
+    cluster: &ResolvedCluster,
+    result: Result<Observed, KafkaError>,
+) -> Result<Observed, KafkaError> {
     if cluster.ready {
         return result;
     }
-    let wait = |why: &str| references::unready(&object.spec.cluster_ref.name, cluster, Some(why));
+    let wait =
+        |cause: &str| references::unready(&object.spec.cluster_ref.name, cluster, Some(cause));
     match result {
-        Err(KafkaFailure::Refused(text) | KafkaFailure::Later(text)) => Ok(Seen::only(wait(&text))),
-        Ok(seen) if is_of_brokers(seen.verdict.reason()) => {
-            Ok(Seen { verdict: wait(seen.verdict.message()), ..seen })
+        Err(KafkaError::Rejected(text) | KafkaError::Retriable(text)) => {
+            Ok(Observed::only(wait(&text)))
         }
-        seen => seen,
+        Ok(observed) if is_broker_failure(observed.health.reason()) => {
+            Ok(Observed { health: wait(observed.health.message()), ..observed })
+        }
+        observed => observed,
     }
 }
 
 /// Returns whether the brokers, rather than the spec, caused the failure.
-fn is_of_brokers(reason: Reason) -> bool {
+fn is_broker_failure(reason: Reason) -> bool {
     matches!(
         reason,
         Reason::ReplicationFactorDiffers | Reason::EndpointNotReady | Reason::Unreachable
@@ -37,7 +40,7 @@ fn is_of_brokers(reason: Reason) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kubernetes::conditions::Verdict;
+    use crate::kubernetes::conditions::Health;
 
     #[test]
     fn broker_failures_wait_for_ready_cluster() {
@@ -45,7 +48,7 @@ mod tests {
             "apiVersion": crds::API_VERSION, "kind": "Topic", "metadata": {"name": "lines"},
             "spec": {"clusterRef": {"name": "demo"}}}))
         .unwrap();
-        let cluster = |ready| ClusterFound {
+        let cluster = |ready| ResolvedCluster {
             remote: None,
             address: "a:1".into(),
             ready,
@@ -53,22 +56,24 @@ mod tests {
             deleting: false,
             reason: "ScalingUp".into(),
             stalled: false,
-            copies: 1,
+            default_replicas: 1,
         };
-        let judged = |ready, result| match judge(&topic, &cluster(ready), result) {
-            Ok(seen) => (seen.verdict.reason().as_str(), seen.verdict.message().to_owned()),
+        let judged = |ready, result| match classify(&topic, &cluster(ready), result) {
+            Ok(observed) => {
+                (observed.health.reason().as_str(), observed.health.message().to_owned())
+            }
             Err(failure) => ("", failure.to_string()),
         };
         let few = "3 replicas need 3 brokers and there are 1";
-        let blocked = || Ok(Seen::only(Verdict::stalled(Reason::ReplicationFactorDiffers, few)));
+        let blocked = || Ok(Observed::only(Health::stalled(Reason::ReplicationFactorDiffers, few)));
         let text =
             format!("waiting for Cluster demo, which is not ready: ScalingUp; until then: {few}");
         assert_eq!(judged(false, blocked()), ("ClusterNotReady", text.clone()));
         assert_eq!(judged(true, blocked()), ("ReplicationFactorDiffers", few.to_owned()));
-        let refused = || Err(KafkaFailure::Refused(few.to_owned()));
-        assert_eq!(judged(false, refused()), ("ClusterNotReady", text));
-        assert_eq!(judged(true, refused()), ("", few.to_owned()));
-        let moving = Ok(Seen::only(Verdict::working(Reason::Reassigning, "1 left")));
+        let rejected = || Err(KafkaError::Rejected(few.to_owned()));
+        assert_eq!(judged(false, rejected()), ("ClusterNotReady", text));
+        assert_eq!(judged(true, rejected()), ("", few.to_owned()));
+        let moving = Ok(Observed::only(Health::reconciling(Reason::Reassigning, "1 left")));
         assert_eq!(judged(false, moving), ("Reassigning", "1 left".to_owned()));
     }
 }

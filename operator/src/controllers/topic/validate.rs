@@ -3,9 +3,9 @@
 use crds::topic::cluster_topic_config;
 use crds::{DeletionPolicy, Reason, Topic};
 
-use super::dereference::Found;
-use crate::kubernetes::conditions::{self, Verdict};
-use crate::reconciler::references::{ClusterFound, cluster_ready, cluster_there};
+use super::dereference::Live;
+use crate::kubernetes::conditions::{self, Health};
+use crate::reconciler::references::{ResolvedCluster, cluster_exists, cluster_ready};
 
 /// Returns whether deleting the object requires cleanup in Kafka.
 pub(crate) fn needs_finalizer(object: &Topic) -> bool {
@@ -13,21 +13,21 @@ pub(crate) fn needs_finalizer(object: &Topic) -> bool {
         && cluster_topic_config(object.kafka_name()).is_none()
 }
 
-pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a ClusterFound, Verdict> {
+pub(crate) fn validate<'a>(object: &Topic, found: &'a Live) -> Result<&'a ResolvedCluster, Health> {
     let spec = &object.spec;
     if let Some(older) = &found.older {
         let text = format!(
             "Topic {older} is older and manages the same topic {}; delete one of the two",
             object.kafka_name()
         );
-        return Err(Verdict::stalled(Reason::Conflict, text));
+        return Err(Health::stalled(Reason::Conflict, text));
     }
     if !is_topic_name(object.kafka_name()) {
         let text = format!(
             "{:?} is not a valid Kafka topic name: use 1 to 249 letters, digits, '.', '_' and '-'",
             object.kafka_name()
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     if let Some(config) = cluster_topic_config(object.kafka_name()) {
         let text = format!(
@@ -36,7 +36,7 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a Clust
             spec.cluster_ref.name,
             object.kafka_name()
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     if !(1..=crds::topic::MAX_PARTITIONS).contains(&spec.partitions) {
         let text = format!(
@@ -44,13 +44,13 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a Clust
             spec.partitions,
             crds::topic::MAX_PARTITIONS
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
     let name = &spec.cluster_ref.name;
-    let cluster = cluster_there(object, found.cluster.as_ref(), name)?;
+    let cluster = cluster_exists(object, found.cluster.as_ref(), name)?;
     let field = if spec.topic_name.is_some() { "spec.topicName" } else { "metadata.name" };
     cluster.check_prefix(field, object.kafka_name())?;
-    if continues(object, cluster) {
+    if may_change_early(object, cluster) {
         Ok(cluster)
     } else {
         cluster_ready(object, Some(cluster), name)
@@ -61,7 +61,7 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Found) -> Result<&'a Clust
 /// suffices, and the cluster may depend on the change: a topic's replicas can block a broker's
 /// removal, and `min.insync.replicas` its restart. Up-to-date topics wait, to avoid loading
 /// restarting brokers.
-fn continues(object: &Topic, cluster: &ClusterFound) -> bool {
+fn may_change_early(object: &Topic, cluster: &ResolvedCluster) -> bool {
     let status = object.status.as_ref();
     let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
     let is_known = status.is_some_and(|status| status.topic_id.is_some());
@@ -89,8 +89,8 @@ mod tests {
         .unwrap()
     }
 
-    fn found(ready: bool) -> Found {
-        let cluster = ClusterFound {
+    fn found(ready: bool) -> Live {
+        let cluster = ResolvedCluster {
             remote: None,
             address: "a:1".into(),
             ready,
@@ -98,12 +98,12 @@ mod tests {
             deleting: false,
             reason: "PodsNotReady".into(),
             stalled: false,
-            copies: 1,
+            default_replicas: 1,
         };
-        Found { cluster: Some(cluster), older: None }
+        Live { cluster: Some(cluster), older: None }
     }
 
-    fn reason(topic: &Topic, found: &Found) -> Option<Reason> {
+    fn reason(topic: &Topic, found: &Live) -> Option<Reason> {
         validate(topic, found).err().map(|v| v.reason())
     }
 
@@ -120,11 +120,11 @@ mod tests {
         let good = topic(serde_json::json!({"clusterRef": {"name": "demo"}}));
         assert_eq!(reason(&good, &found(false)), Some(Reason::ClusterNotReady));
         assert_eq!(
-            reason(&good, &Found { cluster: None, older: None }),
+            reason(&good, &Live { cluster: None, older: None }),
             Some(Reason::ClusterNotFound)
         );
         assert_eq!(
-            reason(&good, &Found { older: Some("x".into()), ..found(true) }),
+            reason(&good, &Live { older: Some("x".into()), ..found(true) }),
             Some(Reason::Conflict)
         );
         let bad = topic(serde_json::json!({"clusterRef": {"name": "demo"}, "topicName": "a b"}));
@@ -146,7 +146,7 @@ mod tests {
         assert_eq!(reason(&lines, &stalled), None);
         lines.status = Some(crds::TopicStatus { topic_id: Some("a".into()), ..Default::default() });
         assert_eq!(reason(&lines, &found(false)), None);
-        let conditions = Verdict::ready("").conditions(&[], None, Time(Timestamp::UNIX_EPOCH));
+        let conditions = Health::ready("").conditions(&[], None, Time(Timestamp::UNIX_EPOCH));
         lines.status.as_mut().unwrap().conditions = conditions;
         assert_eq!(reason(&lines, &found(false)), Some(Reason::ClusterNotReady));
     }
@@ -156,9 +156,9 @@ mod tests {
         for (name, config) in crds::topic::CLUSTER_TOPICS {
             let own = topic(serde_json::json!({
                 "clusterRef": {"name": "demo"}, "topicName": name, "deletionPolicy": "delete"}));
-            let verdict = validate(&own, &found(true)).unwrap_err();
-            assert_eq!(verdict.reason(), Reason::InvalidSpec);
-            assert!(verdict.message().contains(config), "{verdict:?}");
+            let health = validate(&own, &found(true)).unwrap_err();
+            assert_eq!(health.reason(), Reason::InvalidSpec);
+            assert!(health.message().contains(config), "{health:?}");
             assert!(!needs_finalizer(&own));
         }
     }

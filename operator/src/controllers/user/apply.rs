@@ -9,101 +9,102 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use ring::digest::{SHA256, digest};
 
-use super::brokers::{Brokers, Trial};
-use super::credential::{self, Held};
+use super::brokers::{Brokers, LoginProbe};
+use super::credential::{self, Credential};
 use super::dereference::{Live, cluster_namespace};
 use super::guest::{self, Grant};
-use super::plan::{self, Account, Change, Slot};
-use super::validate::{self, Target, Wanted};
+use super::plan::{self, Change, PrincipalState, Slot};
+use super::validate::{self, Desired, Target};
 use super::{files, orphans, permissions, secret, tenant};
-use crate::clients::kafka::KafkaFailure;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::kafka::KafkaError;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::inherit;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 use crate::reconciler::fail_point::Moment;
 
 /// Also returns the resulting Secret contents, if any.
 pub(super) async fn apply(
     object: &User,
-    wanted: &Wanted<'_>,
+    desired: &Desired<'_>,
     live: &Live,
     ctx: &Context,
-) -> Result<(Verdict, Option<Held>), ApiFailure> {
-    let refusal = live.secret.as_ref().and_then(|found| secret::refusal(object, found));
+) -> Result<(Health, Option<Credential>), KubeError> {
+    let rejection =
+        live.secret.as_ref().and_then(|found| secret::ownership_conflict(object, found));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or_default();
-    let (mut held, bootstrap, problem) =
-        match refusal.map_or_else(|| contents(object, wanted, live, now), Err) {
+    let (mut credential, bootstrap, problem) =
+        match rejection.map_or_else(|| contents(object, desired, live, now), Err) {
             Ok(contents) => contents,
-            Err(verdict) => {
-                keep_rights(object, wanted, ctx).await;
-                return Ok((verdict, None));
+            Err(health) => {
+                reconcile_acls(object, desired, ctx).await;
+                return Ok((health, None));
             }
         };
-    let build = |held: &Held, before: Option<&Secret>| {
-        secret::build(object, wanted, held, &bootstrap, before)
+    let build = |credential: &Credential, before: Option<&Secret>| {
+        secret::build(object, desired, credential, &bootstrap, before)
     };
     // An existing Secret tracks the CA even while the brokers are unreachable.
     let mut stored = None;
     if let Some(before) = &live.secret {
-        let written = write(ctx, build(&held, Some(before)), Some(before)).await;
+        let written = write(ctx, build(&credential, Some(before)), Some(before)).await;
         if written.is_err() {
             // An immutable Secret must not preserve permissions that the Cluster withdraws.
-            keep_rights(object, wanted, ctx).await;
+            reconcile_acls(object, desired, ctx).await;
         }
         stored = Some(written?);
     }
-    let changed = change_cluster(object, wanted, Some(&held), ctx).await;
-    let is_applied = matches!(changed, Ok(Verdict::Ready(..) | Verdict::Stalled(..)));
-    let verdict = match changed {
+    let changed = change_cluster(object, desired, Some(&credential), ctx).await;
+    let is_applied = matches!(changed, Ok(Health::Ready(..) | Health::Stalled(..)));
+    let health = match changed {
         // A new Secret lets pods start, so create it only after the brokers have its password.
-        Err(verdict) if stored.is_none() => return Ok((verdict, None)),
-        Ok(verdict) | Err(verdict) => verdict,
+        Err(health) if stored.is_none() => return Ok((health, None)),
+        Ok(health) | Err(health) => health,
     };
-    let is_rotated = is_applied && held.publish(object, wanted, now);
+    let is_rotated = is_applied && credential.publish(object, desired, now);
     if is_rotated {
         ctx.fail_points.reach("rotate-password", Moment::After);
     }
     if is_rotated || stored.is_none() {
-        write(ctx, build(&held, stored.as_ref()), stored.as_ref()).await?;
+        write(ctx, build(&credential, stored.as_ref()), stored.as_ref()).await?;
     }
-    Ok((problem.unwrap_or(verdict), Some(held)))
+    Ok((problem.unwrap_or(health), Some(credential)))
 }
 
 /// Returns the desired Secret contents and address. Parts that cannot follow the spec stay
-/// unchanged and are reported in a verdict, so that ACLs and `ca.crt` are still updated.
+/// unchanged and are reported in a health status, so that ACLs and `ca.crt` are still updated.
 fn contents(
     object: &User,
-    wanted: &Wanted<'_>,
+    desired: &Desired<'_>,
     live: &Live,
     now: Timestamp,
-) -> Result<(Held, String, Option<Verdict>), Verdict> {
+) -> Result<(Credential, String, Option<Health>), Health> {
     let mut problem = None;
     let before = live.secret.as_ref().and_then(secret::read);
-    let given = live.given_password.as_deref();
-    let held =
-        credential::next(object, wanted, before.as_ref(), given, now).or_else(|verdict| {
-            problem = Some(verdict.clone());
-            before.and_then(|held| held.unchanged(wanted, now)).ok_or(verdict)
+    let provided = live.provided_password.as_deref();
+    let credential =
+        credential::next(object, desired, before.as_ref(), provided, now).or_else(|health| {
+            problem = Some(health.clone());
+            before.and_then(|credential| credential.unchanged(desired, now)).ok_or(health)
         })?;
-    let bootstrap = wanted.bootstrap(object.spec.listener.as_deref()).map(str::to_owned);
-    let bootstrap = bootstrap.or_else(|verdict| {
-        problem = Some(verdict.clone());
-        live.secret.as_ref().and_then(|found| secret::text(found, secret::BOOTSTRAP)).ok_or(verdict)
+    let bootstrap = desired.bootstrap(object.spec.listener.as_deref()).map(str::to_owned);
+    let bootstrap = bootstrap.or_else(|health| {
+        problem = Some(health.clone());
+        live.secret.as_ref().and_then(|found| secret::text(found, secret::BOOTSTRAP)).ok_or(health)
     })?;
-    Ok((held, bootstrap, problem))
+    Ok((credential, bootstrap, problem))
 }
 
 /// Reconciles ACLs without a Secret, because clients of an earlier Secret can still authenticate.
-async fn keep_rights(object: &User, wanted: &Wanted<'_>, ctx: &Context) {
+async fn reconcile_acls(object: &User, desired: &Desired<'_>, ctx: &Context) {
     let has_clients = object.status.as_ref().is_some_and(|status| status.binding.is_some());
-    if has_clients && let Err(verdict) = change_cluster(object, wanted, None, ctx).await {
-        let (namespace, name, why) = (object.namespace(), object.name_any(), verdict.message());
+    if has_clients && let Err(health) = change_cluster(object, desired, None, ctx).await {
+        let (namespace, name, cause) = (object.namespace(), object.name_any(), health.message());
         tracing::warn!(
             namespace,
             name,
-            why,
+            cause,
             "the ACLs of a User without a Secret may differ from its spec"
         );
     }
@@ -113,7 +114,7 @@ async fn write(
     ctx: &Context,
     mut next: Secret,
     before: Option<&Secret>,
-) -> Result<Secret, ApiFailure> {
+) -> Result<Secret, KubeError> {
     inherit::stamp(&mut next.metadata);
     match before {
         Some(before) if *before == next => Ok(next),
@@ -122,48 +123,49 @@ async fn write(
     }
 }
 
-/// Returns `Ok` once the controller has all changes, with `Working` until every broker does.
-/// Without `held`, passwords are unchanged.
+/// Returns `Ok` once the controller has all changes, with `Reconciling` until every broker does.
+/// Without `credential`, passwords are unchanged.
 async fn change_cluster(
     object: &User,
-    wanted: &Wanted<'_>,
-    held: Option<&Held>,
+    desired: &Desired<'_>,
+    credential: Option<&Credential>,
     ctx: &Context,
-) -> Result<Verdict, Verdict> {
-    let password = held.and_then(Held::password);
+) -> Result<Health, Health> {
+    let password = credential.and_then(Credential::password);
     let namespace = object.namespace().unwrap_or_default();
-    let (acls, invalid) = permissions::of_spec(&object.spec, &wanted.principal);
+    let (acls, invalid) = permissions::of_spec(&object.spec, &desired.principal);
     // A User of another namespace must follow changes of its grant even while it is invalid.
     if let Some(invalid) = invalid.clone().filter(|_| cluster_namespace(object) == namespace) {
         return Err(invalid);
     }
-    let mut account = Account {
+    let mut account = PrincipalState {
         acls,
         quotas: plan::quotas(object.spec.quotas.as_ref()),
-        password: wanted.hash.zip(password),
+        password: desired.hash.zip(password),
     };
-    let trial = trial(wanted, &account)?;
-    let (brokers, excess) = match wanted.target {
+    let login_probe = login_probe(desired, &account)?;
+    let (brokers, excess) = match desired.target {
         Target::Managed { cluster, .. } => {
-            let brokers = Brokers::of(ctx, cluster, &wanted.principal).await.map_err(because)?;
+            let brokers =
+                Brokers::of(ctx, cluster, &desired.principal).await.map_err(failure_health)?;
             let limited = limit(object, (cluster, &brokers), &mut account, ctx).await;
-            account.acls.insert(orphans::marker(&wanted.principal));
-            (brokers, limited.map_err(because)?)
+            account.acls.insert(orphans::marker(&desired.principal));
+            (brokers, limited.map_err(failure_health)?)
         }
-        Target::External { address, .. } => (Brokers::at(ctx, address, &wanted.principal), None),
+        Target::External { address, .. } => (Brokers::at(ctx, address, &desired.principal), None),
     };
-    let seen = brokers.look(trial.as_ref()).await.map_err(because)?;
-    let mut changes = plan::plan(&account, &seen);
-    changes.retain(|change| held.is_some() || !matches!(change, Change::DeletePassword(..)));
-    if matches!(wanted.target, Target::External { .. }) {
+    let observed = brokers.observe(login_probe.as_ref()).await.map_err(failure_health)?;
+    let mut changes = plan::plan(&account, &observed);
+    changes.retain(|change| credential.is_some() || !matches!(change, Change::DeletePassword(..)));
+    if matches!(desired.target, Target::External { .. }) {
         // Only Vltava's brokers accept a second password.
         changes.retain(|change| !matches!(change, Change::SetPassword(Slot::Previous, ..)));
     }
     if !changes.is_empty() {
         // A paused operator must not restore a User that another operator has deleted.
         let may_act = ctx.may_act(&namespace).await;
-        let may_act = may_act.map_err(|failure| failure.verdict())?;
-        may_act.map_err(|why| Verdict::working(Reason::Applying, why))?;
+        let may_act = may_act.map_err(|failure| failure.health())?;
+        may_act.map_err(|cause| Health::reconciling(Reason::Applying, cause))?;
     }
     let is_rotating = password.is_some_and(|password| password.next.is_some());
     let salt = digest(&SHA256, object.uid().unwrap_or_default().as_bytes());
@@ -173,22 +175,22 @@ async fn change_cluster(
             ctx.fail_points.reach("rotate-password", moment);
         }
         if let Err(failure) = brokers.change(change, salt.as_ref()).await {
-            if matches!(failure, KafkaFailure::Refused(_)) {
-                for change in plan::restrictions(&account, &seen, change) {
-                    brokers.change(&change, salt.as_ref()).await.map_err(because)?;
+            if matches!(failure, KafkaError::Rejected(_)) {
+                for change in plan::restrictions(&account, &observed, change) {
+                    brokers.change(&change, salt.as_ref()).await.map_err(failure_health)?;
                 }
             }
-            return Err(because(failure));
+            return Err(failure_health(failure));
         }
     }
-    Ok(match seen.silent {
-        Some(why) if changes.is_empty() || !seen.accepts_password => {
-            because(KafkaFailure::Later(why))
+    Ok(match observed.unreachable {
+        Some(cause) if changes.is_empty() || !observed.accepts_password => {
+            failure_health(KafkaError::Retriable(cause))
         }
         None if changes.is_empty() => invalid.or(excess).unwrap_or_else(|| {
-            Verdict::ready(format!("clients log in with Secret {}", object.name_any()))
+            Health::ready(format!("clients log in with Secret {}", object.name_any()))
         }),
-        _ => Verdict::working(Reason::Applying, "waiting for all brokers to know the user"),
+        _ => Health::reconciling(Reason::Applying, "waiting for all brokers to know the user"),
     })
 }
 
@@ -196,9 +198,9 @@ async fn change_cluster(
 async fn limit(
     object: &User,
     (cluster, brokers): (&Cluster, &Brokers<'_>),
-    account: &mut Account<'_>,
+    account: &mut PrincipalState<'_>,
     ctx: &Context,
-) -> Result<Option<Verdict>, KafkaFailure> {
+) -> Result<Option<Health>, KafkaError> {
     let namespace = object.namespace().unwrap_or_default();
     if cluster_namespace(object) == namespace {
         return Ok(None);
@@ -218,13 +220,16 @@ async fn limit(
     Ok(tenant::limit(grant, (partitions, &reserved), &principal, account))
 }
 
-fn trial(wanted: &Wanted<'_>, account: &Account<'_>) -> Result<Option<Trial>, Verdict> {
+fn login_probe(
+    desired: &Desired<'_>,
+    account: &PrincipalState<'_>,
+) -> Result<Option<LoginProbe>, Health> {
     let Some((hash, password)) = account.password else { return Ok(None) };
-    let (user, password) = (wanted.principal.name(), password.newest());
-    let (security, port) = match wanted.target {
+    let (user, password) = (desired.principal.name(), password.newest());
+    let (security, port) = match desired.target {
         Target::Managed { authority, .. } => {
             let keys = files::with_password(authority.trusted_pem(), hash, user, password);
-            let port = wanted.bootstrap(None)?.rsplit(':').next().and_then(|it| it.parse().ok());
+            let port = desired.bootstrap(None)?.rsplit(':').next().and_then(|it| it.parse().ok());
             (ClientSecurity::from_properties(&keys), port)
         }
         Target::External { connection, .. } => (
@@ -233,19 +238,19 @@ fn trial(wanted: &Wanted<'_>, account: &Account<'_>) -> Result<Option<Trial>, Ve
         ),
     };
     match security {
-        Ok(security) => Ok(Some(Trial { security, port })),
+        Ok(security) => Ok(Some(LoginProbe { security, port })),
         Err(_) => {
             let text = "no login can be tried with the cluster's certificates and address";
-            Err(Verdict::working(Reason::ClusterNotReady, text))
+            Err(Health::reconciling(Reason::ClusterNotReady, text))
         }
     }
 }
 
-fn because(failure: KafkaFailure) -> Verdict {
+fn failure_health(failure: KafkaError) -> Health {
     match failure {
-        KafkaFailure::Refused(text) => Verdict::stalled(Reason::BrokerRefused, text),
-        KafkaFailure::Later(text) => {
-            Verdict::working(Reason::Unreachable, format!("the brokers do not answer: {text}"))
+        KafkaError::Rejected(text) => Health::stalled(Reason::BrokerRefused, text),
+        KafkaError::Retriable(text) => {
+            Health::reconciling(Reason::Unreachable, format!("the brokers do not answer: {text}"))
         }
     }
 }

@@ -14,12 +14,12 @@ use security::sasl::scram::{DEFAULT_ITERATIONS, PREVIOUS};
 use tokio::net::TcpStream;
 use transport::ConnectError;
 
-use super::plan::{Change, Seen, Slot};
-use crate::clients::kafka::{self, KafkaFailure, within};
+use super::plan::{Change, Observed, Slot};
+use crate::clients::kafka::{self, KafkaError, with_timeout};
 use crate::reconciler::context::Context;
 
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
-const ACLS_AT_ONCE: usize = 1000;
+const ACL_BATCH_SIZE: usize = 1000;
 
 /// One principal in one cluster.
 pub(super) struct Brokers<'a> {
@@ -28,7 +28,7 @@ pub(super) struct Brokers<'a> {
 }
 
 /// A test login with the newest password, the only way to check that a broker has it.
-pub(super) struct Trial {
+pub(super) struct LoginProbe {
     pub(super) security: ClientSecurity,
     /// Port of the password listener on every broker, unless it is the operator's listener.
     pub(super) port: Option<u16>,
@@ -39,7 +39,7 @@ impl<'a> Brokers<'a> {
         ctx: &Context,
         cluster: &Cluster,
         principal: &'a Principal,
-    ) -> Result<Self, KafkaFailure> {
+    ) -> Result<Self, KafkaError> {
         let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
         let address = ctx.kafka.prepare(&ctx.client, &namespace, &name).await?;
         Ok(Self::at(ctx, &address, principal))
@@ -50,7 +50,7 @@ impl<'a> Brokers<'a> {
         Self { admin: ctx.kafka.admin(address), principal }
     }
 
-    pub(super) async fn partitions(&self, prefix: &str) -> Result<i32, KafkaFailure> {
+    pub(super) async fn partitions(&self, prefix: &str) -> Result<i32, KafkaError> {
         kafka::partitions(&self.admin, prefix).await
     }
 
@@ -64,86 +64,98 @@ impl<'a> Brokers<'a> {
         }
     }
 
-    pub(super) async fn look(&self, trial: Option<&Trial>) -> Result<Seen, KafkaFailure> {
+    pub(super) async fn observe(
+        &self,
+        login_probe: Option<&LoginProbe>,
+    ) -> Result<Observed, KafkaError> {
         let (newest, previous) = (self.name(Slot::Newest), self.name(Slot::Previous));
         let names = [newest.as_str(), &previous];
         let (cluster, credentials, quotas) = tokio::try_join!(
-            within(self.admin.describe_cluster()),
-            within(self.admin.describe_scram_credentials(&names)),
-            within(self.admin.user_quotas(&newest)),
+            with_timeout(self.admin.describe_cluster()),
+            with_timeout(self.admin.describe_scram_credentials(&names)),
+            with_timeout(self.admin.user_quotas(&newest)),
         )?;
-        let mut seen = Seen { quotas, ..Seen::default() };
+        let mut observed = Observed { quotas, ..Observed::default() };
         for (name, hashes) in credentials {
             let slot = if name == newest { Slot::Newest } else { Slot::Previous };
-            seen.credentials.extend(hashes.into_keys().map(|hash| (slot, hash)));
+            observed.credentials.extend(hashes.into_keys().map(|hash| (slot, hash)));
         }
-        let ask = |broker: &Node| within(self.acls_at(broker.id));
-        let answers = join_all(cluster.brokers.iter().map(ask)).await;
-        for (broker, answer) in cluster.brokers.iter().zip(answers) {
-            match answer {
-                Ok(acls) => seen.acls.push(BTreeSet::from_iter(acls)),
-                Err(KafkaFailure::Later(why)) => seen.silent = Some(silent(broker, &why)),
-                Err(refused) => return Err(refused),
+        let query = |broker: &Node| with_timeout(self.acls_at(broker.id));
+        let responses = join_all(cluster.brokers.iter().map(query)).await;
+        for (broker, response) in cluster.brokers.iter().zip(responses) {
+            match response {
+                Ok(acls) => observed.acls.push(BTreeSet::from_iter(acls)),
+                Err(KafkaError::Retriable(cause)) => {
+                    observed.unreachable = Some(unreachable(broker, &cause));
+                }
+                Err(rejected) => return Err(rejected),
             }
         }
-        if seen.acls.is_empty() {
-            return Err(KafkaFailure::Later(seen.silent.unwrap_or_else(|| "none runs".to_owned())));
+        if observed.acls.is_empty() {
+            return Err(KafkaError::Retriable(
+                observed.unreachable.unwrap_or_else(|| "none runs".to_owned()),
+            ));
         }
-        if let Some(trial) = trial.filter(|_| seen.has(Slot::Newest)) {
-            let logins = join_all(cluster.brokers.iter().map(|broker| trial.at(broker))).await;
+        if let Some(login_probe) = login_probe.filter(|_| observed.has(Slot::Newest)) {
+            let logins =
+                join_all(cluster.brokers.iter().map(|broker| login_probe.at(broker))).await;
             let mut accepted = Vec::new();
             for (broker, login) in cluster.brokers.iter().zip(logins) {
                 match login {
                     Ok(is_accepted) => accepted.push(is_accepted),
-                    Err(KafkaFailure::Later(why)) => seen.silent = Some(silent(broker, &why)),
-                    Err(refused) => return Err(refused),
+                    Err(KafkaError::Retriable(cause)) => {
+                        observed.unreachable = Some(unreachable(broker, &cause));
+                    }
+                    Err(rejected) => return Err(rejected),
                 }
             }
-            seen.accepts_password = accepted.contains(&true) && !accepted.contains(&false);
+            observed.accepts_password = accepted.contains(&true) && !accepted.contains(&false);
         }
-        Ok(seen)
+        Ok(observed)
     }
 
-    pub(super) async fn topics(&self) -> Result<BTreeSet<String>, KafkaFailure> {
-        Ok(within(self.admin.list_topics()).await?.into_iter().map(|topic| topic.name).collect())
+    pub(super) async fn topics(&self) -> Result<BTreeSet<String>, KafkaError> {
+        Ok(with_timeout(self.admin.list_topics())
+            .await?
+            .into_iter()
+            .map(|topic| topic.name)
+            .collect())
     }
 
     /// Both credentials of a user must have the same `salt`.
-    pub(super) async fn change(
-        &self,
-        change: &Change<'_>,
-        salt: &[u8],
-    ) -> Result<(), KafkaFailure> {
+    pub(super) async fn change(&self, change: &Change<'_>, salt: &[u8]) -> Result<(), KafkaError> {
         let admin = &self.admin;
         match change {
             Change::CreateAcls(acls) => {
                 // The brokers create the valid ACLs of a request, so continue after a rejection.
                 let mut result = Ok(());
-                for acls in acls.chunks(ACLS_AT_ONCE) {
-                    match within(admin.create_acls(acls)).await {
-                        Err(rejected @ KafkaFailure::Refused(_)) => result = Err(rejected),
+                for acls in acls.chunks(ACL_BATCH_SIZE) {
+                    match with_timeout(admin.create_acls(acls)).await {
+                        Err(rejected @ KafkaError::Rejected(_)) => result = Err(rejected),
                         other => other?,
                     }
                 }
                 result
             }
             Change::DeleteAcls(acls) => {
-                for acls in acls.chunks(ACLS_AT_ONCE) {
+                for acls in acls.chunks(ACL_BATCH_SIZE) {
                     let filters: Vec<_> = acls.iter().map(AclFilter::exactly).collect();
-                    within(admin.delete_acls(&filters)).await?;
+                    with_timeout(admin.delete_acls(&filters)).await?;
                 }
                 Ok(())
             }
             Change::SetQuotas(values) => {
-                within(admin.set_user_quotas(self.principal.name(), values)).await
+                with_timeout(admin.set_user_quotas(self.principal.name(), values)).await
             }
             Change::SetPassword(slot, hash, password) => {
                 let (name, iterations) = (self.name(*slot), DEFAULT_ITERATIONS);
-                within(admin.upsert_scram_credential(&name, *hash, iterations, salt, password))
-                    .await
+                with_timeout(
+                    admin.upsert_scram_credential(&name, *hash, iterations, salt, password),
+                )
+                .await
             }
             Change::DeletePassword(slot, hash) => {
-                within(admin.delete_scram_credential(&self.name(*slot), *hash)).await
+                with_timeout(admin.delete_scram_credential(&self.name(*slot), *hash)).await
             }
         }
     }
@@ -154,15 +166,18 @@ impl<'a> Brokers<'a> {
     }
 }
 
-impl Trial {
+impl LoginProbe {
     /// Returns whether the broker accepts the password, or why the check failed.
-    async fn at(&self, broker: &Node) -> Result<bool, KafkaFailure> {
+    async fn at(&self, broker: &Node) -> Result<bool, KafkaError> {
         let port = self.port.or(u16::try_from(broker.port).ok()).unwrap_or_default();
         let login = async {
             let tcp = TcpStream::connect((broker.host.as_str(), port)).await;
             match self
                 .security
-                .secure(tcp.map_err(|error| KafkaFailure::Later(error.to_string()))?, &broker.host)
+                .secure(
+                    tcp.map_err(|error| KafkaError::Retriable(error.to_string()))?,
+                    &broker.host,
+                )
                 .await
             {
                 Ok(_) => Ok(true),
@@ -170,17 +185,17 @@ impl Trial {
                     code: ErrorCode::UNSUPPORTED_SASL_MECHANISM, ..
                 }) => {
                     let text = "the listener does not offer this spec.authentication.type";
-                    Err(KafkaFailure::Refused(text.to_owned()))
+                    Err(KafkaError::Rejected(text.to_owned()))
                 }
                 Err(ConnectError::Login { .. }) => Ok(false),
-                Err(error) => Err(KafkaFailure::Later(error.to_string())),
+                Err(error) => Err(KafkaError::Retriable(error.to_string())),
             }
         };
-        let answer = tokio::time::timeout(LOGIN_TIMEOUT, login).await;
-        answer.unwrap_or_else(|_| Err(KafkaFailure::Later("a login takes too long".to_owned())))
+        let response = tokio::time::timeout(LOGIN_TIMEOUT, login).await;
+        response.unwrap_or_else(|_| Err(KafkaError::Retriable("a login takes too long".to_owned())))
     }
 }
 
-fn silent(broker: &Node, why: &str) -> String {
-    format!("broker {}: {why}", broker.id)
+fn unreachable(broker: &Node, cause: &str) -> String {
+    format!("broker {}: {cause}", broker.id)
 }

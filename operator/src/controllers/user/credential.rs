@@ -6,35 +6,35 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::password::{self, Password};
-use super::validate::{Target, Wanted};
+use super::validate::{Desired, Target};
 use super::worker::Kind;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::pki::authority::{Issued, Subject};
-use crate::reconciler::references::awaited;
+use crate::reconciler::references::missing_reference;
 use crate::workload::hash;
 
 const DEFAULT_OVERLAP_S: i32 = 86_400;
 
 /// A user's credential and its rotation history.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct Held {
-    pub(super) proof: Proof,
+pub(super) struct Credential {
+    pub(super) kind: CredentialKind,
     pub(super) issued_at: Timestamp,
     /// Hash of the last handled value of [`ROTATE`].
     pub(super) rotated_for: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-pub(super) enum Proof {
+pub(super) enum CredentialKind {
     Password(Password),
     Certificate(Issued),
 }
 
-impl Held {
+impl Credential {
     pub(super) fn password(&self) -> Option<&Password> {
-        match &self.proof {
-            Proof::Password(password) => Some(password),
-            Proof::Certificate(_) => None,
+        match &self.kind {
+            CredentialKind::Password(password) => Some(password),
+            CredentialKind::Certificate(_) => None,
         }
     }
 
@@ -44,18 +44,18 @@ impl Held {
 
     /// Keeps the credential when no new one can be issued, but still expires the overlap. Returns
     /// `None` if the authentication type differs.
-    pub(super) fn unchanged(mut self, wanted: &Wanted<'_>, now: Timestamp) -> Option<Self> {
-        if let Proof::Password(password) = &mut self.proof {
+    pub(super) fn unchanged(mut self, desired: &Desired<'_>, now: Timestamp) -> Option<Self> {
+        if let CredentialKind::Password(password) = &mut self.kind {
             password.end_overlap(now);
         }
-        (self.password().is_some() == wanted.hash.is_some()).then_some(self)
+        (self.password().is_some() == desired.hash.is_some()).then_some(self)
     }
 
     /// Publishes the next password once all brokers accept it. Returns whether there was one.
-    pub(super) fn publish(&mut self, object: &User, wanted: &Wanted<'_>, now: Timestamp) -> bool {
-        let Proof::Password(password) = &mut self.proof else { return false };
+    pub(super) fn publish(&mut self, object: &User, desired: &Desired<'_>, now: Timestamp) -> bool {
+        let CredentialKind::Password(password) = &mut self.kind else { return false };
         let is_new = password.publish(latest_overlap_end(object, now));
-        if matches!(wanted.target, Target::External { .. }) {
+        if matches!(desired.target, Target::External { .. }) {
             password.overlap_end = None;
         }
         if is_new {
@@ -72,69 +72,72 @@ fn latest_overlap_end(object: &User, now: Timestamp) -> Timestamp {
     now.checked_add(overlap).unwrap_or(now)
 }
 
-/// `given` is the password from `passwordSecret`.
+/// `provided` is the password from `passwordSecret`.
 pub(super) fn next(
     object: &User,
-    wanted: &Wanted<'_>,
-    before: Option<&Held>,
-    given: Option<&str>,
+    desired: &Desired<'_>,
+    before: Option<&Credential>,
+    provided: Option<&str>,
     now: Timestamp,
-) -> Result<Held, Verdict> {
-    let given = given_password(object, wanted, given, now)?;
-    let asked = object.annotations().get(ROTATE).map(|value| value.trim());
-    let asked = asked.filter(|value| !value.is_empty()).map(|value| hash::of([value]));
-    let before = before.filter(|held| held.password().is_some() == wanted.hash.is_some());
-    let Some(mut held) = before.cloned() else {
-        let proof = match (wanted.hash, given) {
-            (Some(_), Some(given)) => Proof::Password(Password::new(given.to_owned())),
-            (Some(_), None) => Proof::Password(Password::new(generate()?)),
-            (None, _) => Proof::Certificate(issue(object, wanted, now)?),
+) -> Result<Credential, Health> {
+    let provided = provided_password(object, desired, provided, now)?;
+    let requested = object.annotations().get(ROTATE).map(|value| value.trim());
+    let requested = requested.filter(|value| !value.is_empty()).map(|value| hash::of([value]));
+    let before =
+        before.filter(|credential| credential.password().is_some() == desired.hash.is_some());
+    let Some(mut credential) = before.cloned() else {
+        let kind = match (desired.hash, provided) {
+            (Some(_), Some(provided)) => {
+                CredentialKind::Password(Password::new(provided.to_owned()))
+            }
+            (Some(_), None) => CredentialKind::Password(Password::new(generate()?)),
+            (None, _) => CredentialKind::Certificate(issue(object, desired, now)?),
         };
-        return Ok(Held { proof, issued_at: now, rotated_for: asked });
+        return Ok(Credential { kind, issued_at: now, rotated_for: requested });
     };
-    let is_asked = asked.is_some() && asked != held.rotated_for;
+    let is_requested = requested.is_some() && requested != credential.rotated_for;
     let max_age = object.spec.rotation.as_ref().and_then(|rotation| rotation.max_age_days);
-    let age_days = now.duration_since(held.issued_at).as_hours() / 24;
+    let age_days = now.duration_since(credential.issued_at).as_hours() / 24;
     let is_old = max_age.is_some_and(|days| age_days >= days.into());
-    held.rotated_for = asked.or(held.rotated_for);
-    match &mut held.proof {
-        Proof::Password(password) => {
+    credential.rotated_for = requested.or(credential.rotated_for);
+    match &mut credential.kind {
+        CredentialKind::Password(password) => {
             let latest = latest_overlap_end(object, now);
             password.overlap_end = password.overlap_end.map(|end| end.min(latest));
             password.end_overlap(now);
-            if let Some(given) = given {
-                password.change_to(given);
-            } else if is_asked || (is_old && password.is_stable()) {
+            if let Some(provided) = provided {
+                password.change_to(provided);
+            } else if is_requested || (is_old && password.is_stable()) {
                 password.change_to(&generate()?);
             }
         }
-        Proof::Certificate(issued) => {
-            let subject = subject(object, wanted);
-            let is_current = wanted.authority().is_some_and(|authority| {
+        CredentialKind::Certificate(issued) => {
+            let subject = subject(object, desired);
+            let is_current = desired.authority().is_some_and(|authority| {
                 authority.is_current(&issued.certificate_pem, &subject, now)
             });
-            if is_asked || is_old || !is_current {
-                (*issued, held.issued_at) = (issue(object, wanted, now)?, now);
+            if is_requested || is_old || !is_current {
+                (*issued, credential.issued_at) = (issue(object, desired, now)?, now);
             }
         }
     }
-    Ok(held)
+    Ok(credential)
 }
 
-fn given_password<'a>(
+fn provided_password<'a>(
     object: &User,
-    wanted: &Wanted<'_>,
-    given: Option<&'a str>,
+    desired: &Desired<'_>,
+    provided: Option<&'a str>,
     now: Timestamp,
-) -> Result<Option<&'a str>, Verdict> {
+) -> Result<Option<&'a str>, Health> {
     let Some(name) = &object.spec.authentication.password_secret else { return Ok(None) };
-    let text = |why: &str| format!("spec.authentication.passwordSecret: {why}");
-    let why = match given {
-        _ if wanted.hash.is_none() => "a user with a certificate has no password".to_owned(),
+    let text = |cause: &str| format!("spec.authentication.passwordSecret: {cause}");
+    let cause = match provided {
+        _ if desired.hash.is_none() => "a user with a certificate has no password".to_owned(),
         _ if *name == object.name_any() => {
             "the Secret of the User's name is the operator's; name another one".to_owned()
         }
-        Some(given) if password::is_portable(given) => return Ok(Some(given)),
+        Some(provided) if password::is_portable(provided) => return Ok(Some(provided)),
         Some(_) => format!(
             "the password in Secret {name} must have 1 to 1024 printable ASCII characters, and no blank or line break at its ends"
         ),
@@ -142,28 +145,28 @@ fn given_password<'a>(
             let text = text(&format!(
                 "there is no Secret {name} with the key password and the label {PASSWORD_SOURCE}=true"
             ));
-            return Err(awaited(object, Reason::InvalidSpec, text, now));
+            return Err(missing_reference(object, Reason::InvalidSpec, text, now));
         }
     };
-    Err(Verdict::stalled(Reason::InvalidSpec, text(&why)))
+    Err(Health::stalled(Reason::InvalidSpec, text(&cause)))
 }
 
-fn generate() -> Result<String, Verdict> {
+fn generate() -> Result<String, Health> {
     let text = "failed to generate a password: the system's random number generator failed";
-    password::generate().ok_or_else(|| Verdict::working(Reason::Applying, text))
+    password::generate().ok_or_else(|| Health::reconciling(Reason::Applying, text))
 }
 
-fn subject(object: &User, wanted: &Wanted<'_>) -> Subject {
+fn subject(object: &User, desired: &Desired<'_>) -> Subject {
     let namespace = object.namespace().unwrap_or_default();
     let names = Kind::of_user(object).map(|(kind, owner)| kind.server_names(owner, &namespace));
-    let common_name = wanted.principal.name().to_owned();
+    let common_name = desired.principal.name().to_owned();
     Subject { common_name, server_names: names.unwrap_or_default() }
 }
 
-fn issue(object: &User, wanted: &Wanted<'_>, now: Timestamp) -> Result<Issued, Verdict> {
-    let no_authority = || Verdict::stalled(Reason::Unsupported, "the cluster has no CA");
-    let authority = wanted.authority().ok_or_else(no_authority)?;
-    authority.issue(&subject(object, wanted), now).map_err(|error| {
-        Verdict::working(Reason::Applying, format!("failed to issue a certificate: {error}"))
+fn issue(object: &User, desired: &Desired<'_>, now: Timestamp) -> Result<Issued, Health> {
+    let no_authority = || Health::stalled(Reason::Unsupported, "the cluster has no CA");
+    let authority = desired.authority().ok_or_else(no_authority)?;
+    authority.issue(&subject(object, desired), now).map_err(|error| {
+        Health::reconciling(Reason::Applying, format!("failed to issue a certificate: {error}"))
     })
 }

@@ -7,23 +7,23 @@ use kube::ResourceExt as _;
 
 use super::secret;
 use crate::clients::access;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::pki::authority::{Authority, TRUSTED_KEY};
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Default)]
 pub(super) struct Live {
     /// Whether the Cluster is in a namespace that this operator does not watch.
-    pub(super) is_out_of_reach: bool,
+    pub(super) is_unwatched: bool,
     pub(super) cluster: Option<Cluster>,
     /// The RemoteCluster of that name, if there is no Cluster.
-    pub(super) remote: Option<ClusterFound>,
+    pub(super) remote: Option<ResolvedCluster>,
     pub(super) authority: Option<Authority>,
     /// The Secret with the User's name, regardless of owner.
     pub(super) secret: Option<Secret>,
     /// The password from `passwordSecret`.
-    pub(super) given_password: Option<String>,
+    pub(super) provided_password: Option<String>,
     pub(super) trust: Trust,
 }
 
@@ -42,31 +42,31 @@ pub(crate) fn cluster_namespace(object: &User) -> String {
     object.spec.cluster_ref.namespace.clone().or_else(|| object.namespace()).unwrap_or_default()
 }
 
-pub(super) async fn dereference(object: &User, ctx: &Context) -> Result<Live, ApiFailure> {
+pub(super) async fn dereference(object: &User, ctx: &Context) -> Result<Live, KubeError> {
     let (client, namespace) = (&ctx.client, object.namespace().unwrap_or_default());
     let (home, cluster_name) = (cluster_namespace(object), &object.spec.cluster_ref.name);
-    let is_out_of_reach = !ctx.config.watches(&home);
-    let mut live = Live { is_out_of_reach, ..Live::default() };
-    if !is_out_of_reach {
+    let is_unwatched = !ctx.config.watches(&home);
+    let mut live = Live { is_unwatched, ..Live::default() };
+    if !is_unwatched {
         live.cluster = api::get(client, &home, cluster_name).await?;
     }
     live.secret = api::get(client, &namespace, &object.name_any()).await?;
     if live.cluster.is_none() && home == namespace {
-        live.remote = ClusterFound::get_remote(ctx, &home, cluster_name).await?;
+        live.remote = ResolvedCluster::get_remote(ctx, &home, cluster_name).await?;
     }
     if (live.cluster.is_none() && live.remote.is_none()) || api::is_deleted(object) {
         return Ok(live);
     }
-    if let Some(remote) = live.remote.as_ref().and_then(ClusterFound::remote) {
+    if let Some(remote) = live.remote.as_ref().and_then(ResolvedCluster::remote) {
         let trusted = remote.connection.trusted_pem();
         live.trust = trusted.map_or(Trust::Public, |pem| Trust::Other(pem.to_owned()));
     } else if live.cluster.is_some() {
         live.authority = access::verified_authority(client, &home, cluster_name).await?;
     }
     if let Some(name) = &object.spec.authentication.password_secret {
-        let given = api::get::<Secret>(client, &namespace, name).await?;
-        live.given_password =
-            given.and_then(|given| secret::given_password(&given, live.secret.as_ref()));
+        let provided = api::get::<Secret>(client, &namespace, name).await?;
+        live.provided_password = provided
+            .and_then(|provided| secret::provided_password(&provided, live.secret.as_ref()));
     }
     let mut listeners = live.cluster.iter().flat_map(|cluster| &cluster.spec.listeners);
     let listener = listeners.find(|listener| Some(&listener.name) == object.spec.listener.as_ref());

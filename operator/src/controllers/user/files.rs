@@ -7,10 +7,10 @@ use security::Principal;
 use security::sasl::scram::Hash;
 use transport::Properties;
 
-use super::credential::Proof;
+use super::credential::CredentialKind;
 use super::dereference::Trust;
 use super::secret::{BOOTSTRAP, PASSWORD};
-use super::validate::{SCRAM_LISTENER, Target, Wanted};
+use super::validate::{Desired, SCRAM_LISTENER, Target};
 use super::worker::Kind;
 use crate::clients::kafka::{OPERATOR_NAME, client_properties};
 use crate::pki::authority::{Authority, CERTIFICATE_KEY, PRIVATE_KEY, TRUSTED_KEY};
@@ -29,21 +29,26 @@ const JAAS: &str = "sasl.jaas.config";
 
 type Files = BTreeMap<&'static str, String>;
 
-pub(super) fn of(object: &User, wanted: &Wanted<'_>, proof: &Proof, bootstrap: &str) -> Files {
-    let other = if let Trust::Other(pem) = wanted.trust { pem.as_str() } else { "" };
-    let trusted = [wanted.authority().map_or("", Authority::trusted_pem), other].concat();
-    let protocol = match wanted.target {
+pub(super) fn of(
+    object: &User,
+    desired: &Desired<'_>,
+    kind: &CredentialKind,
+    bootstrap: &str,
+) -> Files {
+    let other = if let Trust::Other(pem) = desired.trust { pem.as_str() } else { "" };
+    let trusted = [desired.authority().map_or("", Authority::trusted_pem), other].concat();
+    let protocol = match desired.target {
         Target::Managed { .. } => "SASL_SSL".to_owned(),
         Target::External { connection, .. } => connection.protocol(),
     };
-    let (user, trusted) = (wanted.principal.name(), trusted.as_str());
+    let (user, trusted) = (desired.principal.name(), trusted.as_str());
     let mut files = Files::new();
     let mut put = |keys: &[&'static str], value: &str| {
         files.extend(keys.iter().map(|key| (*key, value.to_owned())));
     };
-    let (mut java, mut librdkafka) = match proof {
-        Proof::Password(password) => {
-            let (hash, password) = (wanted.hash.unwrap_or(Hash::Sha512), &*password.current);
+    let (mut java, mut librdkafka) = match kind {
+        CredentialKind::Password(password) => {
+            let (hash, password) = (desired.hash.unwrap_or(Hash::Sha512), &*password.current);
             let mechanism = hash.mechanism().name();
             put(&["username", "user"], user);
             put(&[PASSWORD], password);
@@ -60,14 +65,14 @@ pub(super) fn of(object: &User, wanted: &Wanted<'_>, proof: &Proof, bootstrap: &
             java.insert(PROTOCOL.to_owned(), protocol.clone());
             (java, pairs(&own))
         }
-        Proof::Certificate(issued) => {
+        CredentialKind::Certificate(issued) => {
             put(&[CERTIFICATE_KEY], &issued.certificate_pem);
             put(&[PRIVATE_KEY], &issued.key_pem);
             put(&[KEY_STORE], &format!("{}{}", issued.key_pem, issued.certificate_pem));
             put(&[PROTOCOL, "securityProtocol"], "SSL");
             if Kind::of_user(object).is_some() {
-                put(&[WORKER_FILE], &for_java(&of_worker(wanted, "cluster")));
-                put(&[OPTIONAL_WORKER_FILE], &for_java(&of_worker(wanted, "optional")));
+                put(&[WORKER_FILE], &for_java(&of_worker(desired, "cluster")));
+                put(&[OPTIONAL_WORKER_FILE], &for_java(&of_worker(desired, "optional")));
             }
             let own = [
                 (PROTOCOL, "SSL"),
@@ -77,7 +82,7 @@ pub(super) fn of(object: &User, wanted: &Wanted<'_>, proof: &Proof, bootstrap: &
             (client_properties(issued, trusted), pairs(&own))
         }
     };
-    if matches!(wanted.trust, Trust::Public) {
+    if matches!(desired.trust, Trust::Public) {
         java.retain(|key, _| !key.starts_with("ssl.truststore."));
     } else {
         librdkafka.insert("ssl.ca.location".to_owned(), path(TRUSTED_KEY));
@@ -117,8 +122,8 @@ pub(super) fn with_password(trusted: &str, hash: Hash, user: &str, password: &st
     ])
 }
 
-fn of_worker(wanted: &Wanted<'_>, authentication: &str) -> Properties {
-    let listeners = match wanted.target {
+fn of_worker(desired: &Desired<'_>, authentication: &str) -> Properties {
+    let listeners = match desired.target {
         Target::Managed { security, .. } => security.listeners.as_slice(),
         Target::External { .. } => &[],
     };

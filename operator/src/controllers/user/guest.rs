@@ -21,9 +21,9 @@ use security::acl::{Acl, CONNECT_LEADER_PREFIX, PatternType, Permission, Resourc
 use super::brokers::Brokers;
 use super::permissions;
 use super::worker::Kind;
-use crate::clients::kafka::KafkaFailure;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::kafka::KafkaError;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
 use crate::reconciler::internal_topics::InternalTopics;
 
@@ -45,7 +45,7 @@ impl Grant {
         cluster: &Cluster,
         brokers: &Brokers<'_>,
         guest: &str,
-    ) -> Result<Self, KafkaFailure> {
+    ) -> Result<Self, KafkaError> {
         let (home, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
         let prefix = format!("{guest}.");
         let internal = InternalTopics::read(&ctx.client, &home, &name).await?;
@@ -63,8 +63,8 @@ impl Grant {
         Ok(Self { prefix, internal_topics, home_topics, reserved })
     }
 
-    /// Reduces the ACLs to the grant. Returns a verdict if they explicitly ask for more.
-    pub(super) fn limit(&self, acls: &mut BTreeSet<Acl>) -> Option<Verdict> {
+    /// Reduces the ACLs to the grant. Returns a health status if they explicitly ask for more.
+    pub(super) fn limit(&self, acls: &mut BTreeSet<Acl>) -> Option<Health> {
         let mut excess = None;
         for acl in std::mem::take(acls) {
             let allowed = self.allowed(&acl);
@@ -88,7 +88,7 @@ impl Grant {
              {resource_name}: remove it, or create the User in that namespace; the permitted ACLs \
              are in effect"
         );
-        Some(Verdict::stalled(Reason::InvalidSpec, text))
+        Some(Health::stalled(Reason::InvalidSpec, text))
     }
 
     /// Returns the operations that the ACL may have.
@@ -166,9 +166,9 @@ async fn read_declared_topics(
     ctx: &Context,
     home: &str,
     cluster: &str,
-) -> Result<BTreeSet<String>, ApiFailure> {
+) -> Result<BTreeSet<String>, KubeError> {
     let mut names = BTreeSet::new();
-    api::each::<Topic>(&ctx.client, home, |found| {
+    api::for_each::<Topic>(&ctx.client, home, |found| {
         if let Ok(topic) = found.clone().try_parse::<Topic>()
             && topic.spec.cluster_ref.name == cluster
         {
@@ -180,22 +180,15 @@ async fn read_declared_topics(
 }
 
 /// Reads the ACLs that name the groups and transactional ids of a cluster's workers.
-pub(super) async fn read_reserved(
-    ctx: &Context,
-    cluster: &Cluster,
-) -> Result<Vec<Acl>, ApiFailure> {
+pub(super) async fn read_reserved(ctx: &Context, cluster: &Cluster) -> Result<Vec<Acl>, KubeError> {
     let (home, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
     Ok(read_worker_acls(ctx, &home, &name).await?.into_iter().filter(is_reserved).collect())
 }
 
 /// Reads the ACLs of a cluster's workers from their Users.
-async fn read_worker_acls(
-    ctx: &Context,
-    home: &str,
-    cluster: &str,
-) -> Result<Vec<Acl>, ApiFailure> {
+async fn read_worker_acls(ctx: &Context, home: &str, cluster: &str) -> Result<Vec<Acl>, KubeError> {
     let mut acls: Vec<Acl> = Vec::new();
-    api::each::<User>(&ctx.client, home, |found| {
+    api::for_each::<User>(&ctx.client, home, |found| {
         if let Ok(user) = found.clone().try_parse::<User>()
             && user.spec.cluster_ref.name == cluster
             && Kind::of_user(&user).is_some()

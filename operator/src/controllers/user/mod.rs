@@ -30,11 +30,11 @@ use kube::ResourceExt as _;
 
 pub(crate) use self::dereference::cluster_namespace;
 pub(crate) use self::orphans::revoke_orphans;
-pub(crate) use self::permissions::Rights;
-use self::validate::Refusal;
+pub(crate) use self::permissions::Permissions;
 pub(crate) use self::validate::SCRAM_LISTENER;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::{self, Verdict};
+use self::validate::ValidationError;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::{self, Health};
 use crate::kubernetes::finalizer;
 use crate::reconciler::context::Context;
 use crate::reconciler::{Outcome, reconciled};
@@ -42,61 +42,61 @@ use crate::reconciler::{Outcome, reconciled};
 reconciled!(User, UserStatus, user);
 
 /// Resync interval of a ready user, with 20% jitter to spread the load.
-const RESYNC: Duration = Duration::from_secs(60);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(60);
 /// Poll interval while a change propagates to the brokers.
-const APPLYING: Duration = Duration::from_secs(1);
+const APPLYING_INTERVAL: Duration = Duration::from_secs(1);
 /// Retry interval while waiting for a cluster. Cluster changes also trigger a reconcile.
-const POLL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Retry interval while stalled, in case the fix produces no watch event.
-const STALLED: Duration = Duration::from_secs(15);
+const STALLED_INTERVAL: Duration = Duration::from_secs(15);
 
-async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, ApiFailure> {
+async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, KubeError> {
     let live = dereference::dereference(object, ctx).await?;
     if api::is_deleted(object) {
-        let waits = revoke::deleted(object, &live, ctx).await?;
-        return Ok(waits.map_or(Outcome::Gone, |verdict| outcome(verdict, status_of(object))));
+        let waiting = revoke::deleted(object, &live, ctx).await?;
+        return Ok(waiting.map_or(Outcome::Deleted, |health| outcome(health, status_of(object))));
     }
     let mut status = status_of(object);
-    let verdict = match validate::validate(object, &live) {
-        Ok(wanted) => {
+    let health = match validate::validate(object, &live) {
+        Ok(desired) => {
             finalizer::set(&ctx.client, object, true).await?;
-            status.principal = Some(wanted.principal.to_string());
-            let (verdict, held) = apply::apply(object, &wanted, &live, ctx).await?;
-            if let Some(held) = held {
+            status.principal = Some(desired.principal.to_string());
+            let (health, credential) = apply::apply(object, &desired, &live, ctx).await?;
+            if let Some(credential) = credential {
                 status.binding = Some(LocalRef::new(object.name_any()));
-                status.issued_at = Some(held.issued_at.to_string());
-                status.previous_valid_until = held.overlap_end().map(|end| end.to_string());
+                status.issued_at = Some(credential.issued_at.to_string());
+                status.previous_valid_until = credential.overlap_end().map(|end| end.to_string());
             }
-            verdict
+            health
         }
-        Err(Refusal::Other(verdict)) => verdict,
-        Err(Refusal::NotGranted(verdict)) => {
-            let waits = revoke::withdrawn(object, &live, ctx).await?;
-            if waits.is_none() {
+        Err(ValidationError::Other(health)) => health,
+        Err(ValidationError::NotGranted(health)) => {
+            let waiting = revoke::withdrawn(object, &live, ctx).await?;
+            if waiting.is_none() {
                 status = UserStatus::default();
             }
-            waits.unwrap_or(verdict)
+            waiting.unwrap_or(health)
         }
     };
     let before = status_of(object).conditions;
-    Ok(outcome(conditions::keep_ready(&before, object.metadata.generation, verdict), status))
+    Ok(outcome(conditions::keep_ready(&before, object.metadata.generation, health), status))
 }
 
 fn status_of(object: &User) -> UserStatus {
     object.status.clone().unwrap_or_default()
 }
 
-fn outcome(verdict: Verdict, status: UserStatus) -> Outcome<UserStatus> {
-    let mut again = match &verdict {
-        Verdict::Ready(..) => backoff::jitter(RESYNC, 0.8..1.2),
-        Verdict::Working(Reason::Applying | Reason::Deleting, _) => APPLYING,
-        Verdict::Working(..) => POLL,
-        Verdict::Stalled(..) => STALLED,
+fn outcome(health: Health, status: UserStatus) -> Outcome<UserStatus> {
+    let mut requeue = match &health {
+        Health::Ready(..) => backoff::jitter(RESYNC_INTERVAL, 0.8..1.2),
+        Health::Reconciling(Reason::Applying | Reason::Deleting, _) => APPLYING_INTERVAL,
+        Health::Reconciling(..) => POLL_INTERVAL,
+        Health::Stalled(..) => STALLED_INTERVAL,
     };
     let end = status.previous_valid_until.as_deref().and_then(|end| end.parse::<Timestamp>().ok());
     if let Some(Ok(left)) = end.map(|end| Duration::try_from(end.duration_since(Timestamp::now())))
     {
-        again = again.min(left + APPLYING);
+        requeue = requeue.min(left + APPLYING_INTERVAL);
     }
-    Outcome::Found { verdict, status, again: Some(again) }
+    Outcome::Reconciled { health, status, requeue: Some(requeue) }
 }

@@ -15,7 +15,7 @@ use security::acl::{Acl, AclFilter, Operation, Permission, ResourceType};
 
 use super::brokers::Brokers;
 use super::{revoke, validate};
-use crate::clients::kafka::{KafkaFailure, within};
+use crate::clients::kafka::{KafkaError, with_timeout};
 use crate::kubernetes::api;
 use crate::reconciler::context::Context;
 
@@ -29,13 +29,13 @@ pub(super) fn marker(principal: &Principal) -> Acl {
 }
 
 /// Removes the passwords, ACLs and quotas of marked principals that have no User.
-pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(), KafkaFailure> {
+pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(), KafkaError> {
     let home = cluster.namespace().unwrap_or_default();
     let address = ctx.kafka.prepare(&ctx.client, &home, &cluster.name_any()).await?;
     let mut markers = AclFilter::exactly(&marker(&Principal::anonymous()));
     markers.principal = None;
     // List principals before Users, so that a missing User is known to be deleted.
-    let markers = within(ctx.kafka.admin(&address).describe_acls(&markers)).await?;
+    let markers = with_timeout(ctx.kafka.admin(&address).describe_acls(&markers)).await?;
     let mut marked = BTreeMap::<_, Vec<_>>::new();
     for Acl { principal, .. } in &markers {
         let (namespace, name) =
@@ -48,15 +48,15 @@ pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(
             if !ctx.config.watches(namespace) {
                 continue;
             }
-            api::each::<User>(&ctx.client, namespace, |user| {
+            api::for_each::<User>(&ctx.client, namespace, |user| {
                 users.extend(refers_to(user, cluster).then(|| user.name_any()));
             })
             .await?;
         }
         for (name, principal) in principals {
             if !users.contains(name) {
-                ctx.may_act(&home).await?.map_err(KafkaFailure::Later)?;
-                revoke::empty(&Brokers::of(ctx, cluster, principal).await?).await?;
+                ctx.may_act(&home).await?.map_err(KafkaError::Retriable)?;
+                revoke::remove_principal(&Brokers::of(ctx, cluster, principal).await?).await?;
                 tracing::info!(address, %principal, "revoked a principal whose User is gone");
             }
         }

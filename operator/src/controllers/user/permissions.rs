@@ -11,7 +11,7 @@ use crds::user::{Acl, AclPermission, AclResource, PatternType};
 use security::Principal;
 use security::acl::{self as kafka, CLUSTER, Operation, Permission, ResourceType, WILDCARD};
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 
 /// Longest name in an entry of `spec.acls`.
 const MAX_NAME_BYTES: usize = 249;
@@ -20,9 +20,9 @@ const MAX_ENCODED_BYTES: usize = 1200;
 
 /// Operations that are allowed on resources. A `*` at the end of a name makes it a prefix.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Rights(BTreeSet<(AclResourceType, String, AclOperation)>);
+pub(crate) struct Permissions(BTreeSet<(AclResourceType, String, AclOperation)>);
 
-impl Rights {
+impl Permissions {
     /// Returns the base permissions of workers, whose REST API reads its callers' ACLs.
     pub(crate) fn of_workers() -> Self {
         Self([(AclResourceType::Cluster, CLUSTER.to_owned(), AclOperation::Describe)].into())
@@ -58,7 +58,7 @@ impl Rights {
     }
 
     /// Returns the intersection with `other`.
-    pub(crate) fn within(&self, other: &Self) -> Self {
+    pub(crate) fn intersection(&self, other: &Self) -> Self {
         Self(&self.0 & &other.0)
     }
 
@@ -81,25 +81,25 @@ impl Rights {
 
     /// The reverse of [`Self::entries`].
     pub(crate) fn of_entries(entries: &[Acl]) -> Self {
-        let mut rights = Self::default();
+        let mut permissions = Self::default();
         for Acl { resource, operations, permission, .. } in entries {
             let end = if resource.pattern_type == PatternType::Prefix { "*" } else { "" };
             if let (Some(name), AclPermission::Allow) = (&resource.name, permission) {
-                rights.allow(resource.type_, &format!("{name}{end}"), operations);
+                permissions.allow(resource.type_, &format!("{name}{end}"), operations);
             }
         }
-        rights
+        permissions
     }
 }
 
 /// All ACLs that a spec gives its principal. Brokers derive `Describe` from `Read` and `Write`.
 ///
-/// An invalid entry yields a verdict. It allows nothing, or denies all names on all hosts.
+/// An invalid entry yields a health status. It allows nothing, or denies all names on all hosts.
 pub(super) fn of_spec(
     spec: &UserSpec,
     principal: &Principal,
-) -> (BTreeSet<kafka::Acl>, Option<Verdict>) {
-    let mut short = Rights::default();
+) -> (BTreeSet<kafka::Acl>, Option<Health>) {
+    let mut short = Permissions::default();
     spec.reads.iter().for_each(|topic| short.allow(Topic, topic, &[Read]));
     spec.writes.iter().for_each(|topic| short.allow(Topic, topic, &[Write]));
     spec.group.iter().for_each(|group| short.allow(Group, group, &[Read]));
@@ -107,9 +107,9 @@ pub(super) fn of_spec(
     let (mut acls, mut problem) = (BTreeSet::new(), None);
     for (index, entry) in spec.acls.iter().chain(&short.entries()).enumerate() {
         let mut rule = rule(entry, principal);
-        if let Some(defect) = defect(entry) {
-            let text = format!("spec.acls[{index}]{defect}");
-            problem.get_or_insert(Verdict::stalled(Reason::InvalidSpec, text));
+        if let Some(invalid_reason) = invalid_reason(entry) {
+            let text = format!("spec.acls[{index}]{invalid_reason}");
+            problem.get_or_insert(Health::stalled(Reason::InvalidSpec, text));
             if entry.permission == AclPermission::Allow {
                 continue;
             }
@@ -126,7 +126,7 @@ pub(super) fn of_spec(
 }
 
 /// Describes why an entry is invalid, as a continuation of its path.
-fn defect(entry: &Acl) -> Option<&'static str> {
+fn invalid_reason(entry: &Acl) -> Option<&'static str> {
     let AclResource { name, type_, .. } = &entry.resource;
     if name.is_none() && *type_ != AclResourceType::Cluster {
         Some(".resource has no name: write one, or * for all")

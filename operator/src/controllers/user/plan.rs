@@ -10,7 +10,7 @@ use super::password::{Password, Previous};
 
 /// Desired state of a principal. Empty by default.
 #[derive(Default)]
-pub(super) struct Account<'a> {
+pub(super) struct PrincipalState<'a> {
     pub(super) acls: BTreeSet<Acl>,
     pub(super) quotas: BTreeMap<String, f64>,
     pub(super) password: Option<(Hash, &'a Password)>,
@@ -18,7 +18,7 @@ pub(super) struct Account<'a> {
 
 /// Observed state of a principal.
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct Observed {
     /// ACLs reported by each reachable broker.
     pub(super) acls: Vec<BTreeSet<Acl>>,
     pub(super) quotas: BTreeMap<String, f64>,
@@ -26,10 +26,10 @@ pub(super) struct Seen {
     /// Whether at least one broker accepts the newest password and none rejects it.
     pub(super) accepts_password: bool,
     /// An unreachable broker and its error.
-    pub(super) silent: Option<String>,
+    pub(super) unreachable: Option<String>,
 }
 
-impl Seen {
+impl Observed {
     pub(super) fn has(&self, slot: Slot) -> bool {
         self.credentials.iter().any(|(known, _)| *known == slot)
     }
@@ -64,68 +64,81 @@ pub(super) fn quotas(spec: Option<&Quotas>) -> BTreeMap<String, f64> {
 }
 
 /// A broker that accepts a new password has the ACLs and quotas too, as they come before it.
-pub(super) fn plan<'a>(wanted: &Account<'a>, seen: &Seen) -> Vec<Change<'a>> {
+pub(super) fn plan<'a>(desired: &PrincipalState<'a>, observed: &Observed) -> Vec<Change<'a>> {
     // An allow rule must never exist without the deny rule that limits it.
-    let create = [Permission::Deny, Permission::Allow].map(|of| create_acls(wanted, seen, of));
-    let delete = [Permission::Allow, Permission::Deny].map(|of| delete_acls(wanted, seen, of));
-    let changes = create.into_iter().flatten().chain(set_quotas(wanted, seen));
-    changes.chain(passwords(wanted.password, seen)).chain(delete.into_iter().flatten()).collect()
+    let create = [Permission::Deny, Permission::Allow].map(|of| create_acls(desired, observed, of));
+    let delete = [Permission::Allow, Permission::Deny].map(|of| delete_acls(desired, observed, of));
+    let changes = create.into_iter().flatten().chain(set_quotas(desired, observed));
+    changes
+        .chain(passwords(desired.password, observed))
+        .chain(delete.into_iter().flatten())
+        .collect()
 }
 
 /// Returns the changes to make after the brokers have rejected one. Otherwise a User could keep
 /// withdrawn permissions, or accumulate ACLs, by asking for something invalid.
 pub(super) fn restrictions<'a>(
-    wanted: &Account<'a>,
-    seen: &Seen,
+    desired: &PrincipalState<'a>,
+    observed: &Observed,
     rejected: &Change<'_>,
 ) -> Vec<Change<'a>> {
     let is_deny = |acl: &Acl| acl.permission == Permission::Deny;
     let has_deny_rules = !matches!(rejected, Change::CreateAcls(acls) if acls.iter().any(is_deny));
     let changes = [
-        delete_acls(wanted, seen, Permission::Allow),
-        delete_acls(wanted, seen, Permission::Deny).filter(|_| has_deny_rules),
-        set_quotas(wanted, seen),
+        delete_acls(desired, observed, Permission::Allow),
+        delete_acls(desired, observed, Permission::Deny).filter(|_| has_deny_rules),
+        set_quotas(desired, observed),
     ];
     changes.into_iter().flatten().collect()
 }
 
-fn create_acls<'a>(wanted: &Account<'a>, seen: &Seen, of: Permission) -> Option<Change<'a>> {
-    let is_missing =
-        |acl: &&Acl| acl.permission == of && seen.acls.iter().any(|known| !known.contains(*acl));
-    let missing: Vec<_> = wanted.acls.iter().filter(is_missing).cloned().collect();
+fn create_acls<'a>(
+    desired: &PrincipalState<'a>,
+    observed: &Observed,
+    of: Permission,
+) -> Option<Change<'a>> {
+    let is_missing = |acl: &&Acl| {
+        acl.permission == of && observed.acls.iter().any(|known| !known.contains(*acl))
+    };
+    let missing: Vec<_> = desired.acls.iter().filter(is_missing).cloned().collect();
     (!missing.is_empty()).then_some(Change::CreateAcls(missing))
 }
 
-fn delete_acls<'a>(wanted: &Account<'a>, seen: &Seen, of: Permission) -> Option<Change<'a>> {
-    let is_extra = |acl: &&Acl| acl.permission == of && !wanted.acls.contains(*acl);
-    let extra: BTreeSet<_> = seen.acls.iter().flatten().filter(is_extra).cloned().collect();
+fn delete_acls<'a>(
+    desired: &PrincipalState<'a>,
+    observed: &Observed,
+    of: Permission,
+) -> Option<Change<'a>> {
+    let is_extra = |acl: &&Acl| acl.permission == of && !desired.acls.contains(*acl);
+    let extra: BTreeSet<_> = observed.acls.iter().flatten().filter(is_extra).cloned().collect();
     (!extra.is_empty()).then(|| Change::DeleteAcls(extra.into_iter().collect()))
 }
 
-fn set_quotas<'a>(wanted: &Account<'a>, seen: &Seen) -> Option<Change<'a>> {
-    let keys = wanted.quotas.keys().chain(seen.quotas.keys());
-    let values = keys.map(|key| (key.clone(), wanted.quotas.get(key).copied()));
-    (wanted.quotas != seen.quotas).then(|| Change::SetQuotas(values.collect()))
+fn set_quotas<'a>(desired: &PrincipalState<'a>, observed: &Observed) -> Option<Change<'a>> {
+    let keys = desired.quotas.keys().chain(observed.quotas.keys());
+    let values = keys.map(|key| (key.clone(), desired.quotas.get(key).copied()));
+    (desired.quotas != observed.quotas).then(|| Change::SetQuotas(values.collect()))
 }
 
-fn passwords<'a>(wanted: Option<(Hash, &'a Password)>, seen: &Seen) -> Vec<Change<'a>> {
+fn passwords<'a>(desired: Option<(Hash, &'a Password)>, observed: &Observed) -> Vec<Change<'a>> {
     let (mut changes, mut kept) = (Vec::new(), Vec::new());
-    if let Some((hash, password)) = wanted {
+    if let Some((hash, password)) = desired {
         kept.push((Slot::Newest, hash));
         if password.previous() != Previous::Nothing {
             kept.push((Slot::Previous, hash));
         }
         // A login does not reveal which credential matched, so set the current one before deleting
         // the previous one.
-        let loses_previous = password.previous() == Previous::Nothing && seen.has(Slot::Previous);
-        if !seen.accepts_password || loses_previous {
+        let loses_previous =
+            password.previous() == Previous::Nothing && observed.has(Slot::Previous);
+        if !observed.accepts_password || loses_previous {
             if let Previous::This(previous) = password.previous() {
                 changes.push(Change::SetPassword(Slot::Previous, hash, previous));
             }
             changes.push(Change::SetPassword(Slot::Newest, hash, password.newest()));
         }
     }
-    let extra = seen.credentials.iter().filter(|credential| !kept.contains(credential));
+    let extra = observed.credentials.iter().filter(|credential| !kept.contains(credential));
     changes.extend(extra.map(|(slot, hash)| Change::DeletePassword(*slot, *hash)));
     changes
 }

@@ -7,11 +7,11 @@ use kube::ResourceExt as _;
 
 use super::brokers::Brokers;
 use super::dereference::Live;
-use super::plan::{self, Account};
+use super::plan::{self, PrincipalState};
 use super::{secret, validate, worker};
-use crate::clients::kafka::KafkaFailure;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::kafka::KafkaError;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::finalizer;
 use crate::reconciler::context::Context;
 
@@ -20,9 +20,9 @@ pub(super) async fn deleted(
     object: &User,
     live: &Live,
     ctx: &Context,
-) -> Result<Option<Verdict>, ApiFailure> {
-    if finalizer::has(object) && worker::is_still_needed(object, ctx).await? {
-        return Ok(Some(waits("its workers stop first, and commit their offsets")));
+) -> Result<Option<Health>, KubeError> {
+    if finalizer::has(object) && worker::is_in_use(object, ctx).await? {
+        return Ok(Some(waiting("its workers stop first, and commit their offsets")));
     }
     withdrawn(object, live, ctx).await
 }
@@ -32,7 +32,7 @@ pub(super) async fn withdrawn(
     object: &User,
     live: &Live,
     ctx: &Context,
-) -> Result<Option<Verdict>, ApiFailure> {
+) -> Result<Option<Health>, KubeError> {
     if !finalizer::has(object) {
         return Ok(None);
     }
@@ -44,14 +44,14 @@ pub(super) async fn withdrawn(
     if cluster.is_some_and(|cluster| {
         cluster.spec.hibernate && cluster.status.as_ref().is_none_or(|it| it.ready_replicas == 0)
     }) {
-        return Ok(Some(waits("the cluster is hibernated")));
+        return Ok(Some(waiting("the cluster is hibernated")));
     }
     let mut external = live.remote.as_ref();
     if let Some(found) = external
-        && let Some(Err(why)) = &found.remote
+        && let Some(Err(cause)) = &found.remote
     {
         if !found.deleting {
-            return Ok(Some(waits(why.message())));
+            return Ok(Some(waiting(cause.message())));
         }
         // The credentials are gone permanently, as when the namespace is deleted.
         let (namespace, name) = (object.namespace(), object.name_any());
@@ -63,24 +63,29 @@ pub(super) async fn withdrawn(
         external = None;
     }
     if cluster.is_some() || external.is_some() {
-        if let Err(why) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
-            return Ok(Some(waits(&why)));
+        if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+            return Ok(Some(waiting(&cause)));
         }
         let principal = validate::principal(object);
-        let emptied = async {
+        let removed = async {
             match (cluster, external) {
-                (Some(cluster), _) => empty(&Brokers::of(ctx, cluster, &principal).await?).await,
-                (_, Some(found)) => empty(&Brokers::at(ctx, &found.address, &principal)).await,
+                (Some(cluster), _) => {
+                    remove_principal(&Brokers::of(ctx, cluster, &principal).await?).await
+                }
+                (_, Some(found)) => {
+                    remove_principal(&Brokers::at(ctx, &found.address, &principal)).await
+                }
                 (None, None) => Ok(true),
             }
         };
-        match emptied.await {
+        match removed.await {
             Ok(true) => {}
-            Ok(false) => return Ok(Some(waits("waiting for all brokers to forget the user"))),
-            Err(failure) => return Ok(Some(waits(&failure.to_string()))),
+            Ok(false) => return Ok(Some(waiting("waiting for all brokers to forget the user"))),
+            Err(failure) => return Ok(Some(waiting(&failure.to_string()))),
         }
     }
-    let own = live.secret.as_ref().filter(|found| secret::refusal(object, found).is_none());
+    let own =
+        live.secret.as_ref().filter(|found| secret::ownership_conflict(object, found).is_none());
     if let Some(own) = own {
         api::delete(&ctx.client, own).await?;
     }
@@ -89,14 +94,14 @@ pub(super) async fn withdrawn(
 }
 
 /// Returns whether the principal was already fully removed.
-pub(super) async fn empty(brokers: &Brokers<'_>) -> Result<bool, KafkaFailure> {
-    let changes = plan::plan(&Account::default(), &brokers.look(None).await?);
+pub(super) async fn remove_principal(brokers: &Brokers<'_>) -> Result<bool, KafkaError> {
+    let changes = plan::plan(&PrincipalState::default(), &brokers.observe(None).await?);
     for change in &changes {
         brokers.change(change, &[]).await?;
     }
     Ok(changes.is_empty())
 }
 
-fn waits(why: &str) -> Verdict {
-    Verdict::working(Reason::Deleting, format!("revoking its password and ACLs: {why}"))
+fn waiting(cause: &str) -> Health {
+    Health::reconciling(Reason::Deleting, format!("revoking its password and ACLs: {cause}"))
 }

@@ -8,12 +8,12 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::credential::{Held, Proof};
+use super::credential::{Credential, CredentialKind};
 use super::dereference::cluster_namespace;
 use super::files;
 use super::password::Password;
-use super::validate::Wanted;
-use crate::kubernetes::conditions::Verdict;
+use super::validate::Desired;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::MANAGED_BY;
 use crate::kubernetes::ownership::Owner;
 use crate::pki::authority::{CERTIFICATE_KEY, Issued, PRIVATE_KEY, holder_labels, secret_text};
@@ -31,9 +31,9 @@ pub(super) fn text(secret: &Secret, key: &str) -> Option<String> {
     secret_text(secret, key).map(str::to_owned)
 }
 
-/// Returns a verdict if the User does not own the Secret with its name.
-pub(super) fn refusal(object: &User, secret: &Secret) -> Option<Verdict> {
-    owner(object).check(secret).err().map(|conflict| conflict.verdict())
+/// Returns a health status if the User does not own the Secret with its name.
+pub(super) fn ownership_conflict(object: &User, secret: &Secret) -> Option<Health> {
+    owner(object).check(secret).err().map(|conflict| conflict.health())
 }
 
 fn owner(object: &User) -> Owner {
@@ -44,35 +44,35 @@ fn owner(object: &User) -> Owner {
 
 /// Returns the password of a `passwordSecret` that consents to being copied. One that the User's
 /// Secret already contains needs no consent, so Users from older releases stay ready.
-pub(super) fn given_password(source: &Secret, own: Option<&Secret>) -> Option<String> {
+pub(super) fn provided_password(source: &Secret, own: Option<&Secret>) -> Option<String> {
     let consents = source.labels().get(PASSWORD_SOURCE).is_some_and(|value| value == "true");
     let current = own.and_then(|own| secret_text(own, PASSWORD));
     text(source, PASSWORD).filter(|password| consents || current == Some(password))
 }
 
 /// Returns `None` if the password or key has been removed.
-pub(super) fn read(secret: &Secret) -> Option<Held> {
+pub(super) fn read(secret: &Secret) -> Option<Credential> {
     let annotations = secret.annotations();
     let time = |key: &str| annotations.get(key)?.parse::<Timestamp>().ok();
-    let proof = match text(secret, PASSWORD).filter(|password| !password.is_empty()) {
+    let kind = match text(secret, PASSWORD).filter(|password| !password.is_empty()) {
         Some(current) => {
             let next = text(secret, NEXT_PASSWORD);
-            Proof::Password(Password { current, next, overlap_end: time(OVERLAP_END) })
+            CredentialKind::Password(Password { current, next, overlap_end: time(OVERLAP_END) })
         }
-        None => Proof::Certificate(Issued {
+        None => CredentialKind::Certificate(Issued {
             certificate_pem: text(secret, CERTIFICATE_KEY)?,
             key_pem: text(secret, PRIVATE_KEY)?,
         }),
     };
     let issued_at = time(ISSUED_AT).unwrap_or(Timestamp::UNIX_EPOCH);
-    Some(Held { proof, issued_at, rotated_for: annotations.get(ROTATED_FOR).cloned() })
+    Some(Credential { kind, issued_at, rotated_for: annotations.get(ROTATED_FOR).cloned() })
 }
 
 /// Builds the desired Secret, preserving third-party labels and annotations.
 pub(super) fn build(
     object: &User,
-    wanted: &Wanted<'_>,
-    held: &Held,
+    desired: &Desired<'_>,
+    credential: &Credential,
     bootstrap: &str,
     before: Option<&Secret>,
 ) -> Secret {
@@ -85,17 +85,19 @@ pub(super) fn build(
     secret.metadata = owner.adopt(&secret.metadata);
     secret.labels_mut().extend(owner.labels);
     for (key, value) in [
-        (ISSUED_AT, Some(held.issued_at.to_string())),
-        (ROTATED_FOR, held.rotated_for.clone()),
-        (OVERLAP_END, held.overlap_end().map(|end| end.to_string())),
+        (ISSUED_AT, Some(credential.issued_at.to_string())),
+        (ROTATED_FOR, credential.rotated_for.clone()),
+        (OVERLAP_END, credential.overlap_end().map(|end| end.to_string())),
     ] {
         match value {
             Some(value) => secret.annotations_mut().insert(key.to_owned(), value),
             None => secret.annotations_mut().remove(key),
         };
     }
-    let mut data: BTreeMap<_, _> = files::of(object, wanted, &held.proof, bootstrap);
-    data.extend(held.password().and_then(|p| p.next.clone()).map(|next| (NEXT_PASSWORD, next)));
+    let mut data: BTreeMap<_, _> = files::of(object, desired, &credential.kind, bootstrap);
+    data.extend(
+        credential.password().and_then(|p| p.next.clone()).map(|next| (NEXT_PASSWORD, next)),
+    );
     let entry = |(key, value): (&str, String)| (key.to_owned(), ByteString(value.into_bytes()));
     secret.data = Some(data.into_iter().map(entry).collect());
     secret

@@ -7,8 +7,8 @@ use security::acl::{
     Acl, CONNECT_LEADER_PREFIX, Operation, PatternType, Permission, ResourceType, WILDCARD,
 };
 
-use super::plan::{self, Account};
-use crate::kubernetes::conditions::Verdict;
+use super::plan::{self, PrincipalState};
+use crate::kubernetes::conditions::Health;
 
 /// Keeps a tenant from exhausting the cluster's limit of 100,000 ACLs with a few Users.
 const MAX_ACLS_PER_USER: usize = 1000;
@@ -27,14 +27,14 @@ const STEMS: [(ResourceType, &str); 6] = [
 ];
 
 /// Reduces the account to the grant. `partitions` is the tenant's current total, and `reserved` has
-/// the groups and transactional ids of the Cluster's own workers. Returns a verdict if an ACL is
-/// entirely outside the prefix, or the tenant exceeds its limit.
+/// the groups and transactional ids of the Cluster's own workers. Returns a health status if an ACL
+/// is entirely outside the prefix, or the tenant exceeds its limit.
 pub(super) fn limit(
     tenant: &Tenant,
     (partitions, reserved): (i32, &[Acl]),
     principal: &Principal,
-    account: &mut Account<'_>,
-) -> Option<Verdict> {
+    account: &mut PrincipalState<'_>,
+) -> Option<Health> {
     let (prefix, mut problem) = (&tenant.prefix, None);
     for acl in std::mem::take(&mut account.acls) {
         let confined = confine(&acl, prefix);
@@ -84,7 +84,7 @@ pub(super) fn limit(
              add any: delete topics"
         ));
     }
-    problem.map(|text| Verdict::stalled(Reason::InvalidSpec, text))
+    problem.map(|text| Health::stalled(Reason::InvalidSpec, text))
 }
 
 /// Returns deny rules for all names of a tenant.

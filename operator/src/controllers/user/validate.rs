@@ -13,10 +13,10 @@ use security::sasl::scram::Hash;
 use super::dereference::{Live, Trust, cluster_namespace};
 use crate::clients::remote_connection::Connection;
 use crate::kubernetes::api;
-use crate::kubernetes::conditions::{self, Verdict};
+use crate::kubernetes::conditions::{self, Health};
 use crate::pki::authority::Authority;
 use crate::reconciler::references::{
-    ClusterFound, awaited, cluster_ready, is_running, ready_reason,
+    ResolvedCluster, cluster_ready, is_running, missing_reference, ready_reason,
 };
 
 /// The listeners that every protected cluster has.
@@ -24,7 +24,7 @@ pub(crate) const SCRAM_LISTENER: &str = "scram";
 pub(super) const MTLS_LISTENER: &str = "mtls";
 
 /// A user of a protected cluster.
-pub(super) struct Wanted<'a> {
+pub(super) struct Desired<'a> {
     pub(super) principal: Principal,
     /// `None` for a user with a certificate.
     pub(super) hash: Option<Hash>,
@@ -47,10 +47,10 @@ pub(super) enum Target<'a> {
     },
 }
 
-pub(super) enum Refusal {
+pub(super) enum ValidationError {
     /// The Cluster does not allow users from this namespace. Existing access is revoked.
-    NotGranted(Verdict),
-    Other(Verdict),
+    NotGranted(Health),
+    Other(Health),
 }
 
 /// Returns the User's principal. Object and namespace names cannot contain uppercase, `*`, `:`, `#`
@@ -71,20 +71,20 @@ pub(super) fn security_of(cluster: &Cluster) -> Option<&SecurityStatus> {
     security.filter(|security| security.mode != SecurityMode::Disabled)
 }
 
-pub(super) fn validate<'a>(object: &User, live: &'a Live) -> Result<Wanted<'a>, Refusal> {
+pub(super) fn validate<'a>(object: &User, live: &'a Live) -> Result<Desired<'a>, ValidationError> {
     let hash = match object.spec.authentication.type_ {
         AuthenticationType::ScramSha512 => Some(Hash::Sha512),
         AuthenticationType::ScramSha256 => Some(Hash::Sha256),
         AuthenticationType::Tls => None,
     };
     let target = match &live.remote {
-        Some(remote) => external(object, remote).map_err(Refusal::Other)?,
+        Some(remote) => external(object, remote).map_err(ValidationError::Other)?,
         None => managed(object, live)?,
     };
-    Ok(Wanted { principal: principal(object), hash, target, trust: &live.trust })
+    Ok(Desired { principal: principal(object), hash, target, trust: &live.trust })
 }
 
-fn external<'a>(object: &User, found: &'a ClusterFound) -> Result<Target<'a>, Verdict> {
+fn external<'a>(object: &User, found: &'a ResolvedCluster) -> Result<Target<'a>, Health> {
     let name = &object.spec.cluster_ref.name;
     let remote = cluster_ready(object, Some(found), name)?.remote();
     let problem = match remote.filter(|remote| remote.tenant.is_none()).map(|it| &it.connection) {
@@ -101,32 +101,38 @@ fn external<'a>(object: &User, found: &'a ClusterFound) -> Result<Target<'a>, Ve
         }
         Some(connection) => return Ok(Target::External { connection, address: &found.address }),
     };
-    Err(Verdict::stalled(Reason::Unsupported, format!("RemoteCluster {name} {problem}")))
+    Err(Health::stalled(Reason::Unsupported, format!("RemoteCluster {name} {problem}")))
 }
 
-fn managed<'a>(object: &User, live: &'a Live) -> Result<Target<'a>, Refusal> {
+fn managed<'a>(object: &User, live: &'a Live) -> Result<Target<'a>, ValidationError> {
     let cluster = granted(object, live)?;
     let name = cluster.name_any();
-    let waits = |what: &str| {
-        Refusal::Other(Verdict::working(Reason::ClusterNotReady, format!("Cluster {name} {what}")))
+    let waiting = |what: &str| {
+        ValidationError::Other(Health::reconciling(
+            Reason::ClusterNotReady,
+            format!("Cluster {name} {what}"),
+        ))
     };
     if api::is_deleted(cluster) {
-        return Err(waits("is being deleted"));
+        return Err(waiting("is being deleted"));
     }
     let (Some(security), Some(authority)) = (security_of(cluster), &live.authority) else {
         if !stays_open(cluster) {
             let status =
                 cluster.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
             if security_of(cluster).is_some() || conditions::is_stalled(status) {
-                return Err(waits(&format!("cannot issue credentials: {}", ready_reason(status))));
+                return Err(waiting(&format!(
+                    "cannot issue credentials: {}",
+                    ready_reason(status)
+                )));
             }
-            return Err(waits("does not require authentication yet"));
+            return Err(waiting("does not require authentication yet"));
         }
         let text = format!(
             "Cluster {name} does not authenticate clients, so this User has no effect: set its \
              spec.security.mode to required"
         );
-        return Err(Refusal::Other(Verdict::stalled(Reason::Unsupported, text)));
+        return Err(ValidationError::Other(Health::stalled(Reason::Unsupported, text)));
     };
     Ok(Target::Managed { cluster, security, authority })
 }
@@ -144,26 +150,26 @@ pub(super) fn stays_open(cluster: &Cluster) -> bool {
 }
 
 /// Returns the cluster if it allows this user, without revealing its existence to other namespaces.
-fn granted<'a>(object: &User, live: &'a Live) -> Result<&'a Cluster, Refusal> {
+fn granted<'a>(object: &User, live: &'a Live) -> Result<&'a Cluster, ValidationError> {
     let (name, home) = (&object.spec.cluster_ref.name, cluster_namespace(object));
     let namespace = object.namespace().unwrap_or_default();
-    if live.is_out_of_reach {
+    if live.is_unwatched {
         let text = format!("this operator does not watch namespace {home}");
-        return Err(Refusal::Other(Verdict::stalled(Reason::Unsupported, text)));
+        return Err(ValidationError::Other(Health::stalled(Reason::Unsupported, text)));
     }
-    let missing = |text| awaited(object, Reason::ClusterNotFound, text, Timestamp::now());
+    let missing = |text| missing_reference(object, Reason::ClusterNotFound, text, Timestamp::now());
     if home == namespace {
         return live.cluster.as_ref().ok_or_else(|| {
-            Refusal::Other(missing(format!(
+            ValidationError::Other(missing(format!(
                 "there is no Cluster {name} in namespace {home}: create it or correct spec.clusterRef.name"
             )))
         });
     }
-    let verdict = missing(format!(
+    let health = missing(format!(
         "namespace {home} has no Cluster {name} with {namespace} in its spec.security.tenants or userNamespaces"
     ));
-    let Some(cluster) = &live.cluster else { return Err(Refusal::Other(verdict)) };
-    if admits(cluster, &namespace) { Ok(cluster) } else { Err(Refusal::NotGranted(verdict)) }
+    let Some(cluster) = &live.cluster else { return Err(ValidationError::Other(health)) };
+    if admits(cluster, &namespace) { Ok(cluster) } else { Err(ValidationError::NotGranted(health)) }
 }
 
 /// Returns whether the cluster accepts Users from a namespace.
@@ -173,7 +179,7 @@ pub(super) fn admits(cluster: &Cluster, namespace: &str) -> bool {
         || cluster.tenant(namespace).is_some()
 }
 
-impl Wanted<'_> {
+impl Desired<'_> {
     /// Returns the CA, which only a Cluster has.
     pub(super) fn authority(&self) -> Option<&Authority> {
         match self.target {
@@ -184,7 +190,7 @@ impl Wanted<'_> {
 
     /// Returns the address of a listener that can authenticate this user, by default the internal
     /// one.
-    pub(super) fn bootstrap(&self, listener: Option<&str>) -> Result<&str, Verdict> {
+    pub(super) fn bootstrap(&self, listener: Option<&str>) -> Result<&str, Health> {
         let (cluster, security) = match self.target {
             Target::Managed { cluster, security, .. } => (cluster, security),
             Target::External { connection, .. } => return Ok(&connection.bootstrap),
@@ -202,9 +208,9 @@ impl Wanted<'_> {
                 names.join(", ")
             );
             if is_running(cluster) {
-                Verdict::stalled(Reason::InvalidSpec, text)
+                Health::stalled(Reason::InvalidSpec, text)
             } else {
-                Verdict::working(Reason::Applying, format!("waiting for listener {name}"))
+                Health::reconciling(Reason::Applying, format!("waiting for listener {name}"))
             }
         })
     }

@@ -2,24 +2,24 @@
 
 use crds::Reason;
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Conflict;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ApiFailure {
-    #[error("failed to {doing}: {}", describe(source))]
+pub(crate) enum KubeError {
+    #[error("failed to {operation}: {}", describe(source))]
     Request {
         /// The failed operation, such as `apply StatefulSet demo-0`.
-        doing: String,
+        operation: String,
         source: Box<kube::Error>,
     },
     #[error(transparent)]
     Conflict(#[from] Conflict),
 }
 
-impl ApiFailure {
-    pub(crate) fn new(doing: impl Into<String>, source: kube::Error) -> Self {
-        Self::Request { doing: doing.into(), source: Box::new(source) }
+impl KubeError {
+    pub(crate) fn new(operation: impl Into<String>, source: kube::Error) -> Self {
+        Self::Request { operation: operation.into(), source: Box::new(source) }
     }
 
     /// Returns the HTTP status of the API server's response.
@@ -29,7 +29,7 @@ impl ApiFailure {
     }
 
     /// Returns whether the operation was rejected, so that retrying cannot help.
-    pub(crate) fn is_refusal(&self) -> bool {
+    pub(crate) fn is_rejection(&self) -> bool {
         match self {
             Self::Request { .. } => matches!(self.code(), Some(400 | 403 | 422)),
             Self::Conflict(conflict) => !conflict.is_transient(),
@@ -42,7 +42,7 @@ impl ApiFailure {
     }
 
     /// Returns whether the API server responded.
-    pub(crate) fn is_answer(&self) -> bool {
+    pub(crate) fn is_response(&self) -> bool {
         self.code().is_some() || matches!(self, Self::Conflict(_))
     }
 
@@ -50,11 +50,11 @@ impl ApiFailure {
         self.to_string()
     }
 
-    pub(crate) fn verdict(&self) -> Verdict {
+    pub(crate) fn health(&self) -> Health {
         match self {
-            Self::Conflict(conflict) => conflict.verdict(),
-            _ if self.is_refusal() => Verdict::stalled(Reason::ApiError, self.describe()),
-            _ => Verdict::working(Reason::ApiError, self.describe()),
+            Self::Conflict(conflict) => conflict.health(),
+            _ if self.is_rejection() => Health::stalled(Reason::ApiError, self.describe()),
+            _ => Health::reconciling(Reason::ApiError, self.describe()),
         }
     }
 }

@@ -17,12 +17,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-pub(crate) use self::error::ApiFailure;
+pub(crate) use self::error::KubeError;
 use crate::kubernetes::inherit;
 use crate::kubernetes::ownership::Owner;
 
 const LIST_LIMIT: u32 = 1000;
-const PAGE: u32 = 500;
+const PAGE_SIZE: u32 = 500;
 
 pub(crate) trait Namespaced:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned
@@ -42,7 +42,7 @@ pub(crate) fn is_deleted<K: Resource>(object: &K) -> bool {
 
 /// Creates or updates an object with server-side apply, preserving other managers' fields.
 /// Fails with a conflict if the existing object belongs to someone else.
-pub(crate) async fn apply<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
+pub(crate) async fn apply<K>(client: &Client, manager: &str, object: &K) -> Result<K, KubeError>
 where
     K: Namespaced + Serialize,
 {
@@ -55,7 +55,7 @@ pub(crate) async fn apply_as<K>(
     manager: &str,
     kind: &K::DynamicType,
     mut object: K,
-) -> Result<K, ApiFailure>
+) -> Result<K, KubeError>
 where
     K: Resource + Debug + Serialize + DeserializeOwned,
 {
@@ -69,7 +69,7 @@ where
         object.meta_mut().uid = object.uid().or(live.uid);
         params = params.force();
     }
-    let failed = |error| ApiFailure::new(format!("apply {} {name}", resource.kind), error);
+    let failed = |error| KubeError::new(format!("apply {} {name}", resource.kind), error);
     let request = kube::core::Request::new(K::url_path(kind, Some(&namespace)));
     let request = request.patch(&name, &params, &Patch::Apply(&object));
     client.request(request.map_err(|e| failed(kube::Error::BuildRequest(e)))?).await.map_err(failed)
@@ -80,16 +80,16 @@ pub(crate) async fn apply_each<'a, K>(
     client: &Client,
     manager: &str,
     objects: &'a [K],
-) -> Vec<(&'a K, ApiFailure)>
+) -> Vec<(&'a K, KubeError)>
 where
     K: Namespaced + Serialize,
 {
     let mut failed = Vec::new();
     for object in objects {
         let Err(failure) = apply(client, manager, object).await else { continue };
-        let is_answer = failure.is_answer();
+        let is_response = failure.is_response();
         failed.push((object, failure));
-        if !is_answer {
+        if !is_response {
             // The remaining requests would time out too.
             break;
         }
@@ -102,7 +102,7 @@ pub(crate) async fn apply_all<K>(
     client: &Client,
     manager: &str,
     objects: &[K],
-) -> Result<(), ApiFailure>
+) -> Result<(), KubeError>
 where
     K: Namespaced + Serialize,
 {
@@ -114,10 +114,10 @@ pub(crate) async fn get<K: Namespaced>(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<Option<K>, ApiFailure> {
+) -> Result<Option<K>, KubeError> {
     let api = Api::<K>::namespaced(client.clone(), namespace);
     let result = api.get_opt(name).await;
-    result.map_err(|e| ApiFailure::new(format!("read {} {name}", K::kind(&())), e))
+    result.map_err(|e| KubeError::new(format!("read {} {name}", K::kind(&())), e))
 }
 
 /// Like [`get`], but fails with a conflict if the object belongs to someone else.
@@ -126,7 +126,7 @@ pub(crate) async fn get_owned<K: Namespaced>(
     owner: &Owner,
     namespace: &str,
     name: &str,
-) -> Result<Option<K>, ApiFailure> {
+) -> Result<Option<K>, KubeError> {
     let found = get(client, namespace, name).await?;
     found.iter().try_for_each(|object| owner.check(object))?;
     Ok(found)
@@ -137,7 +137,7 @@ pub(crate) async fn metadata<K: Namespaced>(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<Option<ObjectMeta>, ApiFailure> {
+) -> Result<Option<ObjectMeta>, KubeError> {
     metadata_of(client, &ApiResource::erase::<K>(&()), namespace, name).await
 }
 
@@ -146,37 +146,37 @@ async fn metadata_of(
     resource: &ApiResource,
     namespace: &str,
     name: &str,
-) -> Result<Option<ObjectMeta>, ApiFailure> {
+) -> Result<Option<ObjectMeta>, KubeError> {
     let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, resource);
     match api.get_metadata(name).await {
         Ok(found) => Ok(Some(found.metadata)),
         Err(kube::Error::Api(e)) if e.code == 404 => Ok(None),
-        Err(e) => Err(ApiFailure::new(format!("read {} {name}", resource.kind), e)),
+        Err(e) => Err(KubeError::new(format!("read {} {name}", resource.kind), e)),
     }
 }
 
 /// Like [`get`], but tolerates objects that fail to deserialize.
-pub(crate) async fn get_any<K: Namespaced>(
+pub(crate) async fn get_dynamic<K: Namespaced>(
     client: &Client,
     namespace: &str,
     name: &str,
-) -> Result<Option<DynamicObject>, ApiFailure> {
-    let result = any::<K>(client, namespace).get_opt(name).await;
-    result.map_err(|e| ApiFailure::new(format!("read {} {name}", K::kind(&())), e))
+) -> Result<Option<DynamicObject>, KubeError> {
+    let result = dynamic_api::<K>(client, namespace).get_opt(name).await;
+    result.map_err(|e| KubeError::new(format!("read {} {name}", K::kind(&())), e))
 }
 
 /// Visits all live objects in a namespace, including those that fail to deserialize.
-pub(crate) async fn each<K: Namespaced>(
+pub(crate) async fn for_each<K: Namespaced>(
     client: &Client,
     namespace: &str,
-    mut see: impl FnMut(&DynamicObject),
-) -> Result<(), ApiFailure> {
-    let all = any::<K>(client, namespace);
-    let mut page = ListParams::default().limit(PAGE);
+    mut visit: impl FnMut(&DynamicObject),
+) -> Result<(), KubeError> {
+    let all = dynamic_api::<K>(client, namespace);
+    let mut page = ListParams::default().limit(PAGE_SIZE);
     loop {
         let list = all.list(&page).await;
-        let list = list.map_err(|e| ApiFailure::new(format!("list {}", K::plural(&())), e))?;
-        list.items.iter().for_each(&mut see);
+        let list = list.map_err(|e| KubeError::new(format!("list {}", K::plural(&())), e))?;
+        list.items.iter().for_each(&mut visit);
         match list.metadata.continue_.filter(|next| !next.is_empty()) {
             Some(next) => page = page.continue_token(&next),
             None => return Ok(()),
@@ -184,12 +184,12 @@ pub(crate) async fn each<K: Namespaced>(
     }
 }
 
-fn any<K: Namespaced>(client: &Client, namespace: &str) -> Api<DynamicObject> {
+fn dynamic_api<K: Namespaced>(client: &Client, namespace: &str) -> Api<DynamicObject> {
     Api::namespaced_with(client.clone(), namespace, &ApiResource::erase::<K>(&()))
 }
 
 /// Creates an object. Fails if it already exists.
-pub(crate) async fn create<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
+pub(crate) async fn create<K>(client: &Client, manager: &str, object: &K) -> Result<K, KubeError>
 where
     K: Namespaced + Serialize,
 {
@@ -197,11 +197,11 @@ where
     let api = Api::<K>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
     let params = PostParams { field_manager: Some(manager.to_owned()), ..PostParams::default() };
     let result = api.create(&params, &stamped(object)).await;
-    result.map_err(|e| ApiFailure::new(format!("create {} {name}", K::kind(&())), e))
+    result.map_err(|e| KubeError::new(format!("create {} {name}", K::kind(&())), e))
 }
 
 /// Updates an object. Fails if it was changed, deleted or replaced since it was read.
-pub(crate) async fn replace<K>(client: &Client, manager: &str, object: &K) -> Result<K, ApiFailure>
+pub(crate) async fn replace<K>(client: &Client, manager: &str, object: &K) -> Result<K, KubeError>
 where
     K: Namespaced + Serialize,
 {
@@ -209,7 +209,7 @@ where
     let api = Api::<K>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
     let params = PostParams { field_manager: Some(manager.to_owned()), ..PostParams::default() };
     let result = api.replace(&name, &params, &stamped(object)).await;
-    result.map_err(|e| ApiFailure::new(format!("change {} {name}", K::kind(&())), e))
+    result.map_err(|e| KubeError::new(format!("change {} {name}", K::kind(&())), e))
 }
 
 fn stamped<K: Namespaced>(object: &K) -> K {
@@ -219,20 +219,20 @@ fn stamped<K: Namespaced>(object: &K) -> K {
 }
 
 /// Deletes an object with a UID precondition. Succeeds if it is already gone.
-pub(crate) async fn delete<K: Namespaced>(client: &Client, object: &K) -> Result<(), ApiFailure> {
-    delete_if(client, object, this(object), DeleteParams::background()).await
+pub(crate) async fn delete<K: Namespaced>(client: &Client, object: &K) -> Result<(), KubeError> {
+    delete_if(client, object, uid_precondition(object), DeleteParams::background()).await
 }
 
 /// Like [`delete`], but orphans dependents, as `kubectl delete --cascade=orphan` does.
-pub(crate) async fn delete_without_dependents<K: Namespaced>(
+pub(crate) async fn delete_orphaning<K: Namespaced>(
     client: &Client,
     object: &K,
-) -> Result<(), ApiFailure> {
-    delete_if(client, object, this(object), DeleteParams::orphan()).await
+) -> Result<(), KubeError> {
+    delete_if(client, object, uid_precondition(object), DeleteParams::orphan()).await
 }
 
 /// Returns a precondition on the object's UID.
-fn this<K: Namespaced>(object: &K) -> Preconditions {
+fn uid_precondition<K: Namespaced>(object: &K) -> Preconditions {
     Preconditions { uid: object.uid(), resource_version: None }
 }
 
@@ -240,8 +240,9 @@ fn this<K: Namespaced>(object: &K) -> Preconditions {
 pub(crate) async fn delete_unchanged<K: Namespaced>(
     client: &Client,
     object: &K,
-) -> Result<(), ApiFailure> {
-    let unchanged = Preconditions { resource_version: object.resource_version(), ..this(object) };
+) -> Result<(), KubeError> {
+    let unchanged =
+        Preconditions { resource_version: object.resource_version(), ..uid_precondition(object) };
     delete_if(client, object, unchanged, DeleteParams::background()).await
 }
 
@@ -250,14 +251,14 @@ async fn delete_if<K: Namespaced>(
     object: &K,
     preconditions: Preconditions,
     params: DeleteParams,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let name = object.name_any();
     let api = Api::<K>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
     let params = DeleteParams { preconditions: Some(preconditions), ..params };
     match api.delete(&name, &params).await {
         Ok(_) => Ok(()),
         Err(kube::Error::Api(e)) if e.code == 404 => Ok(()),
-        Err(e) => Err(ApiFailure::new(format!("delete {} {name}", K::kind(&())), e)),
+        Err(e) => Err(KubeError::new(format!("delete {} {name}", K::kind(&())), e)),
     }
 }
 
@@ -266,7 +267,7 @@ pub(crate) async fn label<K: Namespaced>(
     object: &K,
     key: &str,
     value: &str,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     set_metadata(client, object, "label", json!({"labels": {key: value}})).await
 }
 
@@ -275,7 +276,7 @@ pub(crate) async fn annotate<K: Namespaced>(
     object: &K,
     key: &str,
     value: &str,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     set_metadata(client, object, "annotate", json!({"annotations": {key: value}})).await
 }
 
@@ -285,7 +286,7 @@ pub(crate) async fn set_data(
     client: &Client,
     config_map: &ConfigMap,
     changes: &BTreeMap<String, Option<String>>,
-) -> Result<Option<ConfigMap>, ApiFailure> {
+) -> Result<Option<ConfigMap>, KubeError> {
     if changes.is_empty() {
         return Ok(Some(config_map.clone()));
     }
@@ -296,7 +297,7 @@ pub(crate) async fn set_data(
     match api.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await {
         Ok(changed) => Ok(Some(changed)),
         Err(kube::Error::Api(e)) if e.code == 404 => Ok(None),
-        Err(e) => Err(ApiFailure::new(format!("change ConfigMap {name}"), e)),
+        Err(e) => Err(KubeError::new(format!("change ConfigMap {name}"), e)),
     }
 }
 
@@ -305,7 +306,7 @@ pub(crate) async fn adopt<K: Namespaced>(
     client: &Client,
     object: &K,
     owner: &Owner,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     if owner.is_referenced_by(object.meta()) {
         return Ok(());
     }
@@ -318,25 +319,25 @@ pub(crate) async fn adopt<K: Namespaced>(
 async fn set_metadata<K: Namespaced>(
     client: &Client,
     object: &K,
-    doing: &str,
+    operation: &str,
     metadata: serde_json::Value,
-) -> Result<(), ApiFailure> {
-    merge(client, object, doing, json!({"metadata": metadata})).await
+) -> Result<(), KubeError> {
+    merge_patch(client, object, operation, json!({"metadata": metadata})).await
 }
 
 /// Applies a merge patch, in which null removes a field. Ignores a deleted object.
-pub(crate) async fn merge<K: Namespaced>(
+pub(crate) async fn merge_patch<K: Namespaced>(
     client: &Client,
     object: &K,
-    doing: &str,
+    operation: &str,
     patch: serde_json::Value,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let name = object.name_any();
     let api = Api::<K>::namespaced(client.clone(), &object.namespace().unwrap_or_default());
     match api.patch(&name, &PatchParams::default(), &Patch::Merge(&patch)).await {
         Ok(_) => Ok(()),
         Err(kube::Error::Api(e)) if e.code == 404 => Ok(()),
-        Err(e) => Err(ApiFailure::new(format!("{doing} {} {name}", K::kind(&())), e)),
+        Err(e) => Err(KubeError::new(format!("{operation} {} {name}", K::kind(&())), e)),
     }
 }
 
@@ -344,13 +345,13 @@ pub(crate) async fn list<K: Namespaced>(
     client: &Client,
     namespace: &str,
     labels: &str,
-) -> Result<Vec<K>, ApiFailure> {
+) -> Result<Vec<K>, KubeError> {
     let api = Api::<K>::namespaced(client.clone(), namespace);
     let params = ListParams::default().labels(labels).limit(LIST_LIMIT);
     let result = api.list(&params).await;
     result
         .map(|l| l.items)
-        .map_err(|e| ApiFailure::new(format!("list {} with {labels}", K::kind(&())), e))
+        .map_err(|e| KubeError::new(format!("list {} with {labels}", K::kind(&())), e))
 }
 
 /// Writes an object's status using server-side apply with a dedicated field manager.
@@ -359,7 +360,7 @@ pub(crate) async fn apply_status<K, S>(
     manager: &str,
     object: &K,
     status: &S,
-) -> Result<(), ApiFailure>
+) -> Result<(), KubeError>
 where
     K: Namespaced,
     S: Serialize,
@@ -375,13 +376,13 @@ pub(crate) async fn apply_status_by_name<K, S>(
     namespace: &str,
     name: &str,
     status: &S,
-) -> Result<(), ApiFailure>
+) -> Result<(), KubeError>
 where
     K: Namespaced,
     S: Serialize,
 {
     // Use a dynamic object, since the response may fail to deserialize.
-    let api = any::<K>(client, namespace);
+    let api = dynamic_api::<K>(client, namespace);
     let patch = json!({
         "apiVersion": K::api_version(&()),
         "kind": K::kind(&()),
@@ -393,6 +394,6 @@ where
         Ok(_) => Ok(()),
         // The object was deleted concurrently.
         Err(kube::Error::Api(e)) if e.code == 404 => Ok(()),
-        Err(e) => Err(ApiFailure::new(format!("write the status of {} {name}", K::kind(&())), e)),
+        Err(e) => Err(KubeError::new(format!("write the status of {} {name}", K::kind(&())), e)),
     }
 }

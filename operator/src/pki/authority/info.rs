@@ -12,7 +12,7 @@ use super::Subject;
 
 /// The parsed fields of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Facts {
+pub(crate) struct CertificateInfo {
     pub(crate) common_name: String,
     /// Host names and IP addresses.
     pub(crate) server_names: BTreeSet<String>,
@@ -25,7 +25,7 @@ pub(crate) struct Facts {
     pub(super) is_authority: bool,
 }
 
-impl Facts {
+impl CertificateInfo {
     /// Parses the first certificate in `pem`.
     pub(crate) fn read(pem: &str) -> Option<Self> {
         with_certificate(pem, |certificate| {
@@ -54,10 +54,10 @@ impl Facts {
     }
 
     pub(super) fn is_for(&self, subject: &Subject) -> bool {
-        let spelled = |name: &String| {
+        let normalize = |name: &String| {
             name.parse::<IpAddr>().map_or_else(|_| name.clone(), |address| address.to_string())
         };
-        let names: BTreeSet<String> = subject.server_names.iter().map(spelled).collect();
+        let names: BTreeSet<String> = subject.server_names.iter().map(normalize).collect();
         self.common_name == subject.common_name && self.server_names == names
     }
 }
@@ -65,11 +65,11 @@ impl Facts {
 /// Calls a function with the first certificate in a PEM text.
 pub(super) fn with_certificate<T>(
     pem: &str,
-    look: impl FnOnce(&X509Certificate<'_>) -> Option<T>,
+    inspect: impl FnOnce(&X509Certificate<'_>) -> Option<T>,
 ) -> Option<T> {
     let (_, block) = parse_x509_pem(pem.as_bytes()).ok()?;
     let certificate = block.parse_x509().ok()?;
-    look(&certificate)
+    inspect(&certificate)
 }
 
 fn server_name(name: &GeneralName<'_>) -> Option<String> {

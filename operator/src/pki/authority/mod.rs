@@ -12,7 +12,7 @@ mod signer;
 
 use k8s_openapi::jiff::Timestamp;
 
-pub(crate) use self::info::Facts;
+pub(crate) use self::info::CertificateInfo;
 pub(crate) use self::rotation::{Progress, Requests};
 pub(crate) use self::secret::{secret_name, secret_text};
 pub(crate) use self::signer::{IssueError, Signer};
@@ -58,9 +58,9 @@ pub(crate) struct Authority {
     renewed_for: Option<String>,
     replaced_for: Option<String>,
     /// Whether the signer is user-provided, and therefore not renewed by the operator.
-    is_given: bool,
+    is_provided: bool,
     /// Whether the signer in [`Phase::Trusting`] is user-provided.
-    is_next_given: bool,
+    is_next_provided: bool,
     trusted_pem: String,
 }
 
@@ -103,13 +103,13 @@ impl Authority {
         subject: &Subject,
         now: Timestamp,
     ) -> bool {
-        let Some(facts) = Facts::read(certificate_pem) else { return false };
-        let own = self.signer.facts();
+        let Some(info) = CertificateInfo::read(certificate_pem) else { return false };
+        let own = self.signer.info();
         // Certificates cannot outlive their CA, so reissuing would not extend this one.
-        let lasts = !facts.is_due(now) || facts.not_after >= own.not_after;
-        lasts
-            && facts.not_before >= own.not_before
-            && facts.is_for(subject)
+        let is_long_lived = !info.is_due(now) || info.not_after >= own.not_after;
+        is_long_lived
+            && info.not_before >= own.not_before
+            && info.is_for(subject)
             && self.signer.has_signed(certificate_pem)
     }
 
@@ -121,14 +121,14 @@ impl Authority {
         &self.phase
     }
 
-    fn entering(self, signer: Signer, phase: Phase) -> Self {
+    fn with_phase(self, signer: Signer, phase: Phase) -> Self {
         let other = match &phase {
             Phase::Stable => "",
             Phase::Trusting(next) => next.certificate_pem(),
             Phase::Issuing(previous) => previous,
         };
         let trusted_pem = format!("{}{other}", signer.certificate_pem());
-        Self { signer, phase, trusted_pem, verified_at: None, is_next_given: false, ..self }
+        Self { signer, phase, trusted_pem, verified_at: None, is_next_provided: false, ..self }
     }
 
     /// An authority that is not being replaced.
@@ -140,8 +140,8 @@ impl Authority {
             verified_at: None,
             renewed_for: None,
             replaced_for: None,
-            is_given: false,
-            is_next_given: false,
+            is_provided: false,
+            is_next_provided: false,
         }
     }
 }

@@ -13,7 +13,7 @@ use super::{Authority, IssueError, Phase, Signer};
 pub(crate) struct Requests {
     pub(crate) cluster: String,
     /// The authority in the Secret that the spec names.
-    pub(crate) given: Option<Signer>,
+    pub(crate) provided: Option<Signer>,
     /// The values of the annotations.
     pub(crate) renew: Option<String>,
     pub(crate) replace: Option<String>,
@@ -36,8 +36,8 @@ impl Authority {
         Ok(Self {
             renewed_for: requests.renew.clone(),
             replaced_for: requests.replace.clone(),
-            is_given: requests.given.is_some(),
-            ..Self::of(wanted(requests, now)?)
+            is_provided: requests.provided.is_some(),
+            ..Self::of(desired_signer(requests, now)?)
         })
     }
 
@@ -52,9 +52,9 @@ impl Authority {
             Phase::Stable => return self.begin(requests, now),
             // The pending CA has signed nothing, so it can be discarded if the spec changed.
             Phase::Trusting(next)
-                if requests.given.as_ref() != self.is_next_given.then_some(next) =>
+                if requests.provided.as_ref() != self.is_next_provided.then_some(next) =>
             {
-                return Ok(self.clone().entering(self.signer.clone(), Phase::Stable));
+                return Ok(self.clone().with_phase(self.signer.clone(), Phase::Stable));
             }
             Phase::Trusting(next) => {
                 (next.clone(), Phase::Issuing(self.signer.certificate_pem().to_owned()))
@@ -62,12 +62,13 @@ impl Authority {
             Phase::Issuing(_) => (self.signer.clone(), Phase::Stable),
         };
         // An expired CA is unusable, so there is no reason to wait.
-        let has_ended = self.signer.facts().not_after <= now;
+        let has_expired = self.signer.info().not_after <= now;
         let is_verified = *progress == Progress::Verified;
         let is_over = self.overlap_ends(requests).is_some_and(|end| end <= now);
-        if has_ended || (is_verified && is_over) {
-            let is_given = if phase == Phase::Stable { self.is_given } else { self.is_next_given };
-            return Ok(Self { is_given, ..self.clone().entering(signer, phase) });
+        if has_expired || (is_verified && is_over) {
+            let is_provided =
+                if phase == Phase::Stable { self.is_provided } else { self.is_next_provided };
+            return Ok(Self { is_provided, ..self.clone().with_phase(signer, phase) });
         }
         // A broker restart does not reset the overlap.
         Ok(Self { verified_at: self.verified_at.or(is_verified.then_some(now)), ..self.clone() })
@@ -80,33 +81,33 @@ impl Authority {
 
     /// Renews the CA or starts a replacement, if needed.
     fn begin(&self, requests: &Requests, now: Timestamp) -> Result<Self, IssueError> {
-        let is_new = |asked: &Option<String>, done| asked.is_some() && asked != done;
-        let answered = Self {
+        let is_new = |requested: &Option<String>, done| requested.is_some() && requested != done;
+        let handled = Self {
             renewed_for: requests.renew.clone().or_else(|| self.renewed_for.clone()),
             replaced_for: requests.replace.clone().or_else(|| self.replaced_for.clone()),
             ..self.clone()
         };
-        let is_given = requests.given.is_some();
-        let is_replaced = match &requests.given {
-            Some(given) => !given.is_same_authority(&self.signer),
-            None => self.is_given || is_new(&requests.replace, &self.replaced_for),
+        let is_provided = requests.provided.is_some();
+        let is_replaced = match &requests.provided {
+            Some(provided) => !provided.is_same_authority(&self.signer),
+            None => self.is_provided || is_new(&requests.replace, &self.replaced_for),
         };
         if is_replaced {
-            let next = wanted(requests, now)?;
-            let trusting = answered.entering(self.signer.clone(), Phase::Trusting(next));
-            return Ok(Self { is_next_given: is_given, ..trusting });
+            let next = desired_signer(requests, now)?;
+            let trusting = handled.with_phase(self.signer.clone(), Phase::Trusting(next));
+            return Ok(Self { is_next_provided: is_provided, ..trusting });
         }
         let is_renewed =
-            self.signer.facts().is_due(now) || is_new(&requests.renew, &self.renewed_for);
-        let signer = match &requests.given {
-            Some(given) => given.clone(),
+            self.signer.info().is_due(now) || is_new(&requests.renew, &self.renewed_for);
+        let signer = match &requests.provided {
+            Some(provided) => provided.clone(),
             None if is_renewed => self.signer.renewed(now)?,
             None => self.signer.clone(),
         };
-        Ok(Self { is_given, ..answered.entering(signer, Phase::Stable) })
+        Ok(Self { is_provided, ..handled.with_phase(signer, Phase::Stable) })
     }
 }
 
-fn wanted(requests: &Requests, now: Timestamp) -> Result<Signer, IssueError> {
-    requests.given.clone().map_or_else(|| Signer::generate(&requests.cluster, now), Ok)
+fn desired_signer(requests: &Requests, now: Timestamp) -> Result<Signer, IssueError> {
+    requests.provided.clone().map_or_else(|| Signer::generate(&requests.cluster, now), Ok)
 }

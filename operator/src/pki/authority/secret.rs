@@ -7,8 +7,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::jiff::Timestamp;
 use kube::Client;
 
-use super::{Authority, CERTIFICATE_KEY, Facts, Phase, Signer, TRUSTED_KEY};
-use crate::kubernetes::api::{self, ApiFailure};
+use super::{Authority, CERTIFICATE_KEY, CertificateInfo, Phase, Signer, TRUSTED_KEY};
+use crate::kubernetes::api::{self, KubeError};
 
 const CERTIFICATE: &str = "authority.crt";
 const KEY: &str = "authority.key";
@@ -18,8 +18,8 @@ const PREVIOUS_CERTIFICATE: &str = "previous.crt";
 const VERIFIED_AT: &str = "verifiedAt";
 const RENEWED_FOR: &str = "renewedFor";
 const REPLACED_FOR: &str = "replacedFor";
-const GIVEN: &str = "given";
-const NEXT_GIVEN: &str = "nextGiven";
+const PROVIDED: &str = "given";
+const NEXT_PROVIDED: &str = "nextGiven";
 
 pub(crate) fn secret_name(cluster: &str) -> String {
     format!("{cluster}-authority-key")
@@ -36,7 +36,7 @@ impl Authority {
         client: &Client,
         namespace: &str,
         cluster_name: &str,
-    ) -> Result<Option<Self>, ApiFailure> {
+    ) -> Result<Option<Self>, KubeError> {
         let secret = api::get::<Secret>(client, namespace, &secret_name(cluster_name)).await?;
         Ok(secret.as_ref().and_then(Self::of_secret))
     }
@@ -55,9 +55,9 @@ impl Authority {
             verified_at: text(VERIFIED_AT).and_then(|at| at.parse().ok()),
             renewed_for: text(RENEWED_FOR).map(str::to_owned),
             replaced_for: text(REPLACED_FOR).map(str::to_owned),
-            is_given: text(GIVEN).is_some(),
-            is_next_given: text(NEXT_GIVEN).is_some(),
-            ..Self::of(signer.clone()).entering(signer, phase)
+            is_provided: text(PROVIDED).is_some(),
+            is_next_provided: text(NEXT_PROVIDED).is_some(),
+            ..Self::of(signer.clone()).with_phase(signer, phase)
         })
     }
 
@@ -66,8 +66,8 @@ impl Authority {
     pub(crate) fn matches(&self, keystore: &Secret) -> bool {
         let certificate = secret_text(keystore, CERTIFICATE_KEY).unwrap_or_default();
         let trusted = secret_text(keystore, TRUSTED_KEY).unwrap_or_default();
-        let is_usable =
-            Facts::read(certificate).is_some_and(|facts| facts.not_after > Timestamp::now());
+        let is_usable = CertificateInfo::read(certificate)
+            .is_some_and(|info| info.not_after > Timestamp::now());
         match &self.phase {
             _ if !is_usable => true,
             Phase::Issuing(previous) => trusted.contains(previous.trim()),
@@ -91,8 +91,8 @@ impl Authority {
             (VERIFIED_AT, verified_at.as_deref()),
             (RENEWED_FOR, self.renewed_for.as_deref()),
             (REPLACED_FOR, self.replaced_for.as_deref()),
-            (GIVEN, self.is_given.then_some("true")),
-            (NEXT_GIVEN, self.is_next_given.then_some("true")),
+            (PROVIDED, self.is_provided.then_some("true")),
+            (NEXT_PROVIDED, self.is_next_provided.then_some("true")),
         ];
         let entry = |(key, value): (&str, Option<&str>)| {
             Some((key.to_owned(), ByteString(value?.as_bytes().to_vec())))

@@ -8,13 +8,13 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, SerialNumber, date_time_ymd,
 };
 
-use super::info::{Facts, with_certificate};
+use super::info::{CertificateInfo, with_certificate};
 use super::{Issued, Subject, key};
 
 const AUTHORITY_LIFETIME: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);
 const CERTIFICATE_LIFETIME: SignedDuration = SignedDuration::from_hours(365 * 24);
 /// Backdating that allows for clock skew.
-const SLACK: SignedDuration = SignedDuration::from_hours(1);
+const CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(1);
 const END: &str = "-----END CERTIFICATE-----";
 
 /// An unusable CA or a failure to issue a certificate.
@@ -23,17 +23,17 @@ pub(crate) enum IssueError {
     #[error("the CA certificate is not a PEM certificate")]
     Certificate,
     #[error("the certificate may not sign others: it needs CA:TRUE and the usage keyCertSign")]
-    NoAuthority,
+    NotCa,
     #[error("the CA key is not an unencrypted RSA, P-256, P-384 or Ed25519 key in PEM")]
     Key,
     #[error("the CA key does not belong to its certificate")]
-    OtherKey,
+    KeyMismatch,
     #[error(
         "the CA's subject cannot be written as an issuer: it may have each attribute, such as OU or DC, only once"
     )]
     Subject,
     #[error("the CA certificate expired at {0}")]
-    Ended(Timestamp),
+    Expired(Timestamp),
     #[error("failed to create a certificate: {0}")]
     Signing(#[from] rcgen::Error),
 }
@@ -43,12 +43,12 @@ pub(crate) enum IssueError {
 pub(crate) struct Signer {
     certificate_pem: String,
     key_pem: String,
-    facts: Facts,
+    info: CertificateInfo,
 }
 
 impl std::fmt::Debug for Signer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Signer").field("subject", &self.facts.subject).finish_non_exhaustive()
+        f.debug_struct("Signer").field("subject", &self.info.subject).finish_non_exhaustive()
     }
 }
 
@@ -57,20 +57,20 @@ impl Signer {
     pub(crate) fn read(chain_pem: &str, key_pem: &str) -> Result<Self, IssueError> {
         let (first, _) = chain_pem.split_once(END).ok_or(IssueError::Certificate)?;
         let certificate_pem = format!("{}{END}\n", first.trim_start().replace("\r\n", "\n"));
-        let facts = Facts::read(&certificate_pem).ok_or(IssueError::Certificate)?;
-        if !facts.is_authority {
-            return Err(IssueError::NoAuthority);
+        let info = CertificateInfo::read(&certificate_pem).ok_or(IssueError::Certificate)?;
+        if !info.is_authority {
+            return Err(IssueError::NotCa);
         }
-        if key::read(key_pem).ok_or(IssueError::Key)?.public_key_raw() != facts.public_key {
-            return Err(IssueError::OtherKey);
+        if key::read(key_pem).ok_or(IssueError::Key)?.public_key_raw() != info.public_key {
+            return Err(IssueError::KeyMismatch);
         }
-        Ok(Self { certificate_pem, key_pem: key_pem.to_owned(), facts })
+        Ok(Self { certificate_pem, key_pem: key_pem.to_owned(), info })
     }
 
     /// Checks that issued certificates name this CA as their issuer.
-    pub(crate) fn tried(self) -> Result<Self, IssueError> {
+    pub(crate) fn verified(self) -> Result<Self, IssueError> {
         let subject = Subject { common_name: "trial".to_owned(), server_names: Vec::new() };
-        let issued = self.issue(&subject, self.facts.not_before)?;
+        let issued = self.issue(&subject, self.info.not_before)?;
         if self.has_signed(&issued.certificate_pem) { Ok(self) } else { Err(IssueError::Subject) }
     }
 
@@ -83,11 +83,12 @@ impl Signer {
 
     /// Renews the CA with the same name and key, so that both certificates are interchangeable.
     pub(super) fn renewed(&self, now: Timestamp) -> Result<Self, IssueError> {
-        Self::self_signed(&self.facts.common_name, &self.key()?, now)
+        Self::self_signed(&self.info.common_name, &self.key()?, now)
     }
 
     fn self_signed(name: &str, key: &KeyPair, now: Timestamp) -> Result<Self, IssueError> {
-        let mut params = params(name, &[], (later(now, -SLACK), later(now, AUTHORITY_LIFETIME)))?;
+        let mut params =
+            params(name, &[], (later(now, -CLOCK_SKEW), later(now, AUTHORITY_LIFETIME)))?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         Self::read(&params.self_signed(key)?.pem(), &key.serialize_pem())
@@ -117,11 +118,11 @@ impl Signer {
         usages: Vec<ExtendedKeyUsagePurpose>,
         now: Timestamp,
     ) -> Result<Issued, IssueError> {
-        if self.facts.not_after <= now {
-            return Err(IssueError::Ended(self.facts.not_after));
+        if self.info.not_after <= now {
+            return Err(IssueError::Expired(self.info.not_after));
         }
-        let begin = later(now, -SLACK).max(self.facts.not_before);
-        let end = later(now, CERTIFICATE_LIFETIME).min(self.facts.not_after);
+        let begin = later(now, -CLOCK_SKEW).max(self.info.not_before);
+        let end = later(now, CERTIFICATE_LIFETIME).min(self.info.not_after);
         let mut params = params(&subject.common_name, &subject.server_names, (begin, end))?;
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -136,7 +137,7 @@ impl Signer {
     pub(crate) fn has_signed(&self, certificate_pem: &str) -> bool {
         let verified = with_certificate(&self.certificate_pem, |own| {
             with_certificate(certificate_pem, |other| {
-                let is_named = other.issuer().to_string() == self.facts.subject;
+                let is_named = other.issuer().to_string() == self.info.subject;
                 other.verify_signature(Some(own.public_key())).ok().filter(|()| is_named)
             })
         });
@@ -145,15 +146,15 @@ impl Signer {
 
     /// Returns whether `other` differs only in its validity period.
     pub(super) fn is_same_authority(&self, other: &Self) -> bool {
-        self.facts.public_key == other.facts.public_key && self.facts.subject == other.facts.subject
+        self.info.public_key == other.info.public_key && self.info.subject == other.info.subject
     }
 
     pub(crate) fn certificate_pem(&self) -> &str {
         &self.certificate_pem
     }
 
-    pub(crate) fn facts(&self) -> &Facts {
-        &self.facts
+    pub(crate) fn info(&self) -> &CertificateInfo {
+        &self.info
     }
 
     pub(super) fn key_pem(&self) -> &str {
@@ -177,9 +178,9 @@ fn params(
     let mut params = CertificateParams::new(server_names)?;
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
-    let since_1970 = |at: Timestamp| Duration::from_secs(at.as_second().try_into().unwrap_or(0));
-    params.not_before = date_time_ymd(1970, 1, 1) + since_1970(begin);
-    params.not_after = date_time_ymd(1970, 1, 1) + since_1970(end);
+    let since_epoch = |at: Timestamp| Duration::from_secs(at.as_second().try_into().unwrap_or(0));
+    params.not_before = date_time_ymd(1970, 1, 1) + since_epoch(begin);
+    params.not_after = date_time_ymd(1970, 1, 1) + since_epoch(end);
     // The default serial derives from the key, so a renewed CA would repeat it.
     params.serial_number = Some(SerialNumber::from(fastrand::u64(1..)));
     params.use_authority_key_identifier_extension = true;

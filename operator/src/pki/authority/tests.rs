@@ -37,7 +37,7 @@ fn a_certificate_stays_until_it_is_due_or_its_names_or_its_authority_change() {
     assert!(!authority.is_current("nonsense", &subject(), day(0)));
     let last = authority.issue(&subject(), day(3640)).unwrap().certificate_pem;
     assert!(authority.is_current(&last, &subject(), day(3649)), "no other one would last longer");
-    assert!(matches!(authority.issue(&subject(), day(3651)), Err(IssueError::Ended(_))));
+    assert!(matches!(authority.issue(&subject(), day(3651)), Err(IssueError::Expired(_))));
 }
 
 #[test]
@@ -46,47 +46,47 @@ fn a_renewal_keeps_the_key_and_happens_once() {
     let old = first.issue(&subject(), day(0)).unwrap().certificate_pem;
     assert_eq!(step(&first, &requests(), true, 2000), first);
     assert_ne!(step(&first, &requests(), true, 2500), first);
-    let asked = Requests { renew: Some("1".into()), ..requests() };
-    let renewed = step(&first, &asked, true, 1);
+    let requested = Requests { renew: Some("1".into()), ..requests() };
+    let renewed = step(&first, &requested, true, 1);
     assert_ne!(renewed.trusted_pem(), first.trusted_pem());
     assert!(renewed.signer().has_signed(&old) && !renewed.is_current(&old, &subject(), day(1)));
     assert!(first.signer().has_signed(&renewed.issue(&subject(), day(1)).unwrap().certificate_pem));
-    assert_eq!(step(&renewed, &asked, true, 2), renewed);
+    assert_eq!(step(&renewed, &requested, true, 2), renewed);
     assert_eq!(step(&renewed, &requests(), true, 2), renewed);
 }
 
 #[test]
 fn each_phase_of_a_replacement_waits_for_verification_and_then_for_the_overlap() {
     let first = Authority::first(&requests(), day(0)).unwrap();
-    let asked = Requests { replace: Some("1".into()), ..requests() };
-    let mut now = step(&first, &asked, true, 0);
+    let requested = Requests { replace: Some("1".into()), ..requests() };
+    let mut now = step(&first, &requested, true, 0);
     let Phase::Trusting(next) = now.phase().clone() else { panic!("{now:?}") };
     for (begin, signer) in [(10, first.signer()), (20, &next)] {
         let phase = now.phase().clone();
         for (is_verified, days) in [(false, 0), (true, 1), (true, 1), (false, 5)] {
-            now = step(&now, &asked, is_verified, begin + days);
+            now = step(&now, &requested, is_verified, begin + days);
             assert_eq!((now.phase(), now.signer()), (&phase, signer));
             let trusts = |pem| now.trusted_pem().contains(pem);
             assert!(trusts(first.trusted_pem()) && trusts(next.certificate_pem()));
         }
-        now = step(&now, &asked, true, begin + 5);
+        now = step(&now, &requested, true, begin + 5);
     }
     assert_eq!((now.phase(), now.trusted_pem()), (&Phase::Stable, next.certificate_pem()));
-    assert_eq!(step(&now, &asked, true, 30), now);
+    assert_eq!(step(&now, &requested, true, 30), now);
 }
 
 #[test]
 fn provided_ca_is_tracked_and_never_renewed() {
-    let given = |signer: &Signer| Requests { given: Some(signer.clone()), ..requests() };
+    let provided = |signer: &Signer| Requests { provided: Some(signer.clone()), ..requests() };
     let theirs = Signer::generate("theirs", day(0)).unwrap();
-    let first = Authority::first(&given(&theirs), day(0)).unwrap();
-    assert_eq!(step(&first, &given(&theirs), true, 3000), first);
+    let first = Authority::first(&provided(&theirs), day(0)).unwrap();
+    assert_eq!(step(&first, &provided(&theirs), true, 3000), first);
     let renewed = theirs.renewed(day(1)).unwrap();
-    assert_eq!(step(&first, &given(&renewed), true, 1).trusted_pem(), renewed.certificate_pem());
+    assert_eq!(step(&first, &provided(&renewed), true, 1).trusted_pem(), renewed.certificate_pem());
     let other = Signer::generate("theirs", day(1)).unwrap();
-    let trusting = step(&first, &given(&other), true, 1);
-    assert_eq!(step(&trusting, &given(&other), false, 1).phase(), &Phase::Trusting(other));
-    assert_eq!(step(&trusting, &given(&theirs), false, 1), first, "a change of mind");
+    let trusting = step(&first, &provided(&other), true, 1);
+    assert_eq!(step(&trusting, &provided(&other), false, 1).phase(), &Phase::Trusting(other));
+    assert_eq!(step(&trusting, &provided(&theirs), false, 1), first, "a change of mind");
     assert!(matches!(step(&first, &requests(), true, 1).phase(), Phase::Trusting(_)));
 }
 
@@ -97,8 +97,8 @@ fn rejects_unusable_ca_with_reason() {
     let error = |certificate, key| Signer::read(certificate, key).unwrap_err();
     assert!(matches!(error("", one.key_pem()), IssueError::Certificate));
     assert!(matches!(error(one.certificate_pem(), ""), IssueError::Key));
-    assert!(matches!(error(one.certificate_pem(), other.key_pem()), IssueError::OtherKey));
-    assert!(matches!(error(&leaf.certificate_pem, &leaf.key_pem), IssueError::NoAuthority));
+    assert!(matches!(error(one.certificate_pem(), other.key_pem()), IssueError::KeyMismatch));
+    assert!(matches!(error(&leaf.certificate_pem, &leaf.key_pem), IssueError::NotCa));
     assert!(!format!("{one:?} {leaf:?}").contains("PRIVATE"));
 }
 
@@ -106,11 +106,11 @@ fn rejects_unusable_ca_with_reason() {
 fn keeps_ca_if_provided_one_is_withdrawn_before_signing() {
     let own = Authority::first(&requests(), day(0)).unwrap();
     let theirs = Signer::generate("theirs", day(0)).unwrap();
-    let given = Requests { given: Some(theirs.clone()), ..requests() };
-    let trusting = step(&own, &given, true, 1);
+    let provided = Requests { provided: Some(theirs.clone()), ..requests() };
+    let trusting = step(&own, &provided, true, 1);
     let back = step(&trusting, &requests(), false, 1);
     assert_eq!(step(&back, &requests(), true, 1), own);
-    let replaced = (1..5).fold(trusting, |now, days| step(&now, &given, true, days));
+    let replaced = (1..5).fold(trusting, |now, days| step(&now, &provided, true, days));
     assert_eq!((replaced.phase(), replaced.signer()), (&Phase::Stable, &theirs));
     assert!(matches!(step(&replaced, &requests(), true, 5).phase(), Phase::Trusting(_)));
 }
@@ -121,13 +121,13 @@ fn rejects_ca_whose_name_cannot_be_reproduced() {
         (rcgen::CertificateParams::default(), rcgen::KeyPair::generate().unwrap());
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
     params.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, "a");
-    let tried = |params: &rcgen::CertificateParams| {
+    let verified = |params: &rcgen::CertificateParams| {
         Signer::read(&params.self_signed(&key).unwrap().pem(), &key.serialize_pem())
             .unwrap()
-            .tried()
+            .verified()
     };
-    assert!(tried(&params).is_ok());
+    assert!(verified(&params).is_ok());
     // A second OU.
     params.distinguished_name.push(rcgen::DnType::CustomDnType(vec![2, 5, 4, 11]), "b");
-    assert!(matches!(tried(&params), Err(IssueError::Subject)));
+    assert!(matches!(verified(&params), Err(IssueError::Subject)));
 }

@@ -36,7 +36,7 @@ impl TopicCache {
     }
 
     /// Returns the objects that refer to a topic of a Cluster.
-    pub(crate) fn standing_for(
+    pub(crate) fn objects_for_topic(
         &self,
         namespace: &str,
         cluster: &str,
@@ -48,17 +48,17 @@ impl TopicCache {
         let of_topic = aliases.range(first..).take_while(|a| a.0 == namespace && a.1 == topic);
         names.extend(of_topic.map(|(_, _, name)| name.clone()));
         drop(aliases);
-        let is_meant = |t: &Topic| t.kafka_name() == topic && t.spec.cluster_ref.name == cluster;
+        let is_target = |t: &Topic| t.kafka_name() == topic && t.spec.cluster_ref.name == cluster;
         let found = names.iter().filter_map(|name| self.get(namespace, name));
-        found.filter(|object| object.0.as_ref().is_ok_and(is_meant)).collect()
+        found.filter(|object| object.0.as_ref().is_ok_and(is_target)).collect()
     }
 
     pub(crate) fn get(&self, namespace: &str, name: &str) -> Option<Arc<Guarded<Topic>>> {
         self.store.get(&ObjectRef::new(name).within(namespace))
     }
 
-    fn is_stored(&self, wanted: &Alias) -> bool {
-        self.get(&wanted.0, &wanted.2).and_then(|object| alias(&object)).as_ref() == Some(wanted)
+    fn is_stored(&self, desired: &Alias) -> bool {
+        self.get(&desired.0, &desired.2).and_then(|object| alias(&object)).as_ref() == Some(desired)
     }
 
     fn aliases(&self) -> MutexGuard<'_, BTreeSet<Alias>> {

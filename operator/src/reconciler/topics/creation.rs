@@ -7,49 +7,49 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use client::{ApiError, NewTopic};
 use tokio::sync::oneshot;
 
-use crate::clients::kafka::KafkaFailure;
+use crate::clients::kafka::KafkaError;
 
 /// Maximum partitions per batch. Brokers reject the whole request if it has too many.
 const MAX_PARTITIONS: i32 = 256;
 
-type Created = Result<(), KafkaFailure>;
-type Answers = Result<Vec<(String, Result<(), ApiError>)>, KafkaFailure>;
+type Created = Result<(), KafkaError>;
+type CreateResults = Result<Vec<(String, Result<(), ApiError>)>, KafkaError>;
 type Waiting = (NewTopic, oneshot::Sender<Created>);
 
 /// Pending topic creations by cluster address.
 #[derive(Debug, Default)]
-pub(crate) struct Creations(Mutex<HashMap<String, Weak<Queue>>>);
+pub(crate) struct CreationBatcher(Mutex<HashMap<String, Weak<Queue>>>);
 
 #[derive(Debug, Default)]
 struct Queue {
     waiting: Mutex<VecDeque<Waiting>>,
     /// Held while a request is in flight.
-    turn: tokio::sync::Mutex<()>,
+    in_flight: tokio::sync::Mutex<()>,
 }
 
-impl Creations {
+impl CreationBatcher {
     /// Creates a topic immediately, or in the next batch if a request is in flight.
-    pub(crate) async fn create<F: Future<Output = Answers>>(
+    pub(crate) async fn create<F: Future<Output = CreateResults>>(
         &self,
         address: &str,
         topic: NewTopic,
         send: impl Fn(Vec<NewTopic>) -> F,
     ) -> Created {
         let queue = self.queue(address);
-        let (sender, mut answer) = oneshot::channel();
+        let (sender, mut response) = oneshot::channel();
         queue.waiting.lock().unwrap_or_else(PoisonError::into_inner).push_back((topic, sender));
         loop {
-            let _turn = tokio::select! {
+            let _guard = tokio::select! {
                 biased;
-                created = &mut answer => return created.unwrap_or_else(|_| Err(unanswered())),
-                turn = queue.turn.lock() => turn,
+                created = &mut response => return created.unwrap_or_else(|_| Err(no_response())),
+                in_flight = queue.in_flight.lock() => in_flight,
             };
             let batch = queue.take();
             if !batch.is_empty() {
-                let answers = send(batch.iter().map(|(topic, _)| topic.clone()).collect()).await;
+                let responses = send(batch.iter().map(|(topic, _)| topic.clone()).collect()).await;
                 for (topic, sender) in batch {
                     // The caller may have been cancelled.
-                    sender.send(answer_for(&topic.name, &answers)).ok();
+                    sender.send(result_for(&topic.name, &responses)).ok();
                 }
             }
         }
@@ -82,14 +82,14 @@ impl Queue {
     }
 }
 
-fn answer_for(topic: &str, answers: &Answers) -> Created {
-    let answers = answers.as_ref().map_err(KafkaFailure::clone)?;
-    let (_, answer) = answers.iter().find(|(name, _)| name == topic).ok_or_else(unanswered)?;
-    answer.clone().map_err(Into::into)
+fn result_for(topic: &str, responses: &CreateResults) -> Created {
+    let responses = responses.as_ref().map_err(KafkaError::clone)?;
+    let (_, response) = responses.iter().find(|(name, _)| name == topic).ok_or_else(no_response)?;
+    response.clone().map_err(Into::into)
 }
 
-fn unanswered() -> KafkaFailure {
-    KafkaFailure::Later("the creation of the topic got no answer".to_owned())
+fn no_response() -> KafkaError {
+    KafkaError::Retriable("the creation of the topic got no answer".to_owned())
 }
 
 #[cfg(test)]
@@ -103,21 +103,21 @@ mod tests {
 
     #[tokio::test]
     async fn batches_creations_and_returns_per_topic_results() {
-        let (creations, sizes) = (Creations::default(), Mutex::new(Vec::new()));
+        let (topic_creations, sizes) = (CreationBatcher::default(), Mutex::new(Vec::new()));
         let send = |topics: Vec<NewTopic>| {
             sizes.lock().unwrap().push(topics.len());
-            let answer = |topic: NewTopic| match topic.name.as_str() {
+            let response = |topic: NewTopic| match topic.name.as_str() {
                 "bad" => (topic.name, Err(ApiError::new(ErrorCode::INVALID_CONFIG))),
                 _ => (topic.name, Ok(())),
             };
             async move {
                 tokio::task::yield_now().await;
-                Ok(topics.into_iter().map(answer).collect())
+                Ok(topics.into_iter().map(response).collect())
             }
         };
         let topics = [("a", 1), ("b", 1), ("bad", 1), ("c", 1), ("wide", 5000), ("d", 1), ("d", 1)];
         let create = |(name, partitions)| {
-            creations.create("x:1", NewTopic::new(name).with_partitions(partitions), &send)
+            topic_creations.create("x:1", NewTopic::new(name).with_partitions(partitions), &send)
         };
         let all = tokio::time::timeout(Duration::from_secs(60), join_all(topics.map(create)));
         let created: Vec<_> = all.await.unwrap().iter().map(Result::is_ok).collect();

@@ -12,12 +12,12 @@ use crds::topic::CONFIRM_DELETION;
 use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 
-use super::grace::Graces;
-use crate::kubernetes::api::{self, ApiFailure};
+use super::grace::GracePeriods;
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::finalizer;
 
 /// Maximum age of a shared list.
-pub(crate) const FRESH: Duration = Duration::from_secs(1);
+pub(crate) const MAX_AGE: Duration = Duration::from_secs(1);
 /// Maximum number of a cluster's topics that are deleted together without confirmation.
 pub(crate) const MAX_UNCONFIRMED: usize = 10;
 /// Annotation that records that a Topic was part of a mass deletion.
@@ -25,7 +25,7 @@ pub(crate) const HELD: &str = "vltava.dev/deletion-held";
 
 /// Outcome for the topic of a deleted object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum DeletionDecision {
     /// The named object takes over the topic.
     Kept(String),
     /// No successor yet. Check again after this delay.
@@ -38,21 +38,21 @@ pub(crate) enum Fate {
 /// Recent lists of Topics by namespace, read from the API server because a cache may miss a new
 /// object. Concurrent deletions share one list, as listing is expensive.
 #[derive(Debug, Default)]
-pub(crate) struct Others(Mutex<HashMap<String, Arc<tokio::sync::Mutex<Known>>>>);
+pub(crate) struct DeletionTracker(Mutex<HashMap<String, Arc<tokio::sync::Mutex<NamespaceState>>>>);
 
 /// Per-namespace state.
 #[derive(Debug, Default)]
-struct Known {
-    last: Option<Look>,
-    graces: Graces,
+struct NamespaceState {
+    last: Option<Snapshot>,
+    grace_periods: GracePeriods,
 }
 
 /// Snapshot of a namespace's Topics.
 #[derive(Debug)]
-struct Look {
+struct Snapshot {
     begun: Instant,
     /// Objects that are not being deleted, by Cluster and topic.
-    objects: HashMap<(String, String), Vec<Named>>,
+    objects: HashMap<(String, String), Vec<ObjectId>>,
     /// UIDs of all objects, including terminating ones.
     uids: HashSet<String>,
     /// Number of topics that are about to be deleted, by Cluster.
@@ -60,54 +60,64 @@ struct Look {
 }
 
 #[derive(Debug)]
-struct Named {
+struct ObjectId {
     name: String,
     uid: Option<String>,
 }
 
-impl Others {
+impl DeletionTracker {
     /// Decides whether to keep or delete the topic of a deleted object.
-    pub(crate) async fn fate(&self, client: &Client, object: &Topic) -> Result<Fate, ApiFailure> {
+    pub(crate) async fn decide(
+        &self,
+        client: &Client,
+        object: &Topic,
+    ) -> Result<DeletionDecision, KubeError> {
         let namespace = object.namespace().unwrap_or_default();
         let known = {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(all.entry(namespace.clone()).or_default())
         };
         let mut known = known.lock().await;
-        let (end, now) = (known.graces.end(object), Instant::now());
+        let (end, now) = (known.grace_periods.end(object), Instant::now());
         let is_over = end <= now;
         // A list from before the end of the grace period may miss a successor.
-        let is_new = |look: &Look| look.begun.elapsed() < FRESH && (!is_over || look.begun >= end);
-        let look = match known.last.take().filter(is_new) {
-            Some(look) => look,
+        let is_new = |snapshot: &Snapshot| {
+            snapshot.begun.elapsed() < MAX_AGE && (!is_over || snapshot.begun >= end)
+        };
+        let snapshot = match known.last.take().filter(is_new) {
+            Some(snapshot) => snapshot,
             None => {
-                let look = Look::at(client, &namespace).await?;
-                known.graces.retain(&look.uids);
-                look
+                let snapshot = Snapshot::read(client, &namespace).await?;
+                known.grace_periods.retain(&snapshot.uids);
+                snapshot
             }
         };
-        let others: Vec<String> = look.others(object).map(|other| other.name.clone()).collect();
-        let deletions = look.deletions.get(&object.spec.cluster_ref.name).copied().unwrap_or(0);
-        known.last = Some(look);
+        let others: Vec<String> = snapshot.others(object).map(|other| other.name.clone()).collect();
+        let deletions = snapshot.deletions.get(&object.spec.cluster_ref.name).copied().unwrap_or(0);
+        known.last = Some(snapshot);
         drop(known);
         for other in others {
-            if is_left(client, object, &other).await? {
-                return Ok(Fate::Kept(other));
+            if is_live(client, object, &other).await? {
+                return Ok(DeletionDecision::Kept(other));
             }
         }
         if needs_confirmation(object, deletions) {
-            return Ok(Fate::Unconfirmed);
+            return Ok(DeletionDecision::Unconfirmed);
         }
-        Ok(if is_over { Fate::Deleted } else { Fate::Undecided(end.duration_since(now)) })
+        Ok(if is_over {
+            DeletionDecision::Deleted
+        } else {
+            DeletionDecision::Undecided(end.duration_since(now))
+        })
     }
 
     #[cfg(test)]
-    pub(crate) async fn end_graces(&self) {
+    pub(crate) async fn expire_grace_periods(&self) {
         let all: Vec<_> = self.0.lock().unwrap().values().cloned().collect();
         for known in all {
             let mut known = known.lock().await;
             known.last = None;
-            known.graces.end_all();
+            known.grace_periods.end_all();
         }
     }
 }
@@ -122,32 +132,32 @@ fn needs_confirmation(object: &Topic, deletions: usize) -> bool {
 
 /// Returns whether `other` is still live. Two objects deleted together must not retain the topic
 /// for each other.
-async fn is_left(client: &Client, object: &Topic, other: &str) -> Result<bool, ApiFailure> {
+async fn is_live(client: &Client, object: &Topic, other: &str) -> Result<bool, KubeError> {
     let namespace = object.namespace().unwrap_or_default();
-    let found = api::get_any::<Topic>(client, &namespace, other).await?;
-    let look = Look::of(found.as_slice());
-    Ok(look.others(object).next().is_some())
+    let found = api::get_dynamic::<Topic>(client, &namespace, other).await?;
+    let snapshot = Snapshot::of(found.as_slice());
+    Ok(snapshot.others(object).next().is_some())
 }
 
-impl Look {
-    async fn at(client: &Client, namespace: &str) -> Result<Self, ApiFailure> {
-        let mut look = Self::of(&[]);
-        api::each::<Topic>(client, namespace, |object| look.take(object)).await?;
-        Ok(look)
+impl Snapshot {
+    async fn read(client: &Client, namespace: &str) -> Result<Self, KubeError> {
+        let mut snapshot = Self::of(&[]);
+        api::for_each::<Topic>(client, namespace, |object| snapshot.add(object)).await?;
+        Ok(snapshot)
     }
 
     fn of(objects: &[DynamicObject]) -> Self {
-        let mut look = Self {
+        let mut snapshot = Self {
             begun: Instant::now(),
             objects: HashMap::new(),
             uids: HashSet::new(),
             deletions: HashMap::new(),
         };
-        objects.iter().for_each(|object| look.take(object));
-        look
+        objects.iter().for_each(|object| snapshot.add(object));
+        snapshot
     }
 
-    fn take(&mut self, object: &DynamicObject) {
+    fn add(&mut self, object: &DynamicObject) {
         self.uids.extend(object.uid());
         let text = |path: &str| object.data.pointer(path).and_then(serde_json::Value::as_str);
         let (name, cluster) = (object.name_any(), text("/spec/clusterRef/name"));
@@ -158,12 +168,12 @@ impl Look {
             return;
         }
         let topic = text("/spec/topicName").unwrap_or(&name).to_owned();
-        let named = Named { uid: object.uid(), name };
+        let named = ObjectId { uid: object.uid(), name };
         self.objects.entry((cluster.to_owned(), topic)).or_default().push(named);
     }
 
     /// Other objects for the same topic.
-    fn others(&self, object: &Topic) -> impl Iterator<Item = &Named> {
+    fn others(&self, object: &Topic) -> impl Iterator<Item = &ObjectId> {
         let key = (object.spec.cluster_ref.name.clone(), object.kafka_name().to_owned());
         let uid = object.uid();
         self.objects.get(&key).into_iter().flatten().filter(move |other| other.uid != uid)
@@ -204,8 +214,8 @@ mod tests {
             ("other", json!({}), json!({"clusterRef": {"name": "d"}, "topicName": "lines"}), false),
             ("more", json!({}), json!({"clusterRef": {"name": "c"}}), false),
         ] {
-            let look = Look::of(&[object(name, metadata, spec)]);
-            assert_eq!(look.others(&old).count(), usize::from(keeps), "{name}");
+            let snapshot = Snapshot::of(&[object(name, metadata, spec)]);
+            assert_eq!(snapshot.others(&old).count(), usize::from(keeps), "{name}");
         }
     }
 }

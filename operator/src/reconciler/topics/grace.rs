@@ -14,17 +14,17 @@ pub(crate) const GRACE: Duration = Duration::from_secs(20);
 
 /// Time at which each deletion was first observed, by UID.
 #[derive(Debug, Default)]
-pub(crate) struct Graces(HashMap<String, Instant>);
+pub(crate) struct GracePeriods(HashMap<String, Instant>);
 
-impl Graces {
+impl GracePeriods {
     /// Returns the end of the object's grace period.
     pub(crate) fn end(&mut self, object: &Topic) -> Instant {
         let uid = object.uid().unwrap_or_default();
         *self.0.entry(uid).or_insert_with(Instant::now) + GRACE
     }
 
-    pub(crate) fn retain(&mut self, there: &HashSet<String>) {
-        self.0.retain(|uid, _| there.contains(uid));
+    pub(crate) fn retain(&mut self, existing: &HashSet<String>) {
+        self.0.retain(|uid, _| existing.contains(uid));
     }
 
     #[cfg(test)]

@@ -5,15 +5,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::OwnedMutexGuard;
 
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 /// Serializes the changes of each tenant that has a limit, so that each check sees the previous
 /// change.
 #[derive(Debug, Default)]
-pub(crate) struct PartitionLimits(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
+pub(crate) struct PartitionLocks(Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>);
 
-impl PartitionLimits {
-    pub(crate) async fn lock(&self, cluster: &ClusterFound) -> Option<OwnedMutexGuard<()>> {
+impl PartitionLocks {
+    pub(crate) async fn lock(&self, cluster: &ResolvedCluster) -> Option<OwnedMutexGuard<()>> {
         cluster.tenant()?.max_partitions?;
         let lock = {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -6,33 +6,33 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::OnceCell;
 
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::reconciler::context::Context;
-use crate::reconciler::references::ClusterFound;
+use crate::reconciler::references::ResolvedCluster;
 
 /// Number of Topics at which sharing starts.
-const MANY: usize = 200;
+const MIN_TOPICS: usize = 200;
 /// Lifetime of a shared response, counted from its arrival because the request may take longer.
-const FRESH: Duration = Duration::from_millis(500);
+const MAX_AGE: Duration = Duration::from_millis(500);
 
 /// Empty while the request is in flight.
 type Read<T> = Arc<OnceCell<(Instant, T)>>;
 
 /// In-flight and recent reads, by the namespace and name of a Cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Recent<T>(Mutex<HashMap<(String, String), Read<T>>>);
+pub(crate) struct SharedReads<T>(Mutex<HashMap<(String, String), Read<T>>>);
 
-pub(crate) type RecentClusters = Recent<Option<ClusterFound>>;
+pub(crate) type SharedClusterReads = SharedReads<Option<ResolvedCluster>>;
 
-impl<T: Clone> Recent<T> {
+impl<T: Clone> SharedReads<T> {
     pub(crate) async fn get(
         &self,
         ctx: &Context,
         namespace: &str,
         name: &str,
-        read: impl Future<Output = Result<T, ApiFailure>>,
-    ) -> Result<T, ApiFailure> {
-        if ctx.topics.store.len() < MANY {
+        read: impl Future<Output = Result<T, KubeError>>,
+    ) -> Result<T, KubeError> {
+        if ctx.topics.store.len() < MIN_TOPICS {
             return read.await;
         }
         self.share((namespace.to_owned(), name.to_owned()), read).await
@@ -43,12 +43,12 @@ impl<T: Clone> Recent<T> {
     async fn share(
         &self,
         key: (String, String),
-        read: impl Future<Output = Result<T, ApiFailure>>,
-    ) -> Result<T, ApiFailure> {
+        read: impl Future<Output = Result<T, KubeError>>,
+    ) -> Result<T, KubeError> {
         let shared = {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             all.retain(|_, read| match read.get() {
-                Some((answered, _)) => answered.elapsed() < FRESH,
+                Some((received, _)) => received.elapsed() < MAX_AGE,
                 None => Arc::strong_count(read) > 1,
             });
             Arc::clone(all.entry(key).or_default())
@@ -68,15 +68,15 @@ mod tests {
 
     #[tokio::test]
     async fn concurrent_topics_share_one_read_per_cluster() {
-        let (recent, reads) = (RecentClusters::default(), Cell::new(0));
-        let ask = |number: u32| {
+        let (recent, reads) = (SharedClusterReads::default(), Cell::new(0));
+        let query = |number: u32| {
             recent.share(("shop".to_owned(), format!("c{}", number % 2)), async {
                 reads.set(reads.get() + 1);
                 tokio::task::yield_now().await;
                 Ok(None)
             })
         };
-        let all = tokio::time::timeout(Duration::from_secs(60), join_all((0..20).map(ask)));
+        let all = tokio::time::timeout(Duration::from_secs(60), join_all((0..20).map(query)));
         assert!(all.await.unwrap().iter().all(Result::is_ok));
         assert_eq!(reads.get(), 2);
     }

@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
 use super::has_volume;
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::context::Context;
 
 /// Corrects a claim that cannot be updated, where possible. A later reconcile recreates a deleted
@@ -12,45 +12,45 @@ use crate::reconciler::context::Context;
 pub(crate) async fn correct(
     ctx: &Context,
     manager: &str,
-    there: &PersistentVolumeClaim,
-    wanted: &PersistentVolumeClaim,
-    refusal: ApiFailure,
-) -> Result<(), ApiFailure> {
-    if !refusal.is_invalid() {
-        return Err(refusal);
+    live: &PersistentVolumeClaim,
+    desired: &PersistentVolumeClaim,
+    rejection: KubeError,
+) -> Result<(), KubeError> {
+    if !rejection.is_invalid() {
+        return Err(rejection);
     }
-    match (has_volume(there), api::is_deleted(there)) {
-        (true, true) => Err(refusal),
-        (true, false) => match in_its_class(there, wanted) {
+    match (has_volume(live), api::is_deleted(live)) {
+        (true, true) => Err(rejection),
+        (true, false) => match with_existing_class(live, desired) {
             Some(claim) => api::apply(&ctx.client, manager, &claim).await.map(drop),
-            None => Err(refusal),
+            None => Err(rejection),
         },
         (false, true) => Ok(()),
-        (false, false) => recreate(ctx, there, refusal).await,
+        (false, false) => recreate(ctx, live, rejection).await,
     }
 }
 
 async fn recreate(
     ctx: &Context,
-    there: &PersistentVolumeClaim,
-    refusal: ApiFailure,
-) -> Result<(), ApiFailure> {
-    let (namespace, name) = (there.namespace().unwrap_or_default(), there.name_any());
+    live: &PersistentVolumeClaim,
+    rejection: KubeError,
+) -> Result<(), KubeError> {
+    let (namespace, name) = (live.namespace().unwrap_or_default(), live.name_any());
     if ctx.may_act(&namespace).await?.is_err() {
-        return Err(refusal);
+        return Err(rejection);
     }
     tracing::info!(namespace, claim = name, "recreating a changed claim that has no volume");
     // The precondition fails if the claim has just been bound.
-    api::delete_unchanged(&ctx.client, there).await
+    api::delete_unchanged(&ctx.client, live).await
 }
 
 /// Returns the desired claim with the existing storage class, if the classes differ.
-fn in_its_class(
-    there: &PersistentVolumeClaim,
-    wanted: &PersistentVolumeClaim,
+fn with_existing_class(
+    live: &PersistentVolumeClaim,
+    desired: &PersistentVolumeClaim,
 ) -> Option<PersistentVolumeClaim> {
     let class = |claim: &PersistentVolumeClaim| claim.spec.as_ref()?.storage_class_name.clone();
-    let mut claim = wanted.clone();
-    claim.spec.as_mut()?.storage_class_name = class(there);
-    (class(there) != class(wanted)).then_some(claim)
+    let mut claim = desired.clone();
+    claim.spec.as_mut()?.storage_class_name = class(live);
+    (class(live) != class(desired)).then_some(claim)
 }

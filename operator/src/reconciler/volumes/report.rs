@@ -4,26 +4,26 @@ use crds::{Reason, Storage};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::workload::whole_units;
 
-/// Replaces a ready verdict if an expansion has failed, and extends it for other differences.
+/// Replaces a ready status if an expansion has failed, and extends it for other differences.
 pub(crate) fn report(
     claims: &[PersistentVolumeClaim],
     storage: &Storage,
-    verdict: Verdict,
-) -> Verdict {
-    let Verdict::Ready(reason, text) = &verdict else { return verdict };
+    health: Health,
+) -> Health {
+    let Health::Ready(reason, text) = &health else { return health };
     let first = |check: &dyn Fn(&PersistentVolumeClaim) -> Option<String>| {
         let (claim, finding) = claims.iter().find_map(|claim| Some((claim, check(claim)?)))?;
         Some(format!("PersistentVolumeClaim {} {finding}", claim.name_any()))
     };
     if let Some(failure) = first(&failed_expansion) {
-        return Verdict::stalled(Reason::ApiError, failure);
+        return Health::stalled(Reason::ApiError, failure);
     }
     match first(&|claim| pending_expansion(claim).or_else(|| other_class(claim, storage))) {
-        Some(note) => Verdict::Ready(*reason, format!("{text}; {note}")),
-        None => verdict,
+        Some(note) => Health::Ready(*reason, format!("{text}; {note}")),
+        None => health,
     }
 }
 
@@ -45,7 +45,7 @@ fn pending_expansion(claim: &PersistentVolumeClaim) -> Option<String> {
 }
 
 fn other_class(claim: &PersistentVolumeClaim, storage: &Storage) -> Option<String> {
-    let wanted = storage.storage_class_name.as_ref()?;
+    let desired = storage.storage_class_name.as_ref()?;
     let class = claim.spec.as_ref()?.storage_class_name.as_ref()?;
-    (class != wanted).then(|| format!("stays in storage class {class} instead of {wanted}"))
+    (class != desired).then(|| format!("stays in storage class {class} instead of {desired}"))
 }

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
 use super::{correct, has_volume};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::children::apply_set;
 use crate::reconciler::context::Context;
 use crate::workload::{Quantities, same_quantities};
@@ -36,60 +36,60 @@ pub(crate) async fn apply(
     existing: Existing<'_>,
     claims: &[PersistentVolumeClaim],
     set: &StatefulSet,
-) -> Result<(StatefulSet, Option<ApiFailure>), ApiFailure> {
-    let mut refused = None;
-    for (wanted, failure) in api::apply_each(&ctx.client, manager, claims).await {
-        if matches!(failure, ApiFailure::Conflict(_)) {
+) -> Result<(StatefulSet, Option<KubeError>), KubeError> {
+    let mut rejected = None;
+    for (desired, failure) in api::apply_each(&ctx.client, manager, claims).await {
+        if matches!(failure, KubeError::Conflict(_)) {
             // The StatefulSet would mount the claim.
             return Err(failure);
         }
-        let result = match existing.remedy(wanted, &failure) {
+        let result = match existing.remedy(desired, &failure) {
             Remedy::Report => Err(failure),
             Remedy::Wait => Ok(()),
             Remedy::DeleteSet(set) => match delete_set(ctx, set, failure).await {
-                Ok(()) => return Ok((set.clone(), refused)),
+                Ok(()) => return Ok((set.clone(), rejected)),
                 failed => failed,
             },
-            Remedy::Correct(there) => correct(ctx, manager, there, wanted, failure).await,
+            Remedy::Correct(live) => correct(ctx, manager, live, desired, failure).await,
         };
-        refused = refused.or(result.err());
+        rejected = rejected.or(result.err());
     }
-    if let Some(going) = existing.set.filter(|set| api::is_deleted(*set)) {
+    if let Some(terminating) = existing.set.filter(|set| api::is_deleted(*set)) {
         // Applying now could recreate the StatefulSet with the old claim templates.
-        return Ok((going.clone(), refused));
+        return Ok((terminating.clone(), rejected));
     }
     // A failed volume expansion must not block pod changes, so report it afterwards.
-    Ok((apply_set(ctx, manager, set).await?, refused))
+    Ok((apply_set(ctx, manager, set).await?, rejected))
 }
 
 /// Deletes the StatefulSet but orphans its pods and claims, as a claim may have just been bound.
 async fn delete_set(
     ctx: &Context,
     set: &StatefulSet,
-    refusal: ApiFailure,
-) -> Result<(), ApiFailure> {
+    rejection: KubeError,
+) -> Result<(), KubeError> {
     let namespace = set.namespace().unwrap_or_default();
     if ctx.may_act(&namespace).await?.is_err() {
-        return Err(refusal);
+        return Err(rejection);
     }
     tracing::info!(
         namespace,
         set = set.name_any(),
         "recreating a StatefulSet without volumes, as its volume templates have changed"
     );
-    api::delete_without_dependents(&ctx.client, set).await
+    api::delete_orphaning(&ctx.client, set).await
 }
 
 impl<'a> Existing<'a> {
-    fn remedy(&self, wanted: &PersistentVolumeClaim, failure: &ApiFailure) -> Remedy<'a> {
+    fn remedy(&self, desired: &PersistentVolumeClaim, failure: &KubeError) -> Remedy<'a> {
         let mut claims = self.claims.iter();
-        let there = claims.find(|claim| claim.metadata.name == wanted.metadata.name);
-        let Some(there) = there.filter(|_| failure.is_invalid()) else { return Remedy::Report };
-        if has_volume(there) {
-            return Remedy::Correct(there);
+        let live = claims.find(|claim| claim.metadata.name == desired.metadata.name);
+        let Some(live) = live.filter(|_| failure.is_invalid()) else { return Remedy::Report };
+        if has_volume(live) {
+            return Remedy::Correct(live);
         }
-        match self.set.filter(|set| !makes(set, wanted)) {
-            None => Remedy::Correct(there),
+        match self.set.filter(|set| !template_matches(set, desired)) {
+            None => Remedy::Correct(live),
             Some(set) if api::is_deleted(set) => Remedy::Wait,
             // Pods with bound claims may be running.
             Some(_) if self.claims.iter().any(has_volume) => Remedy::Report,
@@ -99,10 +99,10 @@ impl<'a> Existing<'a> {
 }
 
 /// Returns whether the StatefulSet's template matches the desired claim.
-fn makes(set: &StatefulSet, wanted: &PersistentVolumeClaim) -> bool {
+fn template_matches(set: &StatefulSet, desired: &PersistentVolumeClaim) -> bool {
     let templates = set.spec.as_ref().and_then(|spec| spec.volume_claim_templates.as_ref());
     let mut templates = templates.into_iter().flatten();
-    templates.all(|template| same_class(template, wanted) && same_size(template, wanted))
+    templates.all(|template| same_class(template, desired) && same_size(template, desired))
 }
 
 fn same_class(a: &PersistentVolumeClaim, b: &PersistentVolumeClaim) -> bool {

@@ -31,15 +31,15 @@ pub(crate) fn candidate(pod: &Pod) -> Option<Candidate> {
 
 /// Describes an ongoing disruption of another broker, which the cluster cannot see until that
 /// broker stops.
-pub(crate) fn motion(
+pub(crate) fn disruption(
     candidate: &Candidate,
     sets: &[StatefulSet],
     pods: &[Pod],
     now: Timestamp,
 ) -> Option<String> {
-    let rolling = sets
-        .iter()
-        .find(|set| broker_id(set) != Some(candidate.id) && !api::is_deleted(*set) && rolls(set));
+    let rolling = sets.iter().find(|set| {
+        broker_id(set) != Some(candidate.id) && !api::is_deleted(*set) && is_rolling(set)
+    });
     if let Some(set) = rolling {
         return Some(format!("pod {}-0 is being replaced", set.name_any()));
     }
@@ -52,7 +52,7 @@ fn candidate_id(pod: &Pod) -> Option<i32> {
 }
 
 /// Returns whether a StatefulSet's pod is being updated.
-fn rolls(set: &StatefulSet) -> bool {
+fn is_rolling(set: &StatefulSet) -> bool {
     set.status.as_ref().is_some_and(|status| {
         status.observed_generation != set.metadata.generation
             || (!is_on_delete(set) && status.current_revision != status.update_revision)
@@ -102,7 +102,7 @@ mod tests {
     fn a_broker_waits_for_another_that_is_replaced_or_evicted() {
         let now = at("2026-01-01T00:00:20Z");
         let one = candidate(&pod(1, json!({}))).unwrap();
-        let say = |sets: &[StatefulSet], pods: &[Pod]| motion(&one, sets, pods, now);
+        let say = |sets: &[StatefulSet], pods: &[Pod]| disruption(&one, sets, pods, now);
         assert_eq!(
             say(&[set(0, 2, "a"), set(1, 1, "b")], &[]),
             None,
@@ -114,6 +114,6 @@ mod tests {
         assert_eq!(say(&[], &[pod(2, granted.clone())]).unwrap(), "pod demo-2-0 is being evicted");
         assert_eq!(say(&[], &[pod(1, granted.clone())]), None);
         let later = at("2026-01-01T00:00:40Z");
-        assert_eq!(motion(&one, &[], &[pod(2, granted)], later), None, "the grant has run out");
+        assert_eq!(disruption(&one, &[], &[pod(2, granted)], later), None, "the grant has run out");
     }
 }

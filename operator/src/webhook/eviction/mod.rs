@@ -22,4 +22,4 @@ mod handler;
 mod plan;
 mod review;
 
-pub(crate) use handler::Judge;
+pub(crate) use handler::EvictionHandler;

@@ -1,18 +1,18 @@
 //! Decides whether a broker may be evicted. A pure function from known state to the next step.
 
 use super::candidate::Candidate;
-use crate::clients::safety::{RestartAnswer, SafetyFailure};
+use crate::clients::safety::{RestartResponse, SafetyError};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Ruling {
+pub(crate) enum Decision {
     Allow,
     /// Denied for now, with the reason.
-    Refuse(String),
+    Deny(String),
 }
 
 /// The facts gathered so far.
 #[derive(Debug)]
-pub(crate) struct Known {
+pub(crate) struct EvictionState {
     pub(crate) candidate: Candidate,
     /// Whether there is a Cluster of that name which is not being deleted.
     pub(crate) managed: bool,
@@ -20,76 +20,75 @@ pub(crate) struct Known {
     /// The pod's terminating claim, which would be deleted when the pod stops.
     pub(crate) deleted_volume: Option<String>,
     /// Another broker that is being changed.
-    pub(crate) motion: Option<String>,
+    pub(crate) disruption: Option<String>,
     /// The result of the safety check.
-    pub(crate) restart: Option<Result<RestartAnswer, SafetyFailure>>,
+    pub(crate) restart: Option<Result<RestartResponse, SafetyError>>,
     /// The result of requesting a leadership transfer.
-    pub(crate) drained: Option<Result<(), SafetyFailure>>,
-    /// Whether the grant is recorded and `motion` has been rechecked.
+    pub(crate) drained: Option<Result<(), SafetyError>>,
+    /// Whether the grant is recorded and `disruption` has been rechecked.
     pub(crate) granted: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Run the safety check.
-    Ask,
+    Query,
     /// Move partition leadership off the broker.
     Drain,
     /// Record the grant, then recheck for other disruptions.
     Grant,
-    Rule(Ruling),
+    Decide(Decision),
 }
 
-pub(crate) fn next(known: &Known) -> Step {
-    if let (true, Some(claim)) = (known.managed, &known.deleted_volume) {
+pub(crate) fn next(state: &EvictionState) -> Step {
+    if let (true, Some(claim)) = (state.managed, &state.deleted_volume) {
         // This applies even if the pod is not running.
         let text = format!(
             "PersistentVolumeClaim {claim} was deleted, and all records on it would be lost with \
              the pod; see the Cluster's conditions"
         );
-        return refuse(known, &text);
+        return deny(state, &text);
     }
-    if !known.managed || !known.candidate.runs {
+    if !state.managed || !state.candidate.runs {
         // There is nothing to disturb.
-        return Step::Rule(Ruling::Allow);
+        return Step::Decide(Decision::Allow);
     }
-    if let Some(motion) = &known.motion {
-        return refuse(known, &format!("{motion}; waiting until that pod is back"));
+    if let Some(disruption) = &state.disruption {
+        return deny(state, &format!("{disruption}; waiting until that pod is back"));
     }
-    let Some(answer) = &known.restart else { return Step::Ask };
-    let answer = match answer {
-        Ok(answer) => answer,
+    let Some(response) = &state.restart else { return Step::Query };
+    let response = match response {
+        Ok(response) => response,
         Err(failure) => {
-            return refuse(
-                known,
-                &format!("the brokers do not confirm that it is safe: {failure}"),
-            );
+            return deny(state, &format!("the brokers do not confirm that it is safe: {failure}"));
         }
     };
     // Move leadership even if the eviction is denied, so that a later one is cheap.
-    if !known.dry_run && known.drained.is_none() {
+    if !state.dry_run && state.drained.is_none() {
         return Step::Drain;
     }
-    if !answer.safe {
-        return refuse(known, &obstacles(answer));
+    if !response.safe {
+        return deny(state, &obstacles(response));
     }
-    if let Some(Err(failure)) = &known.drained {
-        return refuse(known, &format!("its leaders could not be moved off: {failure}"));
+    if let Some(Err(failure)) = &state.drained {
+        return deny(state, &format!("its leaders could not be moved off: {failure}"));
     }
-    if known.dry_run || known.granted { Step::Rule(Ruling::Allow) } else { Step::Grant }
+    if state.dry_run || state.granted { Step::Decide(Decision::Allow) } else { Step::Grant }
 }
 
-fn refuse(known: &Known, why: &str) -> Step {
-    let Candidate { cluster, id, .. } = &known.candidate;
-    Step::Rule(Ruling::Refuse(format!("broker {id} of Cluster {cluster} may not stop yet: {why}")))
+fn deny(state: &EvictionState, cause: &str) -> Step {
+    let Candidate { cluster, id, .. } = &state.candidate;
+    Step::Decide(Decision::Deny(format!(
+        "broker {id} of Cluster {cluster} may not stop yet: {cause}"
+    )))
 }
 
-fn obstacles(answer: &RestartAnswer) -> String {
-    let why =
-        answer.reasons.first().map_or("the brokers report that it is not safe", |r| &r.message);
-    match answer.reasons.len() {
-        0 | 1 => why.to_owned(),
-        all => format!("{why} (and {} more)", all - 1),
+fn obstacles(response: &RestartResponse) -> String {
+    let cause =
+        response.reasons.first().map_or("the brokers report that it is not safe", |r| &r.message);
+    match response.reasons.len() {
+        0 | 1 => cause.to_owned(),
+        all => format!("{cause} (and {} more)", all - 1),
     }
 }
 
@@ -98,61 +97,61 @@ mod tests {
     use super::*;
     use crate::clients::safety::Obstacle;
 
-    fn known() -> Known {
-        Known {
+    fn state() -> EvictionState {
+        EvictionState {
             candidate: Candidate { cluster: "demo".into(), id: 1, runs: true },
             managed: true,
             deleted_volume: None,
             dry_run: false,
-            motion: None,
+            disruption: None,
             restart: None,
             drained: None,
             granted: false,
         }
     }
 
-    fn safe() -> Option<Result<RestartAnswer, SafetyFailure>> {
-        Some(Ok(RestartAnswer { safe: true, ..RestartAnswer::default() }))
+    fn safe() -> Option<Result<RestartResponse, SafetyError>> {
+        Some(Ok(RestartResponse { safe: true, ..RestartResponse::default() }))
     }
 
-    fn unsafe_now() -> Option<Result<RestartAnswer, SafetyFailure>> {
+    fn unsafe_now() -> Option<Result<RestartResponse, SafetyError>> {
         let reason = |message: &str| Obstacle { message: message.into(), ..Obstacle::default() };
         let reasons = vec![reason("t-0 would have 1 replica"), reason("t-1 too")];
-        Some(Ok(RestartAnswer { reasons, ..RestartAnswer::default() }))
+        Some(Ok(RestartResponse { reasons, ..RestartResponse::default() }))
     }
 
-    fn refusal(known: &Known) -> String {
-        match next(known) {
-            Step::Rule(Ruling::Refuse(text)) => text,
+    fn denial(state: &EvictionState) -> String {
+        match next(state) {
+            Step::Decide(Decision::Deny(text)) => text,
             other => panic!("not rejected: {other:?}"),
         }
     }
 
     #[test]
     fn allows_after_check_drain_and_grant() {
-        let mut known = known();
-        assert_eq!(next(&known), Step::Ask);
-        known.restart = safe();
-        assert_eq!(next(&known), Step::Drain);
-        known.drained = Some(Ok(()));
-        assert_eq!(next(&known), Step::Grant);
-        known.granted = true;
-        assert_eq!(next(&known), Step::Rule(Ruling::Allow));
+        let mut state = state();
+        assert_eq!(next(&state), Step::Query);
+        state.restart = safe();
+        assert_eq!(next(&state), Step::Drain);
+        state.drained = Some(Ok(()));
+        assert_eq!(next(&state), Step::Grant);
+        state.granted = true;
+        assert_eq!(next(&state), Step::Decide(Decision::Allow));
     }
 
     #[test]
     fn denies_without_response() {
-        let restart = Some(Err(SafetyFailure::Unknown("no broker is there".into())));
-        assert!(refusal(&Known { restart, ..known() }).contains("no broker is there"));
-        let drained = Some(Err(SafetyFailure::Unknown("gone".into())));
-        assert!(refusal(&Known { restart: safe(), drained, ..known() }).contains("gone"));
+        let restart = Some(Err(SafetyError::Unknown("no broker is there".into())));
+        assert!(denial(&EvictionState { restart, ..state() }).contains("no broker is there"));
+        let drained = Some(Err(SafetyError::Unknown("gone".into())));
+        assert!(denial(&EvictionState { restart: safe(), drained, ..state() }).contains("gone"));
     }
 
     #[test]
     fn an_unsafe_broker_is_drained_and_stays() {
-        let known = Known { restart: unsafe_now(), ..known() };
-        assert_eq!(next(&known), Step::Drain);
-        let text = refusal(&Known { drained: Some(Ok(())), ..known });
+        let state = EvictionState { restart: unsafe_now(), ..state() };
+        assert_eq!(next(&state), Step::Drain);
+        let text = denial(&EvictionState { drained: Some(Ok(())), ..state });
         assert_eq!(
             text,
             "broker 1 of Cluster demo may not stop yet: t-0 would have 1 replica (and 1 more)"
@@ -162,35 +161,46 @@ mod tests {
     #[test]
     fn a_dry_run_changes_nothing() {
         for restart in [safe(), unsafe_now()] {
-            let known = Known { dry_run: true, restart, ..known() };
-            assert!(matches!(next(&known), Step::Rule(_)), "{:?}", next(&known));
+            let state = EvictionState { dry_run: true, restart, ..state() };
+            assert!(matches!(next(&state), Step::Decide(_)), "{:?}", next(&state));
         }
     }
 
     #[test]
     fn concurrent_roll_revokes_grant() {
-        let motion = Some("pod demo-0-0 is being replaced".to_owned());
-        let known =
-            Known { restart: safe(), drained: Some(Ok(())), granted: true, motion, ..known() };
-        assert!(refusal(&known).contains("demo-0-0"));
+        let disruption = Some("pod demo-0-0 is being replaced".to_owned());
+        let state = EvictionState {
+            restart: safe(),
+            drained: Some(Ok(())),
+            granted: true,
+            disruption,
+            ..state()
+        };
+        assert!(denial(&state).contains("demo-0-0"));
     }
 
     #[test]
     fn denies_pod_holding_deleted_claim() {
         for runs in [true, false] {
-            let mut known = Known { deleted_volume: Some("data-demo-1".into()), ..known() };
-            known.candidate.runs = runs;
-            assert!(refusal(&known).contains("PersistentVolumeClaim data-demo-1 was deleted"));
+            let mut state = EvictionState { deleted_volume: Some("data-demo-1".into()), ..state() };
+            state.candidate.runs = runs;
+            assert!(denial(&state).contains("PersistentVolumeClaim data-demo-1 was deleted"));
             // Unmanaged pods are not protected.
-            assert_eq!(next(&Known { managed: false, ..known }), Step::Rule(Ruling::Allow));
+            assert_eq!(
+                next(&EvictionState { managed: false, ..state }),
+                Step::Decide(Decision::Allow)
+            );
         }
     }
 
     #[test]
     fn allows_stopped_or_unmanaged_pod() {
-        let mut still = known();
+        let mut still = state();
         still.candidate.runs = false;
-        assert_eq!(next(&still), Step::Rule(Ruling::Allow));
-        assert_eq!(next(&Known { managed: false, ..known() }), Step::Rule(Ruling::Allow));
+        assert_eq!(next(&still), Step::Decide(Decision::Allow));
+        assert_eq!(
+            next(&EvictionState { managed: false, ..state() }),
+            Step::Decide(Decision::Allow)
+        );
     }
 }

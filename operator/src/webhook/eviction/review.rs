@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::plan::Ruling;
+use super::plan::Decision;
 use crate::webhook::Request;
 
 /// Eviction clients retry this status, as for a PodDisruptionBudget.
@@ -18,7 +18,7 @@ pub(crate) struct Eviction {
 
 /// Parses an eviction. Returns `None` for other requests.
 pub(crate) fn eviction(request: &Request) -> Option<Eviction> {
-    if !request.is_about("", "pods", "eviction") || request.name.is_empty() {
+    if !request.targets("", "pods", "eviction") || request.name.is_empty() {
         return None;
     }
     // A dry run can be set in either place. `kubectl drain --dry-run=server` sets it in the
@@ -28,12 +28,12 @@ pub(crate) fn eviction(request: &Request) -> Option<Eviction> {
     Some(Eviction { namespace: request.namespace.clone(), pod: request.name.clone(), dry_run })
 }
 
-pub(crate) fn answer(request: &Request, ruling: &Ruling) -> Value {
-    match ruling {
-        Ruling::Allow => request.allow(&[]),
-        Ruling::Refuse(message) => {
+pub(crate) fn response(request: &Request, decision: &Decision) -> Value {
+    match decision {
+        Decision::Allow => request.allow(&[]),
+        Decision::Deny(message) => {
             let (code, reason) = TOO_MANY_REQUESTS;
-            request.refuse(code, reason, message)
+            request.deny(code, reason, message)
         }
     }
 }
@@ -83,10 +83,10 @@ mod tests {
 
     #[test]
     fn denial_is_retriable_by_drain() {
-        let refused = answer(&review(&[]), &Ruling::Refuse("not yet".into()));
-        assert_eq!(refused["response"]["uid"], "u");
-        assert_eq!(refused["response"]["status"]["code"], 429);
-        assert_eq!(refused["response"]["status"]["reason"], "TooManyRequests");
-        assert_eq!(answer(&review(&[]), &Ruling::Allow)["response"]["allowed"], true);
+        let rejected = response(&review(&[]), &Decision::Deny("not yet".into()));
+        assert_eq!(rejected["response"]["uid"], "u");
+        assert_eq!(rejected["response"]["status"]["code"], 429);
+        assert_eq!(rejected["response"]["status"]["reason"], "TooManyRequests");
+        assert_eq!(response(&review(&[]), &Decision::Allow)["response"]["allowed"], true);
     }
 }

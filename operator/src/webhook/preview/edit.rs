@@ -17,7 +17,7 @@ pub(super) struct Edit {
 
 /// Parses an edit. Returns `None` for other requests and for objects that the CRD will reject.
 pub(super) fn edit(request: &Request) -> Option<Edit> {
-    if request.operation != "UPDATE" || !request.is_about("vltava.dev", "clusters", "") {
+    if request.operation != "UPDATE" || !request.targets("vltava.dev", "clusters", "") {
         return None;
     }
     let object: Cluster = serde_json::from_value(request.object.clone()).ok()?;
@@ -73,8 +73,8 @@ mod tests {
     fn ignores_non_edits_and_invalid_objects() {
         let spec = json!({});
         assert!(edit(&request("CREATE", &spec, &spec)).is_none());
-        let odd = json!({"brokers": "three"});
-        assert!(edit(&request("UPDATE", &spec, &odd)).is_none());
+        let unexpected = json!({"brokers": "three"});
+        assert!(edit(&request("UPDATE", &spec, &unexpected)).is_none());
         assert_eq!(edit(&request("UPDATE", &spec, &spec)).unwrap().fields, [""; 0]);
     }
 }

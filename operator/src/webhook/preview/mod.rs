@@ -1,7 +1,7 @@
 //! Previews edits on apply, `kubectl apply --dry-run=server` and `vltava plan --kubernetes`.
 //!
 //! The API server sends Cluster spec edits to [`crate::webhook`]. [`edit`] parses them, and
-//! [`crate::controllers::cluster::foresee`] computes the warnings. Edits are always allowed, even
+//! [`crate::controllers::cluster::preview`] computes the warnings. Edits are always allowed, even
 //! on a timeout (`failurePolicy: Ignore`).
 
 mod edit;
@@ -23,17 +23,17 @@ pub(crate) struct Previewer {
 }
 
 impl Previewer {
-    pub(crate) async fn answer(&self, request: &Request) -> Value {
+    pub(crate) async fn handle(&self, request: &Request) -> Value {
         let Some(edit) = edit::edit(request) else { return request.allow(&[]) };
         let with = (&self.client, &self.http, &self.kafka);
-        let foreseen = cluster::foresee(
+        let preview = cluster::preview(
             with,
             &self.default_image,
             self.check_broker_config,
             &edit.object,
             &edit.fields,
         );
-        let warnings = match foreseen.await {
+        let warnings = match preview.await {
             Ok(warnings) => warnings,
             Err(failure) => {
                 tracing::warn!(cluster = request.name, %failure, "failed to preview a change");

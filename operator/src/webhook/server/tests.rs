@@ -37,7 +37,7 @@ async fn server(client: &Client) -> (WebhookServer, reqwest::Client, Arc<Metrics
 }
 
 /// Requests an eviction as the API server does.
-async fn ask(
+async fn call_webhook(
     server: &WebhookServer,
     trusted: &Material,
     body: &Value,
@@ -76,10 +76,10 @@ async fn send(
     );
     stream.write_all(head.as_bytes()).await.unwrap();
     stream.write_all(body.as_bytes()).await.unwrap();
-    let mut answer = String::new();
+    let mut response = String::new();
     // The server may close without a TLS close_notify.
-    let _ = stream.read_to_string(&mut answer).await;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+    let _ = stream.read_to_string(&mut response).await;
+    let (head, body) = response.split_once("\r\n\r\n").unwrap();
     let status = head.split(' ').nth(1).unwrap().parse().unwrap();
     Ok((status, serde_json::from_str(body).unwrap_or_default()))
 }
@@ -105,7 +105,7 @@ fn broker(api: &FakeApi, running: bool) {
 }
 
 fn material() -> Material {
-    Material::make(HOST, None, Timestamp::now()).unwrap()
+    Material::generate(HOST, None, Timestamp::now()).unwrap()
 }
 
 #[tokio::test]
@@ -114,22 +114,22 @@ async fn serves_trusted_certificate_before_and_after_renewal() {
     let (server, ..) = server(&ctx.client).await;
     let (first, stranger) = (material(), material());
     assert!(
-        ask(&server, &first, &review("x", false)).await.is_err(),
+        call_webhook(&server, &first, &review("x", false)).await.is_err(),
         "there is no certificate yet"
     );
     server.serving.set(first.clone()).unwrap();
-    assert!(ask(&server, &stranger, &review("x", false)).await.is_err(), "another CA");
+    assert!(call_webhook(&server, &stranger, &review("x", false)).await.is_err(), "another CA");
     // The API server reports the missing pod itself.
-    let (status, answer) = ask(&server, &first, &review("x", false)).await.unwrap();
+    let (status, response) = call_webhook(&server, &first, &review("x", false)).await.unwrap();
     assert_eq!(status, StatusCode::OK);
-    assert_eq!(answer["response"], json!({"uid": "u", "allowed": true}));
-    let second = Material::make(HOST, Some(&first), Timestamp::now()).unwrap();
+    assert_eq!(response["response"], json!({"uid": "u", "allowed": true}));
+    let second = Material::generate(HOST, Some(&first), Timestamp::now()).unwrap();
     assert!(
-        ask(&server, &second, &review("x", false)).await.is_ok(),
+        call_webhook(&server, &second, &review("x", false)).await.is_ok(),
         "this one serves the old one"
     );
     server.serving.set(second.clone()).unwrap();
-    assert!(ask(&server, &second, &review("x", false)).await.is_ok());
+    assert!(call_webhook(&server, &second, &review("x", false)).await.is_ok());
 }
 
 #[tokio::test]
@@ -139,8 +139,8 @@ async fn denies_eviction_when_brokers_are_unreachable() {
     let material = material();
     server.serving.set(material.clone()).unwrap();
     let allowed = async |pod: &str, dry_run: bool| {
-        let answer = ask(&server, &material, &review(pod, dry_run)).await.unwrap().1;
-        answer["response"].clone()
+        let response = call_webhook(&server, &material, &review(pod, dry_run)).await.unwrap().1;
+        response["response"].clone()
     };
     broker(&api, true);
     // The pod is unmanaged because its Cluster is gone.
@@ -151,9 +151,9 @@ async fn denies_eviction_when_brokers_are_unreachable() {
             "metadata": {"name": "demo", "namespace": "shop"}, "spec": {}}),
     );
     for dry_run in [true, false] {
-        let refused = allowed("demo-0-0", dry_run).await;
-        assert_eq!(refused["status"]["code"], 429);
-        let message = refused["status"]["message"].as_str().unwrap();
+        let rejected = allowed("demo-0-0", dry_run).await;
+        assert_eq!(rejected["status"]["code"], 429);
+        let message = rejected["status"]["message"].as_str().unwrap();
         assert!(message.contains("broker 0 of Cluster demo may not stop yet"), "{message}");
     }
     assert_eq!(api.writes(), [""; 0], "a rejection marks nothing");
@@ -175,9 +175,9 @@ async fn processes_only_requests_with_the_token() {
         let suffix = key.map(|key| format!("/{}", token::of(key))).unwrap_or_default();
         for route in [EVICT, PREVIEW] {
             let path = format!("{route}{suffix}");
-            let (_, answer) = send(&server, &own, &path, &review("x", false)).await.unwrap();
-            assert_eq!(answer.to_string().contains(token::MISSING), !is_accepted, "{path}");
-            assert_eq!(answer["response"]["allowed"], is_accepted || route == PREVIEW, "{path}");
+            let (_, response) = send(&server, &own, &path, &review("x", false)).await.unwrap();
+            assert_eq!(response.to_string().contains(token::MISSING), !is_accepted, "{path}");
+            assert_eq!(response["response"]["allowed"], is_accepted || route == PREVIEW, "{path}");
         }
     }
 }
@@ -196,7 +196,10 @@ async fn responds_when_saturated_with_partial_requests() {
         client.write_all(&[22]).await.unwrap();
         half_sent.push(client);
     }
-    assert_eq!(ask(&server, &material, &review("x", false)).await.unwrap().0, StatusCode::OK);
+    assert_eq!(
+        call_webhook(&server, &material, &review("x", false)).await.unwrap().0,
+        StatusCode::OK
+    );
     assert_eq!(half_sent[0].read(&mut [0]).await.unwrap_or(0), 0, "the oldest was closed");
 }
 

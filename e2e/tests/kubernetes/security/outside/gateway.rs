@@ -42,7 +42,7 @@ impl Outside<'_> {
                 " use-server {host} if {{ req.ssl_sni {host} }}\n server {host} {backend}:{port} weight 0"
             )?;
         }
-        let path = |name| self.folder.path().join(name);
+        let path = |name| self.dir.path().join(name);
         std::fs::write(path("hosts"), hosts)?;
         std::fs::write(path("haproxy.cfg"), config)?;
         let mut haproxy = node::in_network(&self.node, "haproxy");

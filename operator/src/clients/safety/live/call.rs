@@ -10,53 +10,53 @@ use serde::de::DeserializeOwned;
 
 use super::LiveBrokers;
 use super::origin::Origin;
-use crate::clients::safety::responses::{QuorumAnswer, Refusal};
-use crate::clients::safety::{Done, SafetyFailure};
+use crate::clients::safety::responses::{ErrorBody, QuorumResponse};
+use crate::clients::safety::{CommandResult, SafetyError};
 
 /// Per-broker timeout. The active controller first confirms its majority, which takes one
 /// heartbeat, or three seconds without one.
-const ASK_TIMEOUT: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of brokers tried, matching the likely number of voters.
-pub(super) const MAX_TRIES: usize = 5;
+pub(super) const MAX_ATTEMPTS: usize = 5;
 
 const QUORUM: &str = "/safety/quorum";
 
 /// The reason a broker did not respond.
-enum NoAnswer {
+enum CallError {
     /// No process is listening, so it cannot be the leader.
-    Absent(String),
+    NotListening(String),
     /// The broker is unreachable but may be running.
-    Silent(String),
+    Unreachable(String),
 }
 
 /// One broker's response.
-enum Said<T> {
-    Answer(T),
+enum Reply<T> {
+    Response(T),
     /// Not the active controller, with a hint if known.
-    Elsewhere(Option<i32>, String),
-    Refused(String),
-    NoSuch(String),
+    NotController(Option<i32>, String),
+    Rejected(String),
+    NotFound(String),
 }
 
 impl LiveBrokers<'_> {
     /// Sends a command whose response has no payload.
-    pub(super) async fn carry_out(&self, path: &str) -> Result<Done, SafetyFailure> {
-        self.call::<serde::de::IgnoredAny>(Method::POST, path).await.map(|_| Done::Done)
+    pub(super) async fn post(&self, path: &str) -> Result<CommandResult, SafetyError> {
+        self.call::<serde::de::IgnoredAny>(Method::POST, path).await.map(|_| CommandResult::Done)
     }
 
     /// Returns the quorum state. Queries all brokers until a log offset is recorded, since an older
     /// broker with an empty volume may have bootstrapped a second cluster with the same ID. The
     /// longer log wins.
-    pub(super) async fn quorum(&self) -> Result<QuorumAnswer, SafetyFailure> {
+    pub(super) async fn quorum(&self) -> Result<QuorumResponse, SafetyError> {
         let known = self.cluster.as_ref().map(|cluster| cluster.metadata_offset);
         if known == Some(0) {
-            let ask = |host| self.one::<QuorumAnswer>(Method::GET, host, QUORUM);
-            let said = join_all(self.hosts.values().map(|host| ask(host))).await;
-            let answers = said.into_iter().filter_map(|said| match said {
-                Ok(Said::Answer(answer)) => Some(answer),
+            let query = |host| self.call_broker::<QuorumResponse>(Method::GET, host, QUORUM);
+            let replies = join_all(self.hosts.values().map(|host| query(host))).await;
+            let responses = replies.into_iter().filter_map(|replies| match replies {
+                Ok(Reply::Response(response)) => Some(response),
                 _ => None,
             });
-            if let Some(newest) = answers.max_by_key(|answer| answer.high_watermark) {
+            if let Some(newest) = responses.max_by_key(|response| response.high_watermark) {
                 return Ok(newest);
             }
         }
@@ -68,137 +68,138 @@ impl LiveBrokers<'_> {
         &self,
         method: Method,
         path: &str,
-    ) -> Result<T, SafetyFailure> {
+    ) -> Result<T, SafetyError> {
         let mut next = None;
-        let mut asked = BTreeSet::new();
+        let mut tried = BTreeSet::new();
         let mut last = "no broker is available".to_owned();
-        let (mut leaderless, mut may_be_led) = (false, false);
-        for _ in 0..MAX_TRIES {
-            let Some(id) = next.take().or_else(|| self.untried(&asked)) else { break };
-            asked.insert(id);
+        let (mut leaderless, mut may_have_leader) = (false, false);
+        for _ in 0..MAX_ATTEMPTS {
+            let Some(id) = next.take().or_else(|| self.untried(&tried)) else { break };
+            tried.insert(id);
             let Some(host) = self.hosts.get(&id) else { continue };
-            let text = match self.one(method.clone(), host, path).await {
-                Ok(Said::Answer(answer)) => return Ok(answer),
-                Ok(Said::Refused(text)) => return Err(SafetyFailure::Refused(text)),
-                Ok(Said::NoSuch(text)) => return Err(SafetyFailure::NoSuch(text)),
-                Ok(Said::Elsewhere(hint, text)) => {
+            let text = match self.call_broker(method.clone(), host, path).await {
+                Ok(Reply::Response(response)) => return Ok(response),
+                Ok(Reply::Rejected(text)) => return Err(SafetyError::Rejected(text)),
+                Ok(Reply::NotFound(text)) => return Err(SafetyError::NotFound(text)),
+                Ok(Reply::NotController(hint, text)) => {
                     leaderless |= hint.is_none();
-                    may_be_led |= hint.is_some();
-                    next = hint.filter(|id| !asked.contains(id));
+                    may_have_leader |= hint.is_some();
+                    next = hint.filter(|id| !tried.contains(id));
                     text
                 }
-                Err(NoAnswer::Absent(text)) => text,
-                Err(NoAnswer::Silent(text)) => {
-                    may_be_led = true;
+                Err(CallError::NotListening(text)) => text,
+                Err(CallError::Unreachable(text)) => {
+                    may_have_leader = true;
                     text
                 }
             };
             last = format!("broker {id}: {text}");
         }
-        let all = asked.len() == self.hosts.len().min(MAX_TRIES);
-        let failure = if leaderless && !may_be_led && all {
-            SafetyFailure::Leaderless
+        let all = tried.len() == self.hosts.len().min(MAX_ATTEMPTS);
+        let failure = if leaderless && !may_have_leader && all {
+            SafetyError::Leaderless
         } else {
-            SafetyFailure::Unknown
+            SafetyError::Unknown
         };
         Err(failure(last))
     }
 
-    fn untried(&self, asked: &BTreeSet<i32>) -> Option<i32> {
-        self.ready.iter().chain(self.hosts.keys()).copied().find(|id| !asked.contains(id))
+    fn untried(&self, tried: &BTreeSet<i32>) -> Option<i32> {
+        self.ready.iter().chain(self.hosts.keys()).copied().find(|id| !tried.contains(id))
     }
 
     fn request(&self, method: Method, host: &str, path: &str) -> reqwest::RequestBuilder {
         let (scheme, client) =
             self.https.as_ref().map_or(("http", self.http), |tls| ("https", tls));
         let url = format!("{scheme}://{host}:{}{path}", self.admin_port);
-        client.request(method, url).timeout(ASK_TIMEOUT)
+        client.request(method, url).timeout(REQUEST_TIMEOUT)
     }
 
     /// Calls one broker. On error, another may still respond.
-    async fn one<T: DeserializeOwned>(
+    async fn call_broker<T: DeserializeOwned>(
         &self,
         method: Method,
         host: &str,
         path: &str,
-    ) -> Result<Said<T>, NoAnswer> {
+    ) -> Result<Reply<T>, CallError> {
         let sent = self.request(method, host, path).send().await;
-        let answer = sent.map_err(|e| NoAnswer::of(&e))?;
-        let status = answer.status();
+        let response = sent.map_err(|e| CallError::of(&e))?;
+        let status = response.status();
         // Older brokers do not support every path.
-        if status == StatusCode::NOT_FOUND && answer.content_length() == Some(0) {
-            return Err(NoAnswer::Silent(status.to_string()));
+        if status == StatusCode::NOT_FOUND && response.content_length() == Some(0) {
+            return Err(CallError::Unreachable(status.to_string()));
         }
         // Any status other than 503 comes from the active controller.
         if status != StatusCode::SERVICE_UNAVAILABLE {
-            self.is_of_this_cluster(host, answer.headers()).await?;
+            self.verify_origin(host, response.headers()).await?;
         }
         if status.is_success() {
             // Some commands return an empty body.
-            let body = answer.bytes().await.map_err(|e| NoAnswer::of(&e))?;
+            let body = response.bytes().await.map_err(|e| CallError::of(&e))?;
             let body = if body.is_empty() { b"null" } else { body.as_ref() };
             let read = serde_json::from_slice(body);
-            let odd = |e| NoAnswer::Silent(format!("cannot parse the response: {e}"));
-            return read.map(Said::Answer).map_err(odd);
+            let unexpected = |e| CallError::Unreachable(format!("cannot parse the response: {e}"));
+            return read.map(Reply::Response).map_err(unexpected);
         }
-        let body = answer.text().await.unwrap_or_default();
-        let refusal: Refusal = serde_json::from_str(&body).unwrap_or_default();
-        let explained = !refusal.message.is_empty();
-        let text = if explained { refusal.message } else { status.to_string() };
+        let body = response.text().await.unwrap_or_default();
+        let error_body: ErrorBody = serde_json::from_str(&body).unwrap_or_default();
+        let explained = !error_body.message.is_empty();
+        let text = if explained { error_body.message } else { status.to_string() };
         Ok(match status {
-            StatusCode::NOT_FOUND if explained => Said::NoSuch(text),
-            StatusCode::BAD_REQUEST | StatusCode::CONFLICT => Said::Refused(text),
-            _ if !explained => return Err(NoAnswer::Silent(text)),
-            _ => Said::Elsewhere(refusal.controller, text),
+            StatusCode::NOT_FOUND if explained => Reply::NotFound(text),
+            StatusCode::BAD_REQUEST | StatusCode::CONFLICT => Reply::Rejected(text),
+            _ if !explained => return Err(CallError::Unreachable(text)),
+            _ => Reply::NotController(error_body.controller, text),
         })
     }
 
     /// Rejects responses from nodes that do not belong to this cluster.
-    async fn is_of_this_cluster(&self, host: &str, headers: &HeaderMap) -> Result<(), NoAnswer> {
+    async fn verify_origin(&self, host: &str, headers: &HeaderMap) -> Result<(), CallError> {
         let Some(known) = &self.cluster else { return Ok(()) };
         let origin = match known.origin_by(headers) {
-            Origin::Unsaid if self.witnesses.has(host) => Origin::This,
-            Origin::Unsaid => {
-                let quorum: QuorumAnswer = self.quorum_of(host).await?;
+            Origin::Unknown if self.verified_hosts.has(host) => Origin::This,
+            Origin::Unknown => {
+                let quorum: QuorumResponse = self.quorum_of(host).await?;
                 let origin = known.origin(quorum.high_watermark);
                 if matches!(origin, Origin::This) {
-                    self.witnesses.add(host);
+                    self.verified_hosts.add(host);
                 }
                 origin
             }
             origin => origin,
         };
         match origin {
-            Origin::This | Origin::Unsaid => Ok(()),
-            Origin::Other(text) => Err(NoAnswer::Silent(text)),
+            Origin::This | Origin::Unknown => Ok(()),
+            Origin::Other(text) => Err(CallError::Unreachable(text)),
         }
     }
 
     /// Fetches the quorum state from an older broker, which only the active controller serves.
-    async fn quorum_of(&self, host: &str) -> Result<QuorumAnswer, NoAnswer> {
+    async fn quorum_of(&self, host: &str) -> Result<QuorumResponse, CallError> {
         let sent = self.request(Method::GET, host, QUORUM).send().await;
-        let answer = sent.and_then(reqwest::Response::error_for_status);
-        let body = answer.map_err(|e| NoAnswer::of(&e))?.bytes().await;
-        let body = body.map_err(|e| NoAnswer::of(&e))?;
-        let odd = |e| NoAnswer::Silent(format!("cannot parse its quorum response: {e}"));
-        serde_json::from_slice(&body).map_err(odd)
+        let response = sent.and_then(reqwest::Response::error_for_status);
+        let body = response.map_err(|e| CallError::of(&e))?.bytes().await;
+        let body = body.map_err(|e| CallError::of(&e))?;
+        let unexpected =
+            |e| CallError::Unreachable(format!("cannot parse its quorum response: {e}"));
+        serde_json::from_slice(&body).map_err(unexpected)
     }
 
     /// Returns whether a broker reports log recovery.
-    pub(super) async fn recovers(&self, id: i32) -> bool {
+    pub(super) async fn is_recovering(&self, id: i32) -> bool {
         let Some(host) = self.hosts.get(&id) else { return false };
         let url = format!("http://{host}:{}/readyz", self.admin_port);
-        let Ok(answer) = self.http.get(url).timeout(ASK_TIMEOUT).send().await else {
+        let Ok(response) = self.http.get(url).timeout(REQUEST_TIMEOUT).send().await else {
             return false;
         };
-        let status = answer.status();
-        let text = answer.text().await.unwrap_or_default();
+        let status = response.status();
+        let text = response.text().await.unwrap_or_default();
         status == StatusCode::SERVICE_UNAVAILABLE
             && (text.contains("recovered") || text.contains("loaded"))
     }
 }
 
-impl NoAnswer {
+impl CallError {
     /// Uses the root cause, which is the actionable part.
     fn of(error: &reqwest::Error) -> Self {
         let mut cause: &dyn std::error::Error = error;
@@ -207,9 +208,9 @@ impl NoAnswer {
         }
         let kind = cause.downcast_ref::<std::io::Error>().map(std::io::Error::kind);
         if kind == Some(std::io::ErrorKind::ConnectionRefused) {
-            Self::Absent(cause.to_string())
+            Self::NotListening(cause.to_string())
         } else {
-            Self::Silent(cause.to_string())
+            Self::Unreachable(cause.to_string())
         }
     }
 }

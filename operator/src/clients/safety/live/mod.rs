@@ -8,10 +8,12 @@ use std::collections::BTreeMap;
 
 use reqwest::Method;
 
-pub(crate) use self::origin::{KnownCluster, Witnesses};
+pub(crate) use self::origin::{KnownCluster, VerifiedHosts};
 
-use super::{Answer, Brokers, Copies, Done, Order, Question, RestartAnswer, SafetyFailure};
-use crate::clients::kafka::{KafkaClients, KafkaFailure};
+use super::{
+    Brokers, Command, CommandResult, Query, ReplicaCounts, Response, RestartResponse, SafetyError,
+};
+use crate::clients::kafka::{KafkaClients, KafkaError};
 
 /// A client for a cluster's brokers.
 pub(crate) struct LiveBrokers<'a> {
@@ -31,116 +33,116 @@ pub(crate) struct LiveBrokers<'a> {
     pub(crate) kafka_port: i32,
     /// The cluster's recorded identity. `None` while it is being created.
     pub(crate) cluster: Option<KnownCluster>,
-    pub(crate) witnesses: Witnesses,
+    pub(crate) verified_hosts: VerifiedHosts,
 }
 
 impl Brokers for LiveBrokers<'_> {
-    async fn ask(&self, question: &Question) -> Result<Answer, SafetyFailure> {
-        match question {
-            Question::Restart(ids) => {
+    async fn query(&self, query: &Query) -> Result<Response, SafetyError> {
+        match query {
+            Query::Restart(ids) => {
                 let path = format!("/safety/restart?brokers={}", list(ids));
-                let answer = self.call(Method::GET, &path).await?;
+                let response = self.call(Method::GET, &path).await?;
                 let controllers = ids.iter().filter(|id| self.controllers.contains(id)).count();
-                Ok(Answer::Restart(allow_unregistered(answer, controllers)))
+                Ok(Response::Restart(allow_unregistered(response, controllers)))
             }
-            Question::Replicas(ids) => {
+            Query::Replicas(ids) => {
                 let path = format!("/safety/replicas?brokers={}", list(ids));
-                self.call(Method::GET, &path).await.map(Answer::Replicas)
+                self.call(Method::GET, &path).await.map(Response::Replicas)
             }
-            Question::Quorum => self.quorum().await.map(Answer::Quorum),
-            Question::Proposal => {
-                self.call(Method::GET, "/safety/spread").await.map(Answer::Proposal)
+            Query::Quorum => self.quorum().await.map(Response::Quorum),
+            Query::Proposal => {
+                self.call(Method::GET, "/safety/spread").await.map(Response::Proposal)
             }
-            Question::Bandwidth => {
-                self.call(Method::GET, "/safety/bandwidth").await.map(Answer::Bandwidth)
+            Query::Bandwidth => {
+                self.call(Method::GET, "/safety/bandwidth").await.map(Response::Bandwidth)
             }
-            Question::Features => {
-                self.call(Method::GET, "/safety/features").await.map(Answer::Features)
+            Query::Features => {
+                self.call(Method::GET, "/safety/features").await.map(Response::Features)
             }
-            Question::Registered => {
+            Query::Registered => {
                 let cluster = self.kafka.cluster(&self.address).await?;
                 match self.cluster.as_ref().filter(|known| known.id != cluster.id) {
-                    Some(known) => Err(SafetyFailure::Unknown(known.is_another(&cluster.id))),
-                    None => Ok(Answer::Registered(cluster.brokers)),
+                    Some(known) => Err(SafetyError::Unknown(known.mismatch(&cluster.id))),
+                    None => Ok(Response::Registered(cluster.brokers)),
                 }
             }
-            Question::Copies(topic) => {
+            Query::ReplicaCounts(topic) => {
                 let topic = self.kafka.topic(&self.address, topic).await?;
                 let count = |count: i32| usize::try_from(count).unwrap_or(0);
-                Ok(Answer::Copies(topic.map(|topic| Copies {
-                    fewest: count(topic.replicas),
+                Ok(Response::ReplicaCounts(topic.map(|topic| ReplicaCounts {
+                    min: count(topic.replicas),
                     most: count(topic.most_replicas),
                 })))
             }
-            Question::Recovery(id) => Ok(Answer::Recovery(self.recovers(*id).await)),
+            Query::Recovery(id) => Ok(Response::Recovery(self.is_recovering(*id).await)),
         }
     }
 
-    fn are_strict(&self) -> bool {
-        self.witnesses.is_any()
+    fn enforce_min_isr(&self) -> bool {
+        self.verified_hosts.is_nonempty()
     }
 
-    async fn order(&self, order: &Order) -> Result<Done, SafetyFailure> {
-        match order {
-            Order::Drain(ids) => {
-                self.carry_out(&format!("/safety/drain?brokers={}", list(ids))).await
-            }
-            Order::Evacuate(ids) => {
+    async fn execute(&self, command: &Command) -> Result<CommandResult, SafetyError> {
+        match command {
+            Command::Drain(ids) => self.post(&format!("/safety/drain?brokers={}", list(ids))).await,
+            Command::Evacuate(ids) => {
                 let path = format!("/safety/evacuate?brokers={}", list(ids));
-                self.call(Method::POST, &path).await.map(Done::Moves)
+                self.call(Method::POST, &path).await.map(CommandResult::Moves)
             }
-            Order::Spread => self.call(Method::POST, "/safety/spread").await.map(Done::Moves),
-            Order::Resize { topic, replicas } => {
+            Command::Spread => {
+                self.call(Method::POST, "/safety/spread").await.map(CommandResult::Moves)
+            }
+            Command::Resize { topic, replicas } => {
                 let path = format!("/safety/resize?topic={topic}&replicas={replicas}");
-                self.call(Method::POST, &path).await.map(Done::Moves)
+                self.call(Method::POST, &path).await.map(CommandResult::Moves)
             }
-            Order::Limit(None) => self.carry_out("/safety/bandwidth").await,
-            Order::Limit(Some(limit)) => {
-                self.carry_out(&format!("/safety/bandwidth?bytesPerSecond={limit}")).await
+            Command::SetThrottle(None) => self.post("/safety/bandwidth").await,
+            Command::SetThrottle(Some(limit)) => {
+                self.post(&format!("/safety/bandwidth?bytesPerSecond={limit}")).await
             }
-            Order::RaiseFeatures => self.carry_out("/safety/features").await,
-            Order::StopMoves(ids) => {
-                self.carry_out(&format!("/safety/stop-moves?brokers={}", list(ids))).await
+            Command::RaiseFeatures => self.post("/safety/features").await,
+            Command::CancelMoves(ids) => {
+                self.post(&format!("/safety/stop-moves?brokers={}", list(ids))).await
             }
-            Order::Unregister(id) => {
-                match self.carry_out(&format!("/safety/unregister?broker={id}")).await {
+            Command::Unregister(id) => {
+                match self.post(&format!("/safety/unregister?broker={id}")).await {
                     // Already unregistered.
-                    Err(SafetyFailure::NoSuch(_)) => Ok(Done::Done),
+                    Err(SafetyError::NotFound(_)) => Ok(CommandResult::Done),
                     result => result,
                 }
             }
-            Order::AddVoter { id, directory_id } => {
+            Command::AddVoter { id, directory_id } => {
                 let host = self.hosts.get(id).cloned().unwrap_or_default();
                 let port = u16::try_from(self.kafka_port).unwrap_or_default();
                 self.kafka.add_voter(&self.address, *id, directory_id, &host, port).await?;
-                Ok(Done::Done)
+                Ok(CommandResult::Done)
             }
-            Order::RemoveVoter { id, directory_id } => {
+            Command::RemoveVoter { id, directory_id } => {
                 self.kafka.remove_voter(&self.address, *id, directory_id).await?;
-                Ok(Done::Done)
+                Ok(CommandResult::Done)
             }
         }
     }
 }
 
-impl From<KafkaFailure> for SafetyFailure {
-    fn from(failure: KafkaFailure) -> Self {
+impl From<KafkaError> for SafetyError {
+    fn from(failure: KafkaError) -> Self {
         match failure {
-            KafkaFailure::Refused(text) => Self::Refused(text),
-            KafkaFailure::Later(text) => Self::Unknown(text),
+            KafkaError::Rejected(text) => Self::Rejected(text),
+            KafkaError::Retriable(text) => Self::Unknown(text),
         }
     }
 }
 
 /// Removes the obstacles that only report dedicated controllers as unknown, since they never
 /// register as brokers. The quorum check still covers them.
-fn allow_unregistered(mut answer: RestartAnswer, controllers: usize) -> RestartAnswer {
-    let unknown = answer.reasons.iter().filter(|reason| reason.kind == "broker").count();
+fn allow_unregistered(mut response: RestartResponse, controllers: usize) -> RestartResponse {
+    let unknown = response.reasons.iter().filter(|reason| reason.kind == "broker").count();
     if controllers > 0 && unknown == controllers {
-        answer.reasons.retain(|reason| reason.kind != "broker");
-        answer.safe = answer.reasons.is_empty();
+        response.reasons.retain(|reason| reason.kind != "broker");
+        response.safe = response.reasons.is_empty();
     }
-    answer
+    response
 }
 
 fn list(ids: &[i32]) -> String {

@@ -23,13 +23,13 @@ pub(crate) struct KnownCluster {
 pub(super) enum Origin {
     This,
     /// Not reported, as by older brokers.
-    Unsaid,
+    Unknown,
     /// Another cluster, or a node without this cluster's metadata.
     Other(String),
 }
 
 impl KnownCluster {
-    pub(super) fn is_another(&self, id: &str) -> String {
+    pub(super) fn mismatch(&self, id: &str) -> String {
         format!("it answers for cluster {id}, and this is cluster {}", self.id)
     }
 
@@ -48,25 +48,25 @@ impl KnownCluster {
     /// Classifies a response by its headers.
     pub(super) fn origin_by(&self, headers: &HeaderMap) -> Origin {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-        let Some(id) = text(CLUSTER_ID) else { return Origin::Unsaid };
+        let Some(id) = text(CLUSTER_ID) else { return Origin::Unknown };
         if id != self.id {
-            return Origin::Other(self.is_another(id));
+            return Origin::Other(self.mismatch(id));
         }
         let offset = text(METADATA_OFFSET).and_then(|offset| offset.parse().ok());
-        offset.map_or(Origin::Unsaid, |offset| self.origin(offset))
+        offset.map_or(Origin::Unknown, |offset| self.origin(offset))
     }
 }
 
 /// Older brokers whose metadata offset was verified in this reconcile.
 #[derive(Debug, Default)]
-pub(crate) struct Witnesses(Mutex<BTreeSet<String>>);
+pub(crate) struct VerifiedHosts(Mutex<BTreeSet<String>>);
 
-impl Witnesses {
+impl VerifiedHosts {
     pub(super) fn has(&self, host: &str) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).contains(host)
     }
 
-    pub(super) fn is_any(&self) -> bool {
+    pub(super) fn is_nonempty(&self) -> bool {
         !self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
     }
 

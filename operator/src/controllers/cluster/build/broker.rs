@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::{PodTemplateSpec, ResourceRequirements, Volume};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelectorRequirement;
 
 use super::super::pools::PoolSettings;
-use super::super::validate::{Broker, Wanted};
+use super::super::validate::{Broker, Desired};
 use super::super::{joining, security};
 use super::shared::FILE;
 use super::storage;
@@ -24,54 +24,54 @@ const LABELS_FILE: &str = "labels";
 /// Grace period for transferring leadership and flushing logs.
 const GRACE_S: i64 = 60;
 
-pub(super) fn stateful_set(wanted: &Wanted, broker: &Broker) -> StatefulSet {
-    let properties = &*hashed_properties(wanted);
-    let labels = names::labels(&wanted.name);
+pub(super) fn stateful_set(desired: &Desired, broker: &Broker) -> StatefulSet {
+    let properties = &*hashed_properties(desired);
+    let labels = names::labels(&desired.name);
     let mut meta = labels.meta(
-        names::broker(&wanted.name, broker.id),
-        &wanted.namespace,
-        wanted.owner.clone(),
+        names::broker(&desired.name, broker.id),
+        &desired.namespace,
+        desired.owner.clone(),
     );
-    meta.labels.get_or_insert_default().extend(node_labels(wanted, broker.id));
+    meta.labels.get_or_insert_default().extend(node_labels(desired, broker.id));
     let mut selector = labels.selector();
     selector.extend(id_label(broker.id));
-    let hash = spec_hash(wanted, broker, properties);
+    let hash = spec_hash(desired, broker, properties);
     let annotations = broker.image.annotation().into_iter().chain([(SPEC_HASH.to_owned(), hash)]);
     meta.annotations = Some(annotations.collect());
-    let is_controller = wanted.members().is_controller(broker.id);
-    let labels = if is_controller { names::controller_labels(&wanted.name) } else { labels };
-    let mut mounts = storage::mounts(wanted, broker.id);
+    let is_controller = desired.members().is_controller(broker.id);
+    let labels = if is_controller { names::controller_labels(&desired.name) } else { labels };
+    let mut mounts = storage::mounts(desired, broker.id);
     mounts.extend([mount("config", CONFIG_DIR, true), mount("pod", POD_DIR, true)]);
     let mut pod = PodPlan {
         labels,
-        extra_labels: node_labels(wanted, broker.id),
-        annotations: wanted.restart.iter().map(|at| (RESTART.to_owned(), at.clone())).collect(),
+        extra_labels: node_labels(desired, broker.id),
+        annotations: desired.restart.iter().map(|at| (RESTART.to_owned(), at.clone())).collect(),
         config_hash: hash::of([properties]),
-        service_account: names::common(&wanted.name),
+        service_account: names::common(&desired.name),
         container: labels.component,
         image: broker.image.name.clone(),
-        args: args(wanted, broker),
-        env: vec![joining::variable(&wanted.name)],
+        args: args(desired, broker),
+        env: vec![joining::variable(&desired.name)],
         ports: vec![("kafka", KAFKA_PORT), ("admin", ADMIN_PORT)],
         probes: Probes { port: ADMIN_PORT, live: "/livez", ready: "/readyz" },
-        resources: resources(wanted, broker),
-        volumes: volumes(wanted, broker),
+        resources: resources(desired, broker),
+        volumes: volumes(desired, broker),
         mounts,
         grace_s: GRACE_S,
-        apart: true,
-        last_words: true,
+        spread_zones: true,
+        logs_on_error: true,
     };
-    security::add_to_pod(&mut pod, wanted, broker.id);
+    security::add_to_pod(&mut pod, desired, broker.id);
     let mut template = pod.template();
-    if !wanted.members().is_empty() {
-        spread_within_pool(&mut template, wanted.members().get(broker.id));
+    if !desired.members().is_empty() {
+        spread_within_pool(&mut template, desired.members().get(broker.id));
     }
     let plan = StatefulSetPlan {
         meta,
         selector,
         replicas: 1,
-        service: names::headless(&wanted.name),
-        template: settings(wanted, broker).pod.added_to(template),
+        service: names::headless(&desired.name),
+        template: settings(desired, broker).pod.apply_to(template),
         claims: Vec::new(),
         delete_claims: false,
     };
@@ -83,15 +83,15 @@ fn id_label(id: i32) -> Map {
 }
 
 /// Returns the labels that identify a node and its pool.
-pub(super) fn node_labels(wanted: &Wanted, id: i32) -> Map {
+pub(super) fn node_labels(desired: &Desired, id: i32) -> Map {
     let mut labels = id_label(id);
-    labels.extend(wanted.members().get(id).into_iter().flat_map(Member::labels));
+    labels.extend(desired.members().get(id).into_iter().flat_map(Member::labels));
     labels
 }
 
 /// Returns a node's settings, or those of `spec.brokers` if its pool was removed from the spec.
-fn settings<'a>(wanted: &'a Wanted, broker: &Broker) -> &'a PoolSettings {
-    wanted.pool(broker.id).unwrap_or(&wanted.pools.default)
+fn settings<'a>(desired: &'a Desired, broker: &Broker) -> &'a PoolSettings {
+    desired.pool(broker.id).unwrap_or(&desired.pools.default)
 }
 
 /// Limits the default zone spreading to the pod's pool. Otherwise, two controllers in one zone and
@@ -110,8 +110,8 @@ fn spread_within_pool(template: &mut PodTemplateSpec, member: Option<&Member>) {
     }
 }
 
-fn args(wanted: &Wanted, broker: &Broker) -> Vec<String> {
-    let host = names::host(&wanted.name, broker.id, &wanted.namespace);
+fn args(desired: &Desired, broker: &Broker) -> Vec<String> {
+    let host = names::host(&desired.name, broker.id, &desired.namespace);
     let mut args = vec![
         "broker".to_owned(),
         format!("--node-id={}", broker.id),
@@ -122,51 +122,51 @@ fn args(wanted: &Wanted, broker: &Broker) -> Vec<String> {
         format!("--config={CONFIG_DIR}/{FILE}"),
         format!("--rack-from={POD_DIR}/{LABELS_FILE}"),
     ];
-    if let Some(identity) = wanted.identity() {
-        let controllers = &wanted.listed_controllers;
-        args.extend(identity.args(&wanted.name, &wanted.namespace, broker.id, controllers));
+    if let Some(identity) = desired.identity() {
+        let controllers = &desired.listed_controllers;
+        args.extend(identity.args(&desired.name, &desired.namespace, broker.id, controllers));
     }
     // Brokers keep both roles, so that votes can move to and from them without a restart.
-    if wanted.members().is_controller(broker.id) {
+    if desired.members().is_controller(broker.id) {
         args.push("--set=process.roles=controller".to_owned());
     }
-    args.extend(storage::log_dirs(wanted, broker.id));
+    args.extend(storage::log_dirs(desired, broker.id));
     args
 }
 
-fn resources(wanted: &Wanted, broker: &Broker) -> ResourceRequirements {
-    workload::resources(settings(wanted, broker).resources.as_ref(), ["100m", "256Mi"], "1Gi")
+fn resources(desired: &Desired, broker: &Broker) -> ResourceRequirements {
+    workload::resources(settings(desired, broker).resources.as_ref(), ["100m", "256Mi"], "1Gi")
 }
 
 /// Hashes the user settings that require a restart. Template changes from operator upgrades wait
 /// for the next user-triggered restart.
-fn spec_hash(wanted: &Wanted, broker: &Broker, properties: &str) -> String {
-    let resources = serde_json::to_string(&resources(wanted, broker)).unwrap_or_default();
-    let security = security::args(wanted, broker.id);
+fn spec_hash(desired: &Desired, broker: &Broker, properties: &str) -> String {
+    let resources = serde_json::to_string(&resources(desired, broker)).unwrap_or_default();
+    let security = security::args(desired, broker.id);
     let parts = [properties, &broker.image.name, &resources];
-    let pod = settings(wanted, broker).pod.fingerprint();
+    let pod = settings(desired, broker).pod.fingerprint();
     hash::of(parts.into_iter().chain(security.iter().chain(&pod).map(String::as_str)))
 }
 
-fn hashed_properties(wanted: &Wanted) -> String {
-    properties::trimmed(&wanted.run_time.hashed(&wanted.config))
+fn hashed_properties(desired: &Desired) -> String {
+    properties::trimmed(&desired.dynamic_config.hashed(&desired.config))
 }
 
 /// Returns whether a StatefulSet matches the spec.
-pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) -> bool {
-    if !is_restarted(wanted, set) || !reaches_controllers(wanted, set) {
+pub(crate) fn is_current(desired: &Desired, broker: &Broker, set: &StatefulSet) -> bool {
+    if !is_restarted(desired, set) || !reaches_controllers(desired, set) {
         return false;
     }
-    let (properties, resources) = (hashed_properties(wanted), resources(wanted, broker));
+    let (properties, resources) = (hashed_properties(desired), resources(desired, broker));
     if let Some(hash) = set.metadata.annotations.as_ref().and_then(|a| a.get(SPEC_HASH)) {
-        return *hash == spec_hash(wanted, broker, &properties);
+        return *hash == spec_hash(desired, broker, &properties);
     }
     // The StatefulSet predates the hash.
     let Some(template) = set.spec.as_ref().map(|s| &s.template) else { return false };
     let annotations = template.metadata.as_ref().and_then(|m| m.annotations.as_ref());
     let container = template.spec.as_ref().and_then(|s| s.containers.first());
-    security::args(wanted, broker.id).is_empty()
-        && settings(wanted, broker).pod.fingerprint().is_none()
+    security::args(desired, broker.id).is_empty()
+        && settings(desired, broker).pod.fingerprint().is_none()
         && annotations.and_then(|a| a.get(CONFIG_HASH)) == Some(&hash::of([properties.as_str()]))
         && container.is_some_and(|c| {
             c.image.as_deref() == Some(&broker.image.name)
@@ -176,23 +176,23 @@ pub(crate) fn is_current(wanted: &Wanted, broker: &Broker, set: &StatefulSet) ->
 
 /// Returns whether the node has the addresses of all desired controllers. They are not hashed, so
 /// that removing a controller restarts nothing.
-fn reaches_controllers(wanted: &Wanted, set: &StatefulSet) -> bool {
+fn reaches_controllers(desired: &Desired, set: &StatefulSet) -> bool {
     let pod = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
-    !wanted.noted.founded
-        || wanted.controller_ids().into_iter().all(|id| identity::has_address(pod, id))
+    !desired.recorded.bootstrapped
+        || desired.controller_ids().into_iter().all(|id| identity::has_address(pod, id))
 }
 
 /// Returns whether the broker has restarted since the last restart request.
-fn is_restarted(wanted: &Wanted, set: &StatefulSet) -> bool {
+fn is_restarted(desired: &Desired, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
     let restarted = template.and_then(|metadata| metadata.annotations.as_ref()?.get(RESTART));
-    wanted.restart.is_none() || restarted == wanted.restart.as_ref()
+    desired.restart.is_none() || restarted == desired.restart.as_ref()
 }
 
-fn volumes(wanted: &Wanted, broker: &Broker) -> Vec<Volume> {
-    let mut volumes = storage::volumes(wanted, broker.id);
+fn volumes(desired: &Desired, broker: &Broker) -> Vec<Volume> {
+    let mut volumes = storage::volumes(desired, broker.id);
     volumes.extend([
-        config_volume("config", names::config_map(&wanted.name)),
+        config_volume("config", names::config_map(&desired.name)),
         // Includes the zone, which the operator copies because brokers cannot read nodes.
         labels_volume("pod", LABELS_FILE),
     ]);

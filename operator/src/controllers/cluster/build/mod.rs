@@ -9,7 +9,7 @@ pub(crate) use broker::is_current;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 
-use super::validate::{Broker, Wanted};
+use super::validate::{Broker, Desired};
 use crate::reconciler::children::Shared;
 use crate::workload::properties;
 
@@ -21,26 +21,26 @@ pub(crate) struct Children {
     pub(crate) claims: Vec<PersistentVolumeClaim>,
 }
 
-pub(crate) fn build(wanted: &Wanted) -> Children {
-    let properties = properties::trimmed(&wanted.config);
-    let volumes = wanted.brokers.iter().filter(|b| !wanted.withheld.contains(&b.id));
+pub(crate) fn build(desired: &Desired) -> Children {
+    let properties = properties::trimmed(&desired.config);
+    let volumes = desired.brokers.iter().filter(|b| !desired.withheld.contains(&b.id));
     Children {
         shared: Shared {
-            account: shared::account(wanted),
-            config: Some(shared::config_map(wanted, &properties)),
-            services: vec![shared::headless(wanted), shared::bootstrap(wanted)],
-            budget: shared::budget(wanted),
+            account: shared::account(desired),
+            config: Some(shared::config_map(desired, &properties)),
+            services: vec![shared::headless(desired), shared::bootstrap(desired)],
+            budget: shared::budget(desired),
         },
-        claims: volumes.flat_map(|b| storage::claims(wanted, b.id)).collect(),
+        claims: volumes.flat_map(|b| storage::claims(desired, b.id)).collect(),
     }
 }
 
 /// Builds a broker's StatefulSet, to be applied on its turn. A departing broker that must start
 /// again uses the image of the first desired broker.
-pub(crate) fn set(wanted: &Wanted, id: i32) -> Option<StatefulSet> {
-    let own = wanted.brokers.iter().find(|b| b.id == id);
-    let broker = Broker { id, ..own.or(wanted.brokers.first())?.clone() };
-    Some(broker::stateful_set(wanted, &broker))
+pub(crate) fn set(desired: &Desired, id: i32) -> Option<StatefulSet> {
+    let own = desired.brokers.iter().find(|b| b.id == id);
+    let broker = Broker { id, ..own.or(desired.brokers.first())?.clone() };
+    Some(broker::stateful_set(desired, &broker))
 }
 
 #[cfg(test)]

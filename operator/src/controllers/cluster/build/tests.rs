@@ -5,9 +5,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 use super::super::dereference::Live;
-use super::super::validate::{Wanted, validate};
+use super::super::validate::{Desired, validate};
 use super::{Children, build, is_current, set};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{CONFIG_HASH, SPEC_HASH};
 
 fn cluster(spec: serde_json::Value) -> Cluster {
@@ -18,17 +18,17 @@ fn cluster(spec: serde_json::Value) -> Cluster {
     .unwrap()
 }
 
-fn wanted(spec: serde_json::Value, live: &Live) -> Result<Wanted, Verdict> {
+fn desired(spec: serde_json::Value, live: &Live) -> Result<Desired, Health> {
     validate(&cluster(spec), live, "vltava:1", "new-id")
 }
 
 fn children(spec: serde_json::Value) -> Children {
-    build(&wanted(spec, &Live::default()).unwrap())
+    build(&desired(spec, &Live::default()).unwrap())
 }
 
 fn sets(spec: serde_json::Value) -> Vec<StatefulSet> {
-    let wanted = wanted(spec, &Live::default()).unwrap();
-    wanted.ids().into_iter().map(|id| set(&wanted, id).unwrap()).collect()
+    let desired = desired(spec, &Live::default()).unwrap();
+    desired.ids().into_iter().map(|id| set(&desired, id).unwrap()).collect()
 }
 
 fn args(set: &StatefulSet) -> Vec<String> {
@@ -63,8 +63,8 @@ fn one_broker_is_one_set_with_its_own_volume() {
 
 #[test]
 fn departing_broker_restarts_with_same_settings_as_others() {
-    let wanted = wanted(serde_json::json!({"image": "vltava:3"}), &Live::default()).unwrap();
-    let set = set(&wanted, 4).unwrap();
+    let desired = desired(serde_json::json!({"image": "vltava:3"}), &Live::default()).unwrap();
+    let set = set(&desired, 4).unwrap();
     assert_eq!(set.metadata.name.as_deref(), Some("demo-4"));
     assert!(args(&set).contains(&"--node-id=4".to_owned()));
     let pod = set.spec.unwrap().template.spec.unwrap();
@@ -115,8 +115,8 @@ fn only_a_changed_configuration_changes_the_hash() {
 
 fn is_same(spec: serde_json::Value, live: &StatefulSet) -> bool {
     let live = Live { sets: vec![live.clone()], ..Default::default() };
-    let wanted = validate(&cluster(spec), &live, "vltava:2", "x").unwrap();
-    is_current(&wanted, &wanted.brokers[0], &live.sets[0])
+    let desired = validate(&cluster(spec), &live, "vltava:2", "x").unwrap();
+    is_current(&desired, &desired.brokers[0], &live.sets[0])
 }
 
 #[test]
@@ -148,10 +148,10 @@ fn only_user_changes_make_broker_stale() {
 #[test]
 fn user_can_request_restart() {
     let mut object = cluster(serde_json::json!({}));
-    let current = |object: &Cluster, there: &StatefulSet| {
-        let live = Live { sets: vec![there.clone()], ..Default::default() };
-        let wanted = validate(object, &live, "vltava:1", "x").unwrap();
-        (is_current(&wanted, &wanted.brokers[0], there), set(&wanted, 0).unwrap())
+    let current = |object: &Cluster, existing: &StatefulSet| {
+        let live = Live { sets: vec![existing.clone()], ..Default::default() };
+        let desired = validate(object, &live, "vltava:1", "x").unwrap();
+        (is_current(&desired, &desired.brokers[0], existing), set(&desired, 0).unwrap())
     };
     let before = sets(serde_json::json!({})).remove(0);
     assert!(current(&object, &before).0);
@@ -212,16 +212,16 @@ fn added_broker_uses_existing_image() {
 
 #[test]
 fn rejects_invalid_spec_with_message() {
-    let refuse = |spec| match wanted(spec, &Live::default()) {
-        Err(Verdict::Stalled(reason, message)) => (reason, message),
+    let reject = |spec| match desired(spec, &Live::default()) {
+        Err(Health::Stalled(reason, message)) => (reason, message),
         other => panic!("not rejected: {other:?}"),
     };
-    let (reason, _) = refuse(serde_json::json!({"brokers": {"replicas": 0}}));
+    let (reason, _) = reject(serde_json::json!({"brokers": {"replicas": 0}}));
     assert_eq!(reason, Reason::InvalidSpec);
-    let (reason, message) = refuse(serde_json::json!({"config": {"node.id": "7"}}));
+    let (reason, message) = reject(serde_json::json!({"config": {"node.id": "7"}}));
     assert_eq!(reason, Reason::InvalidSpec);
     assert!(message.contains("node.id"));
-    let (reason, _) = refuse(serde_json::json!({"config": {"a": "1\nlog.dirs=/"}}));
+    let (reason, _) = reject(serde_json::json!({"config": {"a": "1\nlog.dirs=/"}}));
     assert_eq!(reason, Reason::InvalidSpec);
 }
 
@@ -232,14 +232,18 @@ fn identity(what: &str) -> ConfigMap {
     serde_json::from_value(serde_json::json!({"metadata": name, "data": data})).unwrap()
 }
 
-/// Returns the configuration and whether broker 0 restarts when scaling from `there` to `replicas`.
-fn scaled(there: i32, replicas: i32) -> (Option<String>, bool) {
+/// Returns the configuration and whether broker 0 restarts when scaling from `existing` to
+/// `replicas`.
+fn scaled(existing: i32, replicas: i32) -> (Option<String>, bool) {
     let brokers = |replicas: i32| serde_json::json!({"brokers": {"replicas": replicas}});
-    let live =
-        Live { sets: sets(brokers(there)), identity: Some(identity("founded")), ..Live::default() };
-    let wanted = wanted(brokers(replicas), &live).unwrap();
-    let current = is_current(&wanted, &wanted.brokers[0], &live.sets[0]);
-    (wanted.config.get("min.insync.replicas").cloned(), !current)
+    let live = Live {
+        sets: sets(brokers(existing)),
+        identity: Some(identity("founded")),
+        ..Live::default()
+    };
+    let desired = desired(brokers(replicas), &live).unwrap();
+    let current = is_current(&desired, &desired.brokers[0], &live.sets[0]);
+    (desired.config.get("min.insync.replicas").cloned(), !current)
 }
 
 #[test]
@@ -253,7 +257,7 @@ fn scale_down_does_not_restart_brokers_with_lower_min_isr() {
         identity: Some(identity("replicated")),
         ..Live::default()
     };
-    let two = wanted(serde_json::json!({"brokers": {"replicas": 2}}), &live).unwrap();
+    let two = desired(serde_json::json!({"brokers": {"replicas": 2}}), &live).unwrap();
     assert_eq!(two.config["min.insync.replicas"], "2");
     assert_eq!(two.config["default.replication.factor"], "2");
 }

@@ -42,7 +42,7 @@ pub(super) fn policy(cluster: &Cluster, config: &OperatorConfig) -> NetworkPolic
     let network = cluster.spec.security.as_ref().and_then(|it| it.network_policy.clone());
     let mut network = network.unwrap_or_default();
     network.metrics_from.clear();
-    let rule = security::rule_of_proxy(PORT.into(), &network, true, &config.own_namespace);
+    let rule = security::proxy_rule(PORT.into(), &network, true, &config.own_namespace);
     NetworkPolicy {
         metadata: metadata(cluster, names::common),
         spec: Some(NetworkPolicySpec {
@@ -72,7 +72,7 @@ pub(super) fn stateful_set(
         // Sessions are in memory.
         replicas: 1,
         service: names::common(&name),
-        template: extras.added_to(template(cluster, spec, login, image.name)),
+        template: extras.apply_to(template(cluster, spec, login, image.name)),
         claims: Vec::new(),
         delete_claims: false,
     };
@@ -103,8 +103,8 @@ fn template(
         volumes: vec![workload::config_volume("resources", names::common(&name))],
         mounts: vec![workload::mount("resources", CONFIG_DIR, true)],
         grace_s: 10,
-        apart: false,
-        last_words: true,
+        spread_zones: false,
+        logs_on_error: true,
     };
     if login.is_some() {
         let secret_name = Some(names::secret(&name));

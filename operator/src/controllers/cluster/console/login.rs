@@ -11,8 +11,8 @@ use kube::ResourceExt as _;
 use super::build;
 use crate::clients::access::verified_authority;
 use crate::controllers::user::SCRAM_LISTENER;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
 use crate::names::console as names;
 use crate::pki::authority::{
@@ -40,7 +40,7 @@ pub(super) async fn prepare(
     cluster: &Cluster,
     owner: &Owner,
     status: &ClusterStatus,
-) -> Result<Result<Option<Login>, Verdict>, ApiFailure> {
+) -> Result<Result<Option<Login>, Health>, KubeError> {
     let Some(security) = status.security.as_ref().filter(|it| it.mode == SecurityMode::Required)
     else {
         return Ok(Ok(None));
@@ -48,7 +48,7 @@ pub(super) async fn prepare(
     let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
     let listener = security.listeners.iter().find(|listener| listener.name == SCRAM_LISTENER);
     let authority = verified_authority(&ctx.client, &namespace, &name).await?;
-    let wait = |text: &str| Verdict::working(Reason::ClusterNotReady, text);
+    let wait = |text: &str| Health::reconciling(Reason::ClusterNotReady, text);
     let (Some(listener), Some(authority)) = (listener, authority) else {
         return Ok(Err(wait("waiting for the cluster's CA and its scram listener")));
     };

@@ -17,19 +17,19 @@ use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::status::noting;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use super::status::with_note;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
 use crate::names::console as names;
 use crate::reconciler::children::apply_set;
 use crate::reconciler::context::Context;
-use crate::reconciler::diagnosis::{self, Suspect};
-use crate::reconciler::{Outcome, Reconciled as _, stuck_pods};
-use crate::workload::{PodExtras, pods_verdict, set_state};
+use crate::reconciler::diagnosis::{self, EventSource};
+use crate::reconciler::{Outcome, Reconcile as _, stuck_pods};
+use crate::workload::{PodExtras, pods_health, set_state};
 
 /// Poll interval during changes. StatefulSet events usually arrive sooner.
-const POLL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reconciles the console and adds the result to the brokers' outcome.
 pub(super) async fn reconcile(
@@ -37,31 +37,34 @@ pub(super) async fn reconcile(
     ctx: &Context,
     outcome: Outcome<ClusterStatus>,
 ) -> Outcome<ClusterStatus> {
-    let Outcome::Found { mut verdict, mut status, mut again } = outcome else { return outcome };
+    let Outcome::Reconciled { mut health, mut status, mut requeue } = outcome else {
+        return outcome;
+    };
     let before = cluster.status.as_ref().and_then(|status| status.console.clone());
     let is_known = cluster.spec.console.is_some() || before.is_some();
-    let mut shown = before.unwrap_or_default();
-    let pass = Pass::new(cluster, ctx);
+    let mut reported = before.unwrap_or_default();
+    let reconciler = ConsoleReconciler::new(cluster, ctx);
     let found = match &cluster.spec.console {
-        Some(spec) => pass.deploy(spec, &status, &mut shown).await.map(Some),
-        None => pass.remove(is_known).await,
+        Some(spec) => reconciler.deploy(spec, &status, &mut reported).await.map(Some),
+        None => reconciler.remove(is_known).await,
     };
     status.console = None;
-    if let Some(found) = found.unwrap_or_else(|failure| is_known.then(|| failure.verdict())) {
-        shown.ready = matches!(found, Verdict::Ready(..));
-        found.message().clone_into(&mut shown.message);
-        let note = (!shown.ready).then(|| format!("the console is not ready: {}", shown.message));
-        verdict = noting(note, verdict);
-        if matches!(found, Verdict::Working(..)) {
-            again = Some(again.map_or(POLL, |again| again.min(POLL)));
+    if let Some(found) = found.unwrap_or_else(|failure| is_known.then(|| failure.health())) {
+        reported.ready = matches!(found, Health::Ready(..));
+        found.message().clone_into(&mut reported.message);
+        let note =
+            (!reported.ready).then(|| format!("the console is not ready: {}", reported.message));
+        health = with_note(note, health);
+        if matches!(found, Health::Reconciling(..)) {
+            requeue = Some(requeue.map_or(POLL_INTERVAL, |requeue| requeue.min(POLL_INTERVAL)));
         }
-        status.console = Some(shown);
+        status.console = Some(reported);
     }
-    Outcome::Found { verdict, status, again }
+    Outcome::Reconciled { health, status, requeue }
 }
 
 /// One reconcile of a cluster's console.
-struct Pass<'a> {
+struct ConsoleReconciler<'a> {
     ctx: &'a Context,
     cluster: &'a Cluster,
     name: String,
@@ -69,7 +72,7 @@ struct Pass<'a> {
     owner: Owner,
 }
 
-impl<'a> Pass<'a> {
+impl<'a> ConsoleReconciler<'a> {
     fn new(cluster: &'a Cluster, ctx: &'a Context) -> Self {
         let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
         let owner = names::labels(&name).owned_by(cluster.controller_owner_ref(&()));
@@ -80,22 +83,22 @@ impl<'a> Pass<'a> {
         &self,
         spec: &Console,
         status: &ClusterStatus,
-        shown: &mut ConsoleStatus,
-    ) -> Result<Verdict, ApiFailure> {
+        reported: &mut ConsoleStatus,
+    ) -> Result<Health, KubeError> {
         let Self { ctx, cluster, name, namespace, owner } = self;
         let (client, common) = (&ctx.client, names::common(name));
         let extras = match PodExtras::with_shared_account("spec.console.pod", spec.pod.as_ref()) {
             Ok(extras) => extras,
-            Err(verdict) => return Ok(verdict),
+            Err(health) => return Ok(health),
         };
         let live = api::get_owned::<StatefulSet>(client, owner, namespace, &common).await?;
         // Until a broker is ready, the status may not show that authentication is required.
         if status.ready_replicas == 0 && (live.is_none() || status.security.is_none()) {
-            return Ok(Verdict::working(Reason::ClusterNotReady, "waiting for the brokers"));
+            return Ok(Health::reconciling(Reason::ClusterNotReady, "waiting for the brokers"));
         }
         let login = match login::prepare(ctx, cluster, owner, status).await? {
             Ok(login) => login,
-            Err(verdict) => return Ok(verdict),
+            Err(health) => return Ok(health),
         };
         let resources = resources::collect(ctx, name, namespace, login.is_some()).await?;
         api::apply(client, Cluster::MANAGER, &build::config_map(cluster, resources.text)).await?;
@@ -112,15 +115,14 @@ impl<'a> Pass<'a> {
             &ctx.config,
         );
         let set = apply_set(ctx, Cluster::MANAGER, &set).await?;
-        shown.url = login.is_some().then(|| names::url(name, namespace));
+        reported.url = login.is_some().then(|| names::url(name, namespace));
 
         let pods = self.pods().await?;
         stuck_pods::delete(ctx, namespace, &[&set], &pods).await?;
-        if let Some(verdict) =
-            pods_verdict("pods", &[format!("{common}-0")], &pods, set_state(&set))
+        if let Some(health) = pods_health("pods", &[format!("{common}-0")], &pods, set_state(&set))
         {
-            let suspect = pods.is_empty().then(|| Suspect::stateful_set(&common));
-            return Ok(diagnosis::explain(ctx, namespace, suspect, verdict).await);
+            let event_source = pods.is_empty().then(|| EventSource::stateful_set(&common));
+            return Ok(diagnosis::explain(ctx, namespace, event_source, health).await);
         }
         if login.is_none() {
             self.unexpose().await?;
@@ -128,16 +130,16 @@ impl<'a> Pass<'a> {
         let omitted = resources.omitted;
         let note = (omitted > 0)
             .then(|| format!("{omitted} resources exceed its ConfigMap and appear as unmanaged"));
-        Ok(noting(note, Verdict::ready(format!("open it with `kubectl vltava console {name}`"))))
+        Ok(with_note(note, Health::ready(format!("open it with `kubectl vltava console {name}`"))))
     }
 
     /// Deletes the console. Returns `None` once nothing is left.
-    async fn remove(&self, is_known: bool) -> Result<Option<Verdict>, ApiFailure> {
+    async fn remove(&self, is_known: bool) -> Result<Option<Health>, KubeError> {
         let common = names::common(&self.name);
         if self.delete::<StatefulSet>(&common).await?
             || (is_known && !self.pods().await?.is_empty())
         {
-            return Ok(Some(Verdict::working(Reason::Deleting, "it is being removed")));
+            return Ok(Some(Health::reconciling(Reason::Deleting, "it is being removed")));
         }
         if is_known {
             self.delete::<ConfigMap>(&common).await?;
@@ -147,14 +149,14 @@ impl<'a> Pass<'a> {
     }
 
     /// Deletes the objects for network access. No pod may still listen on the network.
-    async fn unexpose(&self) -> Result<(), ApiFailure> {
+    async fn unexpose(&self) -> Result<(), KubeError> {
         self.delete::<Service>(&names::common(&self.name)).await?;
         self.delete::<NetworkPolicy>(&names::common(&self.name)).await?;
         self.delete::<Secret>(&names::secret(&self.name)).await.map(drop)
     }
 
     /// Deletes an object if the console owns it, and returns whether it does.
-    async fn delete<K: api::Namespaced>(&self, name: &str) -> Result<bool, ApiFailure> {
+    async fn delete<K: api::Namespaced>(&self, name: &str) -> Result<bool, KubeError> {
         match api::get::<K>(&self.ctx.client, &self.namespace, name).await? {
             Some(object) if self.owner.owns(&object) => {
                 api::delete(&self.ctx.client, &object).await.map(|()| true)
@@ -163,7 +165,7 @@ impl<'a> Pass<'a> {
         }
     }
 
-    async fn pods(&self) -> Result<Vec<Pod>, ApiFailure> {
+    async fn pods(&self) -> Result<Vec<Pod>, KubeError> {
         api::list(&self.ctx.client, &self.namespace, &names::labels(&self.name).query()).await
     }
 }

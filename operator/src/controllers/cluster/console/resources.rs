@@ -9,7 +9,7 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::redact::Redactor;
 use crate::names;
 use crate::reconciler::context::Context;
@@ -41,7 +41,7 @@ pub(super) async fn collect(
     cluster: &str,
     namespace: &str,
     is_https: bool,
-) -> Result<Resources, ApiFailure> {
+) -> Result<Resources, KubeError> {
     let mut all = Vec::new();
     list::<Connect>(ctx, namespace, &mut all).await?;
     match list::<SchemaRegistry>(ctx, namespace, &mut all).await {
@@ -86,11 +86,11 @@ async fn list<K: api::Namespaced>(
     ctx: &Context,
     namespace: &str,
     all: &mut Vec<Value>,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let add = |object: &DynamicObject| {
         all.push(manifest(&K::kind(&()), &object.name_any(), &object.data));
     };
-    api::each::<K>(&ctx.client, namespace, add).await
+    api::for_each::<K>(&ctx.client, namespace, add).await
 }
 
 /// Returns the parts of an object that the console needs. They change rarely, and exclude

@@ -16,10 +16,10 @@ use k8s_openapi::api::core::v1::ConfigMap;
 
 pub(super) use self::record::Record;
 use super::dereference::Live;
-use super::validate::Wanted;
-use crate::clients::kafka::KafkaFailure;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use super::validate::Desired;
+use crate::clients::kafka::KafkaError;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 use crate::reconciler::context::Context;
 use crate::workload::{PodState, pod_state};
@@ -38,33 +38,34 @@ pub(super) async fn write(
     ctx: &Context,
     live: &Live,
     record: &Record,
-) -> Result<Option<ConfigMap>, ApiFailure> {
-    let Some(there) = live.identity.as_ref().filter(|_| read(live).as_ref() != Some(record)) else {
+) -> Result<Option<ConfigMap>, KubeError> {
+    let Some(existing) = live.identity.as_ref().filter(|_| read(live).as_ref() != Some(record))
+    else {
         return Ok(None);
     };
     let changes = [(KEY.to_owned(), serde_json::to_string(record).ok())].into();
-    api::set_data(&ctx.client, there, &changes).await
+    api::set_data(&ctx.client, existing, &changes).await
 }
 
 /// Syncs dynamic defaults with the spec, even while some brokers are down. Deletes them only if
-/// `is_settled`, since the underlying static values may be stale during a rolling update. Returns a
-/// verdict if they still differ.
+/// `is_converged`, since the underlying static values may be stale during a rolling update. Returns
+/// a health status if they still differ.
 pub(super) async fn apply(
     ctx: &Context,
-    (wanted, live): (&Wanted, &Live),
-    is_settled: bool,
-) -> Result<Option<Verdict>, ApiFailure> {
+    (desired, live): (&Desired, &Live),
+    is_converged: bool,
+) -> Result<Option<Health>, KubeError> {
     let serves = live.pods.iter().any(|pod| pod_state(pod) == PodState::Ready);
-    if !wanted.run_time.has_defaults() || !serves {
+    if !desired.dynamic_config.has_defaults() || !serves {
         return Ok(None);
     }
-    let admin = ctx.kafka.admin(&names::bootstrap(&wanted.name, &wanted.namespace));
-    let ask = async {
-        let there = admin.default_broker_configs().await?;
-        let plan = wanted.run_time.plan(&there, is_settled);
+    let admin = ctx.kafka.admin(&names::bootstrap(&desired.name, &desired.namespace));
+    let sync = async {
+        let existing = admin.default_broker_configs().await?;
+        let plan = desired.dynamic_config.plan(&existing, is_converged);
         if !plan.changes.is_empty() {
             let keys: Vec<_> = plan.changes.iter().map(|(key, _)| key).collect();
-            tracing::info!(cluster = wanted.name, ?keys, "changing broker configs at run time");
+            tracing::info!(cluster = desired.name, ?keys, "changing broker configs at run time");
             let change = |(key, value): &(String, Option<String>)| {
                 (key.clone(), value.clone().map_or(ConfigOp::Delete, ConfigOp::Set))
             };
@@ -72,20 +73,20 @@ pub(super) async fn apply(
         }
         Ok(plan)
     };
-    let silent = |_| Err(KafkaFailure::Later("the brokers do not answer".to_owned()));
-    Ok(match tokio::time::timeout(TIMEOUT, ask).await.unwrap_or_else(silent) {
+    let timed_out = |_| Err(KafkaError::Retriable("the brokers do not answer".to_owned()));
+    Ok(match tokio::time::timeout(TIMEOUT, sync).await.unwrap_or_else(timed_out) {
         Ok(plan) => {
-            write(ctx, live, &plan.then).await?;
-            plan.verdict()
+            write(ctx, live, &plan.next_record).await?;
+            plan.health()
         }
-        Err(KafkaFailure::Refused(text)) => Some(Verdict::stalled(
+        Err(KafkaError::Rejected(text)) => Some(Health::stalled(
             Reason::BrokerRefused,
             format!(
                 "the brokers rejected spec.config, and keep their previous configuration: {text}"
             ),
         )),
-        Err(KafkaFailure::Later(text)) => {
-            Some(Verdict::working(Reason::Applying, format!("spec.config is being set: {text}")))
+        Err(KafkaError::Retriable(text)) => {
+            Some(Health::reconciling(Reason::Applying, format!("spec.config is being set: {text}")))
         }
     })
 }

@@ -6,12 +6,12 @@ use crds::Reason;
 use serde::{Deserialize, Serialize};
 
 use super::keys;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
 use crate::workload::{hash, properties};
 
 /// Maximum number of unconfirmed values remembered per key, in addition to the first.
-const MAX_TRIED: usize = 8;
+const MAX_UNCONFIRMED_VALUES: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -21,7 +21,8 @@ pub(crate) struct Record {
     /// The dynamic keys at that restart. These values stay in the pod hashes.
     in_file: Map,
     /// Dynamic defaults that the spec asks for.
-    asked: Map,
+    #[serde(rename = "asked")]
+    desired: Map,
     /// Values that the operator may have set. Any other value was set externally.
     own: BTreeMap<String, Vec<String>>,
 }
@@ -34,7 +35,7 @@ pub(super) struct Plan {
     /// Spec keys that were overridden externally.
     foreign: Vec<String>,
     /// The record once the changes are made.
-    pub(super) then: Record,
+    pub(super) next_record: Record,
 }
 
 impl Record {
@@ -50,21 +51,21 @@ impl Record {
         // If brokers restart anyway, put all keys in the file, so that none is briefly missing.
         let in_file = before.filter(is_running).map_or(&dynamic, |before| &before.in_file).clone();
         let mut own = before.map(|before| before.own.clone()).unwrap_or_default();
-        let mut asked = Map::new();
+        let mut desired = Map::new();
         for (key, value) in dynamic {
             if in_file.get(&key) == Some(&value) && !own.contains_key(&key) {
                 continue;
             }
             let (values, value) = (own.entry(key.clone()).or_default(), value.trim().to_owned());
             if !values.contains(&value) {
-                if values.len() > MAX_TRIED {
+                if values.len() > MAX_UNCONFIRMED_VALUES {
                     values.remove(1);
                 }
                 values.push(value.clone());
             }
-            asked.insert(key, value);
+            desired.insert(key, value);
         }
-        Self { others, in_file, asked, own }
+        Self { others, in_file, desired, own }
     }
 
     /// Returns the part of `config` that goes in the brokers' file.
@@ -82,7 +83,7 @@ impl Record {
 
     /// Returns the keys whose dynamic default changed.
     pub(crate) fn changed_since(&self, before: &Self) -> Vec<String> {
-        let differs = |key: &&String| self.asked.get(*key) != before.asked.get(*key);
+        let differs = |key: &&String| self.desired.get(*key) != before.desired.get(*key);
         self.own.keys().filter(differs).cloned().collect()
     }
 
@@ -90,24 +91,24 @@ impl Record {
         !self.own.is_empty()
     }
 
-    pub(super) fn plan(&self, there: &Map, may_delete: bool) -> Plan {
-        let mut plan = Plan { changes: Vec::new(), foreign: Vec::new(), then: self.clone() };
+    pub(super) fn plan(&self, existing: &Map, may_delete: bool) -> Plan {
+        let mut plan = Plan { changes: Vec::new(), foreign: Vec::new(), next_record: self.clone() };
         for (key, own) in &self.own {
-            let (now, asked) = (there.get(key), self.asked.get(key));
-            if asked.is_none() && !may_delete {
+            let (now, desired) = (existing.get(key), self.desired.get(key));
+            if desired.is_none() && !may_delete {
                 continue;
             }
             if now.is_some_and(|now| !own.contains(now)) {
-                plan.foreign.extend(asked.map(|_| key.clone()));
-            } else if now != asked {
+                plan.foreign.extend(desired.map(|_| key.clone()));
+            } else if now != desired {
                 // The responding broker may lag, so forget the old value only after observing the
                 // change.
-                plan.changes.push((key.clone(), asked.cloned()));
+                plan.changes.push((key.clone(), desired.cloned()));
                 continue;
             }
-            match asked {
-                Some(asked) => plan.then.own.insert(key.clone(), vec![asked.clone()]),
-                None => plan.then.own.remove(key),
+            match desired {
+                Some(desired) => plan.next_record.own.insert(key.clone(), vec![desired.clone()]),
+                None => plan.next_record.own.remove(key),
             };
         }
         plan
@@ -115,16 +116,16 @@ impl Record {
 }
 
 impl Plan {
-    /// Returns the verdict after the changes. A ready verdict is informational.
-    pub(super) fn verdict(&self) -> Option<Verdict> {
+    /// Returns the health status after the changes. A ready status is informational.
+    pub(super) fn health(&self) -> Option<Health> {
         if !self.changes.is_empty() {
-            return Some(Verdict::working(Reason::Applying, "spec.config is being set"));
+            return Some(Health::reconciling(Reason::Applying, "spec.config is being set"));
         }
         let keys = self.foreign.join(", ");
         let text = format!(
             "a cluster-wide default set outside the operator overrides spec.config: {keys}"
         );
-        (!keys.is_empty()).then(|| Verdict::ready(text))
+        (!keys.is_empty()).then(|| Health::ready(text))
     }
 }
 

@@ -13,8 +13,8 @@ fn cluster() -> Cluster {
 #[tokio::test]
 async fn event_lists_upgraded_features() {
     let (api, ctx) = FakeApi::start().await;
-    let said = Verdict::working(Reason::Rolling, "group.version from 0 to 1");
-    announce(&cluster(), &ctx, &Action::Order(Order::RaiseFeatures), &said).await;
+    let progress = Health::reconciling(Reason::Rolling, "group.version from 0 to 1");
+    publish_event(&cluster(), &ctx, &Action::Command(Command::RaiseFeatures), &progress).await;
     assert_eq!(api.notes(), ["group.version from 0 to 1"]);
 }
 
@@ -22,11 +22,11 @@ async fn event_lists_upgraded_features() {
 async fn publishes_intent_only_when_user_must_act() {
     let (api, ctx) = FakeApi::start().await;
     let cluster = cluster();
-    let intend = Action::Intend(Box::default());
-    let working = Verdict::working(Reason::ReplacingVolume, "broker 1 has recovered all data");
-    announce(&cluster, &ctx, &intend, &working).await;
+    let record_intent = Action::RecordIntent(Box::default());
+    let working = Health::reconciling(Reason::ReplacingVolume, "broker 1 has recovered all data");
+    publish_event(&cluster, &ctx, &record_intent, &working).await;
     assert_eq!(api.notes(), [""; 0]);
-    let stalled = Verdict::stalled(Reason::VolumeLost, "partitions of topic orders have no leader");
-    announce(&cluster, &ctx, &intend, &stalled).await;
+    let stalled = Health::stalled(Reason::VolumeLost, "partitions of topic orders have no leader");
+    publish_event(&cluster, &ctx, &record_intent, &stalled).await;
     assert_eq!(api.notes(), ["partitions of topic orders have no leader"]);
 }

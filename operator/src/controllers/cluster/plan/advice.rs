@@ -1,15 +1,15 @@
 //! Recovery commands suggested for data with one remaining copy or none.
 
-use super::{Seen, Situation};
+use super::{ClusterState, NodeState};
 use crate::kubernetes::labels::REPLACE_VOLUME;
 use crate::names::cluster as names;
 
 /// Returns the command that accepts the loss of a broker's unreplicated data. It annotates the
 /// claim, or the pod if the claim is gone.
-pub(super) fn give_up(situation: &Situation, broker: &Seen) -> String {
+pub(super) fn force_command(observed: &ClusterState, broker: &NodeState) -> String {
     let object = match broker.volume {
-        Some(_) => format!("pvc {}", situation.claim(broker)),
-        None => format!("pod {}", situation.pod(broker.id)),
+        Some(_) => format!("pvc {}", observed.claim(broker)),
+        None => format!("pod {}", observed.pod(broker.id)),
     };
     format!("kubectl annotate --overwrite {object} {REPLACE_VOLUME}=force")
 }
@@ -32,14 +32,14 @@ pub(super) fn elect(topics: &[String]) -> String {
 }
 
 /// Explains how to reset a single-broker cluster.
-pub(super) fn start_over(situation: &Situation, broker: &Seen) -> String {
-    let command = give_up(situation, broker);
+pub(super) fn reset_single_broker(observed: &ClusterState, broker: &NodeState) -> String {
+    let command = force_command(observed, broker);
     format!("to start over, without any topic or record: {command}")
 }
 
 /// Explains how to reset a multi-broker cluster.
-pub(super) fn start_all_over(situation: &Situation) -> String {
-    let identity = names::identity(&situation.name);
+pub(super) fn reset_cluster(observed: &ClusterState) -> String {
+    let identity = names::identity(&observed.name);
     format!(
         "to start over, without any topic or record: delete the Cluster, all its \
          PersistentVolumeClaims and ConfigMap {identity}, and apply it again"

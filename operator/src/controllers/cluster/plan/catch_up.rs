@@ -2,34 +2,38 @@
 
 use crds::{Reason, Replacing};
 
-use super::replace::{doing, end, is_about_to_go, stop};
-use super::{Answers, Concern, Gate, Seen, Situation, Step, advice, wait};
-use crate::clients::safety::{QuorumAnswer, QuorumMember, ReplicasAnswer};
-use crate::kubernetes::conditions::Verdict;
+use super::replace::{end, is_pending_deletion, operation, stop};
+use super::{ClusterState, Decision, NodeState, Precondition, Responses, Step, advice, wait};
+use crate::clients::safety::{QuorumMember, QuorumResponse, ReplicasResponse};
+use crate::kubernetes::conditions::Health;
 
 /// A directory seen within this time is in use. Shorter than any volume replacement.
-const HEARD_MS: u64 = 2_000;
+const ACTIVE_WITHIN_MS: u64 = 2_000;
 
 /// Waits until the ready broker has caught up, which may hold back another replacement.
-pub(super) fn refill(situation: &Situation, answers: &Answers) -> Concern {
-    let replacing = situation.scaling.replacing.as_ref()?;
-    let is_back = |b: &&Seen| b.id == replacing.id && b.is_ready() && !b.evicted;
-    situation.staying().find(is_back).filter(|broker| !is_about_to_go(situation, broker))?;
-    Some(refilled(situation, answers, replacing).unwrap_or_else(|step| step))
+pub(super) fn wait_for_sync(observed: &ClusterState, responses: &Responses) -> Decision {
+    let replacing = observed.scaling.replacing.as_ref()?;
+    let is_back = |b: &&NodeState| b.id == replacing.id && b.is_ready() && !b.evicted;
+    observed.remaining().find(is_back).filter(|broker| !is_pending_deletion(observed, broker))?;
+    Some(check_in_sync(observed, responses, replacing).unwrap_or_else(|step| step))
 }
 
-fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> Gate<Step> {
-    let (id, text) = (replacing.id, doing(replacing.id));
-    if !situation.is_alone() {
-        let quorum = answers.quorum(&text)?;
+fn check_in_sync(
+    observed: &ClusterState,
+    responses: &Responses,
+    replacing: &Replacing,
+) -> Precondition<Step> {
+    let (id, text) = (replacing.id, operation(replacing.id));
+    if !observed.is_single_broker() {
+        let quorum = responses.quorum(&text)?;
         if !has_joined(&quorum, replacing) {
             let text = format!("{text}: waiting until it has joined with its new data directory");
             return Err(wait(Reason::ReplacingVolume, text));
         }
     }
-    let left = answers.replicas(&text, &[id])?;
+    let left = responses.replicas(&text, &[id])?;
     match left.behind {
-        Some(0) => Ok(filled(situation, id, &left)),
+        Some(0) => Ok(complete(observed, id, &left)),
         Some(behind) => {
             let mut text =
                 format!("{text}: {behind} of {} replicas are not in sync yet", left.replicas);
@@ -47,29 +51,29 @@ fn refilled(situation: &Situation, answers: &Answers, replacing: &Replacing) -> 
 }
 
 /// Ends the replacement. Data that existed only on the old volume is unrecoverable and not awaited.
-fn filled(situation: &Situation, id: i32, left: &ReplicasAnswer) -> Step {
+fn complete(observed: &ClusterState, id: i32, left: &ReplicasResponse) -> Step {
     let text = format!("broker {id} has recovered all data");
     if left.unelectable.is_none_or(|replicas| replicas == 0) {
-        return stop(situation, text);
+        return stop(observed, text);
     }
     let text = format!("{text} that others have; {}", advice::elect(&left.unelectable_topics));
     // This requires user action, so it is also published as an Event.
-    Step::Do(end(situation), Verdict::stalled(Reason::VolumeLost, text))
+    Step::Execute(end(observed), Health::stalled(Reason::VolumeLost, text))
 }
 
 /// Returns whether the quorum has seen the ready broker with a new directory, or with the restored
 /// old one.
-fn has_joined(quorum: &QuorumAnswer, replacing: &Replacing) -> bool {
-    let is_new = |folder: &QuorumMember| !replacing.directory_ids.contains(&folder.directory_id);
-    folders(quorum, replacing.id).any(|folder| is_new(folder) || folder.age() < HEARD_MS)
+fn has_joined(quorum: &QuorumResponse, replacing: &Replacing) -> bool {
+    let is_new = |dir: &QuorumMember| !replacing.directory_ids.contains(&dir.directory_id);
+    dirs(quorum, replacing.id).any(|dir| is_new(dir) || dir.age() < ACTIVE_WITHIN_MS)
 }
 
 /// Returns a broker's directories known to the quorum, which keeps inactive ones for a few minutes.
-fn folders(quorum: &QuorumAnswer, id: i32) -> impl Iterator<Item = &QuorumMember> {
+fn dirs(quorum: &QuorumResponse, id: i32) -> impl Iterator<Item = &QuorumMember> {
     let members = quorum.observers.iter().chain(&quorum.voters);
     members.filter(move |m| m.id == id && !m.directory_id.is_empty())
 }
 
-pub(super) fn directories(quorum: &QuorumAnswer, id: i32) -> Vec<String> {
-    folders(quorum, id).map(|folder| folder.directory_id.clone()).collect()
+pub(super) fn directories(quorum: &QuorumResponse, id: i32) -> Vec<String> {
+    dirs(quorum, id).map(|dir| dir.directory_id.clone()).collect()
 }

@@ -4,7 +4,7 @@ use crds::Scaling;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 
-use crate::clients::safety::MovesAnswer;
+use crate::clients::safety::MovesResponse;
 use crate::workload::format_bytes;
 
 /// Maximum number of topics listed in the status.
@@ -14,7 +14,7 @@ const MAX_TOPICS: usize = 20;
 const TIMEOUT_SECONDS: i64 = 120;
 
 /// Updates the scaling status from a progress response.
-pub(super) fn note(scaling: &Scaling, moves: &MovesAnswer, now: Timestamp) -> Scaling {
+pub(super) fn update(scaling: &Scaling, moves: &MovesResponse, now: Timestamp) -> Scaling {
     let left = i64::try_from(moves.bytes_left).unwrap_or(i64::MAX);
     let mut topics: Vec<String> = moves.blocked.iter().filter_map(|b| b.topic.clone()).collect();
     topics.sort_unstable();
@@ -31,7 +31,7 @@ pub(super) fn note(scaling: &Scaling, moves: &MovesAnswer, now: Timestamp) -> Sc
 
 /// The available reassignment bandwidth.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Allowed {
+pub(super) struct Throughput {
     /// Bytes per second per broker. `None` is unlimited.
     pub(super) bandwidth: Option<u64>,
     /// Number of receiving brokers.
@@ -39,9 +39,9 @@ pub(super) struct Allowed {
 }
 
 /// Formats progress: `12.0 MiB left, about 40 s`.
-pub(super) fn words(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> String {
+pub(super) fn describe(scaling: &Scaling, allowed: Throughput, now: Timestamp) -> String {
     let left = scaling.bytes_left.unwrap_or(0);
-    if let Some(rate) = allowed.bandwidth.filter(|_| is_held_up(scaling, allowed, now)) {
+    if let Some(rate) = allowed.bandwidth.filter(|_| is_stuck(scaling, allowed, now)) {
         return format!(
             "{} left, and not decreasing: new records may be written faster than the bandwidth \
              of {} per second can copy them; raise it",
@@ -56,7 +56,7 @@ pub(super) fn words(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> Stri
 }
 
 /// Returns whether moves are long overdue at this bandwidth with no net progress.
-fn is_held_up(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> bool {
+fn is_stuck(scaling: &Scaling, allowed: Throughput, now: Timestamp) -> bool {
     let (Some(left), Some(start)) = (scaling.bytes_left, &scaling.start_time) else { return false };
     let elapsed = now.duration_since(start.0).as_secs();
     // A moving partition counts in full until it completes.
@@ -64,7 +64,7 @@ fn is_held_up(scaling: &Scaling, allowed: Allowed, now: Timestamp) -> bool {
     left > 0 && scaling.bytes_total <= Some(left) && elapsed > expected + expected / 2
 }
 
-impl Allowed {
+impl Throughput {
     /// Returns the minimum number of seconds to move `left` bytes.
     fn seconds(self, left: i64) -> Option<i64> {
         let rate = i128::from(self.bandwidth?).checked_mul(self.receivers.max(1) as i128)?;
@@ -93,54 +93,54 @@ fn duration(seconds: i64) -> String {
 mod tests {
     use super::*;
 
-    const FREELY: Allowed = Allowed { bandwidth: None, receivers: 1 };
+    const UNTHROTTLED: Throughput = Throughput { bandwidth: None, receivers: 1 };
 
     fn at(second: i64) -> Timestamp {
         Timestamp::from_second(second).unwrap()
     }
 
-    fn moves(bytes_left: u64) -> MovesAnswer {
-        MovesAnswer { planned: 0, moving: 1, left: 1, bytes_left, blocked: Vec::new() }
+    fn moves(bytes_left: u64) -> MovesResponse {
+        MovesResponse { planned: 0, moving: 1, left: 1, bytes_left, blocked: Vec::new() }
     }
 
     #[test]
     fn estimate_requires_observed_rate() {
-        let first = note(&Scaling::default(), &moves(10 << 20), at(100));
-        assert_eq!(words(&first, FREELY, at(100)), "10.0 MiB left");
-        let second = note(&first, &moves(5 << 20), at(110));
-        assert_eq!(words(&second, FREELY, at(110)), "5.0 MiB left, about 10 s");
-        let grown = note(&second, &moves(20 << 20), at(120));
-        assert_eq!(words(&grown, FREELY, at(120)), "20.0 MiB left");
+        let first = update(&Scaling::default(), &moves(10 << 20), at(100));
+        assert_eq!(describe(&first, UNTHROTTLED, at(100)), "10.0 MiB left");
+        let second = update(&first, &moves(5 << 20), at(110));
+        assert_eq!(describe(&second, UNTHROTTLED, at(110)), "5.0 MiB left, about 10 s");
+        let grown = update(&second, &moves(20 << 20), at(120));
+        assert_eq!(describe(&grown, UNTHROTTLED, at(120)), "20.0 MiB left");
     }
 
     #[test]
     fn an_estimate_is_no_faster_than_the_bandwidth() {
-        let allowed = Allowed { bandwidth: Some(1 << 20), receivers: 2 };
-        let first = note(&Scaling::default(), &moves(100 << 20), at(100));
-        assert_eq!(words(&first, allowed, at(100)), "100.0 MiB left, about 50 s");
+        let allowed = Throughput { bandwidth: Some(1 << 20), receivers: 2 };
+        let first = update(&Scaling::default(), &moves(100 << 20), at(100));
+        assert_eq!(describe(&first, allowed, at(100)), "100.0 MiB left, about 50 s");
         // The observed rate is lower, as when partitions move sequentially.
-        let second = note(&first, &moves(90 << 20), at(110));
-        assert_eq!(words(&second, allowed, at(110)), "90.0 MiB left, about 90 s");
+        let second = update(&first, &moves(90 << 20), at(110));
+        assert_eq!(describe(&second, allowed, at(110)), "90.0 MiB left, about 90 s");
         // It was faster before the limit.
-        let third = note(&first, &moves(10 << 20), at(110));
+        let third = update(&first, &moves(10 << 20), at(110));
         assert_eq!(
-            words(&third, Allowed { receivers: 1, ..allowed }, at(110)),
+            describe(&third, Throughput { receivers: 1, ..allowed }, at(110)),
             "10.0 MiB left, about 10 s"
         );
     }
 
     #[test]
     fn reports_bandwidth_below_write_rate() {
-        let allowed = Allowed { bandwidth: Some(1 << 20), receivers: 1 };
-        let first = note(&Scaling::default(), &moves(300 << 20), at(100));
-        let growing = note(&first, &moves(310 << 20), at(400));
-        assert_eq!(words(&growing, allowed, at(400)), "310.0 MiB left, about 5 min");
-        let late = note(&growing, &moves(320 << 20), at(700));
-        let text = words(&late, allowed, at(700));
+        let allowed = Throughput { bandwidth: Some(1 << 20), receivers: 1 };
+        let first = update(&Scaling::default(), &moves(300 << 20), at(100));
+        let growing = update(&first, &moves(310 << 20), at(400));
+        assert_eq!(describe(&growing, allowed, at(400)), "310.0 MiB left, about 5 min");
+        let late = update(&growing, &moves(320 << 20), at(700));
+        let text = describe(&late, allowed, at(700));
         assert!(text.contains("not decreasing") && text.contains("1.0 MiB per second"), "{text}");
         // Replication is now outpacing writes.
-        let less = note(&late, &moves(200 << 20), at(800));
-        assert!(words(&less, allowed, at(800)).contains("about"));
+        let less = update(&late, &moves(200 << 20), at(800));
+        assert!(describe(&less, allowed, at(800)).contains("about"));
     }
 
     #[test]

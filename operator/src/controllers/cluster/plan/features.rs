@@ -4,37 +4,37 @@
 use crds::Reason;
 
 use super::scale_up::without;
-use super::{Action, Answers, Concern, Situation, Step, act};
-use crate::clients::safety::{FeatureAnswer, Order};
+use super::{Action, ClusterState, Decision, Responses, Step, act};
+use crate::clients::safety::{Command, FeatureLevel};
 
 /// Raises levels to what the brokers support, skipping releases without this API. If a broker lacks
 /// support, the status reports it and the next reconcile retries.
-pub(super) fn raise(situation: &Situation, answers: &Answers) -> Concern {
+pub(super) fn raise(observed: &ClusterState, responses: &Responses) -> Decision {
     let is_rolled_out =
-        situation.away().next().is_none() && situation.brokers.iter().all(|b| b.current);
-    if situation.keep_features || !is_rolled_out || answers.same_levels().is_some() {
+        observed.unavailable().next().is_none() && observed.brokers.iter().all(|b| b.current);
+    if observed.keep_features || !is_rolled_out || responses.feature_error().is_some() {
         return None;
     }
-    let doing = "checking feature levels";
-    let features = match answers.features(doing) {
+    let operation = "checking feature levels";
+    let features = match responses.features(operation) {
         Ok(features) => features,
-        Err(step @ Step::Ask(_)) => return Some(step),
+        Err(step @ Step::Query(_)) => return Some(step),
         Err(_) => return None,
     };
     let lower: Vec<_> = features.iter().filter(|f| f.level < f.highest).map(change).collect();
     if lower.is_empty() {
         return None;
     }
-    match answers.registered(doing) {
-        Ok(registered) if without(&situation.wanted_brokers(), &registered).is_empty() => {}
-        Err(step @ Step::Ask(_)) => return Some(step),
+    match responses.registered(operation) {
+        Ok(registered) if without(&observed.desired_brokers(), &registered).is_empty() => {}
+        Err(step @ Step::Query(_)) => return Some(step),
         _ => return None,
     }
     let text =
         format!("all brokers run the new version, so features are raised: {}", lower.join(", "));
-    Some(act(Action::Order(Order::RaiseFeatures), Reason::Rolling, text))
+    Some(act(Action::Command(Command::RaiseFeatures), Reason::Rolling, text))
 }
 
-fn change(feature: &FeatureAnswer) -> String {
+fn change(feature: &FeatureLevel) -> String {
     format!("{} from {} to {}", feature.name, feature.level, feature.highest)
 }

@@ -15,7 +15,7 @@ pub(crate) fn assign_ids<P: Clone + PartialEq>(
     for (pool, replicas) in pools {
         let foreign = owners.iter().filter(|(_, owner)| *owner != pool).map(|(id, _)| id);
         let excluded: Vec<i32> = foreign.chain(remove).copied().collect();
-        for id in wanted_ids(*replicas, &excluded, live) {
+        for id in desired_ids(*replicas, &excluded, live) {
             owners.insert(id, pool.clone());
             all.push(id);
         }
@@ -28,7 +28,7 @@ pub(crate) fn assign_ids<P: Clone + PartialEq>(
 /// free IDs.
 ///
 /// The function is idempotent when applied to its own result.
-fn wanted_ids(replicas: i32, remove: &[i32], live: &[i32]) -> Vec<i32> {
+fn desired_ids(replicas: i32, remove: &[i32], live: &[i32]) -> Vec<i32> {
     let count = usize::try_from(replicas).unwrap_or(0);
     let mut ids: Vec<i32> = live.iter().copied().filter(|id| !remove.contains(id)).collect();
     ids.sort_unstable();
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn selects_ids_based_on_live_brokers() {
-        for (replicas, remove, live, wanted) in [
+        for (replicas, remove, live, desired) in [
             (3, &[][..], &[][..], &[0, 1, 2][..]),
             (5, &[], &[0, 1, 2], &[0, 1, 2, 3, 4]),
             // kubectl scale removes the highest IDs.
@@ -67,11 +67,11 @@ mod tests {
             (2, &[0, 1], &[0, 1], &[2, 3]),
             (0, &[], &[0], &[]),
         ] {
-            let ids = wanted_ids(replicas, remove, live);
-            assert_eq!(ids, wanted, "{replicas} without {remove:?} of {live:?}");
+            let ids = desired_ids(replicas, remove, live);
+            assert_eq!(ids, desired, "{replicas} without {remove:?} of {live:?}");
             let all: Vec<_> = live.iter().chain(&ids).copied().collect();
-            assert_eq!(wanted_ids(replicas, remove, &all), wanted, "changes again");
-            assert_eq!(wanted_ids(replicas, remove, &ids), wanted, "changes again");
+            assert_eq!(desired_ids(replicas, remove, &all), desired, "changes again");
+            assert_eq!(desired_ids(replicas, remove, &ids), desired, "changes again");
         }
     }
 }

@@ -5,32 +5,32 @@
 
 use crds::Reason;
 
-use super::{Action, Answers, Concern, Gate, Situation, Step, act, advice};
-use crate::clients::safety::ReplicasAnswer;
-use crate::kubernetes::conditions::Verdict;
+use super::{Action, ClusterState, Decision, Precondition, Responses, Step, act, advice};
+use crate::clients::safety::ReplicasResponse;
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 
 /// Restarts a removed broker that holds the only copy of some data, to drain it. `left` covers all
 /// departing brokers.
-pub(super) fn call_back(
-    situation: &Situation,
-    answers: &Answers,
-    left: &ReplicasAnswer,
+pub(super) fn restart_for_late_replicas(
+    observed: &ClusterState,
+    responses: &Responses,
+    left: &ReplicasResponse,
     text: &str,
-) -> Gate<Concern> {
+) -> Precondition<Decision> {
     let (mut lost, mut replicas) = (Vec::new(), 0);
-    for id in situation.gone() {
-        let alone = answers.replicas(text, &[id])?;
-        if !has_something_alone(&alone) {
+    for id in observed.gone() {
+        let alone = responses.replicas(text, &[id])?;
+        if !has_unreplicated_data(&alone) {
             continue;
         }
         let topics = advice::partitions_of(&alone.sole_topics);
         let came = format!("{topics} came to broker {id} while it stopped");
-        if situation.claims.contains(&id) {
+        if observed.claims.contains(&id) {
             let text = format!("{text}: {came}, so it starts again to move them off");
             return Ok(Some(act(Action::Create(vec![id]), Reason::ScalingDown, text)));
         }
-        let claim = names::volume(&situation.name, id);
+        let claim = names::volume(&observed.name, id);
         lost.push(format!(
             "{came}, and PersistentVolumeClaim {claim} is gone: restore it, or delete these topics"
         ));
@@ -41,11 +41,11 @@ pub(super) fn call_back(
         return Ok(None);
     }
     let text = format!("{text}: {}", lost.join("; "));
-    Ok(Some(Step::Wait(Verdict::stalled(Reason::ScaleDownBlocked, text))))
+    Ok(Some(Step::Wait(Health::stalled(Reason::ScaleDownBlocked, text))))
 }
 
 /// Returns whether this broker holds data that no other broker has.
-fn has_something_alone(left: &ReplicasAnswer) -> bool {
+fn has_unreplicated_data(left: &ReplicasResponse) -> bool {
     let lost = left.unelectable.unwrap_or(0);
     left.replicas > 0 && left.sole.is_none_or(|sole| sole > lost)
 }

@@ -2,7 +2,7 @@
 //! responses to one step.
 //!
 //! The only state between reconciles is [`Scaling`], which is written to the status *before*
-//! acting. After a crash at any point, the next reconcile resumes from it. All orders are
+//! acting. After a crash at any point, the next reconcile resumes from it. All commands are
 //! idempotent.
 //!
 //! Pools only determine which IDs are desired ([`ids`]), so a move between pools is a scale-up and
@@ -10,14 +10,14 @@
 //!
 //! Each reconcile takes one step. Repairs come first. A waiting repair does not block the others,
 //! since it may depend on them:
-//! 1. update brokers that are already failing: [`roll::correct`];
+//! 1. update brokers that are already failing: [`roll::restart_failing`];
 //! 2. create missing brokers: [`scale_up::create`];
-//! 3. recreate missing volumes: [`deleted_claims::replace_gone`];
-//! 4. cancel a reverted scale-down: [`scale_down::reprieve`];
+//! 3. recreate missing volumes: [`deleted_claims::recreate_missing`];
+//! 4. cancel a reverted scale-down: [`scale_down::cancel_drain`];
 //! 5. replace lost or unwanted volumes: [`replace`]; block restarts while an accidentally deleted
 //!    claim is held by its pod: [`deleted_claims::held_by_pod`];
 //! 6. wait until all remaining brokers are ready and none is being evicted: [`unready`];
-//! 7. add missing voters: [`voters::gain`];
+//! 7. add missing voters: [`voters::add_missing`];
 //! 8. wait for a broker with a new volume to catch up: [`catch_up`].
 //!
 //! The remaining steps run in order:
@@ -27,7 +27,7 @@
 //!    waiting: [`scale_down`]; restart any that received data while stopping: [`late_replicas`];
 //! 4. move partitions to new brokers: [`scale_up::spread`];
 //! 5. remove surplus voters, including brokers that dedicated controllers replace:
-//!    [`voters::lose`];
+//!    [`voters::remove_surplus`];
 //! 6. raise feature levels: [`features`].
 
 mod action;
@@ -59,94 +59,94 @@ mod tests;
 
 use crds::Reason;
 
-use crate::clients::safety::{Question, SafetyFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::clients::safety::{Query, SafetyError};
+use crate::kubernetes::conditions::Health;
 
 pub(crate) use action::Action;
 pub(crate) use ids::assign_ids;
-pub(crate) use observed::{Seen, Situation};
-pub(crate) use outcome::{outcome, spared};
-pub(crate) use responses::Answers;
+pub(crate) use observed::{ClusterState, NodeState};
+pub(crate) use outcome::{optional_failure, outcome};
+pub(crate) use responses::Responses;
 pub(crate) use volume::{Request, Volume};
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Step {
     /// Query the brokers first.
-    Ask(Question),
-    /// Execute an action and report the verdict.
-    Do(Action, Verdict),
+    Query(Query),
+    /// Execute an action and report the health status.
+    Execute(Action, Health),
     /// Wait for a transient state or user action.
-    Wait(Verdict),
+    Wait(Health),
     /// The brokers match the spec.
-    Settled,
+    Converged,
 }
 
 /// The step proposed by one part of the plan, if any.
-type Concern = Option<Step>;
+type Decision = Option<Step>;
 
 /// A precondition check. `Err` holds the query, action or wait that must come first.
-type Gate<T = ()> = Result<T, Step>;
+type Precondition<T = ()> = Result<T, Step>;
 
 /// The repairs, most urgent first.
-const REPAIRS: [fn(&Situation, &Answers) -> Concern; 9] = [
-    roll::correct,
-    |situation, _| scale_up::create(situation),
-    deleted_claims::replace_gone,
-    |situation, _| scale_down::reprieve(situation),
+const REPAIRS: [fn(&ClusterState, &Responses) -> Decision; 9] = [
+    roll::restart_failing,
+    |observed, _| scale_up::create(observed),
+    deleted_claims::recreate_missing,
+    |observed, _| scale_down::cancel_drain(observed),
     replace::replace,
-    |situation, _| deleted_claims::held_by_pod(situation),
-    |situation, _| unready::wait(situation),
-    voters::gain,
-    catch_up::refill,
+    |observed, _| deleted_claims::held_by_pod(observed),
+    |observed, _| unready::wait(observed),
+    voters::add_missing,
+    catch_up::wait_for_sync,
 ];
 
-pub(crate) fn next(situation: &Situation, answers: &Answers) -> Step {
-    let step = by_order(situation, answers);
+pub(crate) fn next(observed: &ClusterState, responses: &Responses) -> Step {
+    let step = decide(observed, responses);
     let is_waiting = matches!(step, Some(Step::Wait(_)));
-    let step = if is_waiting && situation.is_only_a_leaving_one_broken() {
+    let step = if is_waiting && observed.only_departing_is_down() {
         // The wait may be for replicas that exist only on the departing broker.
-        first_possible([step, scale_down::shrink(situation, answers)])
+        first_actionable([step, scale_down::scale_down(observed, responses)])
     } else {
         step
     };
-    one_at_a_time(situation, step.unwrap_or(Step::Settled))
+    one_at_a_time(observed, step.unwrap_or(Step::Converged))
 }
 
 /// Delays stopping a healthy broker while a newly ready one could still be restarted externally.
 /// See [`super::update_strategy`].
-fn one_at_a_time(situation: &Situation, step: Step) -> Step {
-    let Step::Do(action, said) = &step else { return step };
+fn one_at_a_time(observed: &ClusterState, step: Step) -> Step {
+    let Step::Execute(action, progress) = &step else { return step };
     let stops = action.stops();
-    let is_stopped = |b: &&Seen| stops.contains(&b.id);
-    if !situation.brokers.iter().filter(is_stopped).any(Seen::works) {
+    let is_stopped = |b: &&NodeState| stops.contains(&b.id);
+    if !observed.brokers.iter().filter(is_stopped).any(NodeState::is_running) {
         return step;
     }
-    let is_exposed = |b: &&Seen| !is_stopped(b) && b.is_ready() && !b.keeps_pod;
-    let Some(other) = situation.brokers.iter().find(is_exposed) else { return step };
-    let pod = situation.pod(other.id);
-    wait(said.reason(), format!("pod {pod} is ready; continuing with the next broker shortly"))
+    let is_exposed = |b: &&NodeState| !is_stopped(b) && b.is_ready() && !b.keeps_pod;
+    let Some(other) = observed.brokers.iter().find(is_exposed) else { return step };
+    let pod = observed.pod(other.id);
+    wait(progress.reason(), format!("pod {pod} is ready; continuing with the next broker shortly"))
 }
 
-fn by_order(situation: &Situation, answers: &Answers) -> Concern {
-    first_possible(REPAIRS.iter().map(|concern| concern(situation, answers)))
-        .or_else(|| internal_topics::more(situation, answers))
-        .or_else(|| roll::roll(situation, answers))
-        .or_else(|| scale_down::shrink(situation, answers))
-        .or_else(|| scale_up::spread(situation, answers))
-        .or_else(|| voters::lose(situation, answers))
-        .or_else(|| features::raise(situation, answers))
+fn decide(observed: &ClusterState, responses: &Responses) -> Decision {
+    first_actionable(REPAIRS.iter().map(|repair| repair(observed, responses)))
+        .or_else(|| internal_topics::raise_replication(observed, responses))
+        .or_else(|| roll::roll(observed, responses))
+        .or_else(|| scale_down::scale_down(observed, responses))
+        .or_else(|| scale_up::spread(observed, responses))
+        .or_else(|| voters::remove_surplus(observed, responses))
+        .or_else(|| features::raise(observed, responses))
 }
 
 /// Returns the first actionable step. Among waits, prefers the first that needs user action.
-fn first_possible(steps: impl IntoIterator<Item = Concern>) -> Concern {
-    let needs_person = |step: &Concern| matches!(step, Some(Step::Wait(Verdict::Stalled(..))));
+fn first_actionable(steps: impl IntoIterator<Item = Decision>) -> Decision {
+    let is_stalled = |step: &Decision| matches!(step, Some(Step::Wait(Health::Stalled(..))));
     let mut wait = None;
     for step in steps.into_iter().flatten() {
         if !matches!(step, Step::Wait(_)) {
             return Some(step);
         }
         let step = Some(step);
-        if wait.is_none() || (needs_person(&step) && !needs_person(&wait)) {
+        if wait.is_none() || (is_stalled(&step) && !is_stalled(&wait)) {
             wait = step;
         }
     }
@@ -154,24 +154,24 @@ fn first_possible(steps: impl IntoIterator<Item = Concern>) -> Concern {
 }
 
 fn act(action: Action, reason: Reason, text: impl Into<String>) -> Step {
-    Step::Do(action, Verdict::working(reason, text))
+    Step::Execute(action, Health::reconciling(reason, text))
 }
 
 fn wait(reason: Reason, text: impl Into<String>) -> Step {
-    Step::Wait(Verdict::working(reason, text))
+    Step::Wait(Health::reconciling(reason, text))
 }
 
-/// Returns the verdict for a failed safety query.
-fn unknown(doing: &str, failure: &SafetyFailure) -> Verdict {
-    let text = format!("{doing}: waiting until the brokers confirm that it is safe: {failure}");
-    Verdict::working(Reason::SafetyUnknown, text)
+/// Returns the health status for a failed safety query.
+fn unknown(operation: &str, failure: &SafetyError) -> Health {
+    let text = format!("{operation}: waiting until the brokers confirm that it is safe: {failure}");
+    Health::reconciling(Reason::SafetyUnknown, text)
 }
 
-/// Returns the verdict for a plan that keeps querying. This is a bug and must not lead to an
+/// Returns the health status for a plan that keeps querying. This is a bug and must not lead to an
 /// action.
-pub(crate) fn too_many_questions() -> Verdict {
-    let odd = SafetyFailure::Unknown("planning did not converge".to_owned());
-    unknown("planning the next step", &odd)
+pub(crate) fn too_many_queries() -> Health {
+    let unexpected = SafetyError::Unknown("planning did not converge".to_owned());
+    unknown("planning the next step", &unexpected)
 }
 
 /// Formats IDs as a readable list, such as `brokers 0, 1 and controller 3`.

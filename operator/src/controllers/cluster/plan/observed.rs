@@ -4,13 +4,13 @@ use crds::Scaling;
 
 use super::scale_up::without;
 use super::{Volume, listed};
-use crate::cluster_info::defaults::OwnTopic;
+use crate::cluster_info::defaults::InternalTopic;
 use crate::names::cluster as names;
 use crate::workload::PodState;
 
 /// An existing broker or dedicated controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct NodeState {
     pub(crate) id: i32,
     /// Whether its StatefulSet matches the spec, and its pod matches or is about to.
     pub(crate) current: bool,
@@ -25,14 +25,14 @@ pub(crate) struct Seen {
     /// Whether its container runs, ready or not, as far as is known.
     pub(crate) runs: bool,
     /// Whether it is unready only because its node is unreachable.
-    pub(crate) unheard: bool,
+    pub(crate) node_unreachable: bool,
     pub(crate) pod: Option<PodState>,
     /// Whether its pod is scheduled and not terminating, which protects its volume from deletion.
-    pub(crate) holds: bool,
+    pub(crate) holds_volume: bool,
     /// Whether its pod is being deleted.
-    pub(crate) ending: bool,
+    pub(crate) terminating: bool,
     /// Whether a pod annotation accepts the loss of its data.
-    pub(crate) given_up: bool,
+    pub(crate) accepts_data_loss: bool,
     /// Whether it would join rather than bootstrap when starting with an empty volume.
     pub(crate) joins: bool,
     /// Whether it would join once its StatefulSet is up to date.
@@ -44,59 +44,60 @@ pub(crate) struct Seen {
     pub(crate) volume: Option<Volume>,
 }
 
-impl Seen {
+impl NodeState {
     pub(super) fn is_ready(&self) -> bool {
         self.rolled_out && self.pod == Some(PodState::Ready)
     }
 
     /// Returns whether the container is running, ready or not.
-    pub(super) fn works(&self) -> bool {
+    pub(super) fn is_running(&self) -> bool {
         self.runs || self.is_ready()
     }
 
     /// Returns whether it has been running longer than log recovery should take.
-    pub(super) fn has_run_for_long(&self) -> bool {
-        self.runs && !self.starting && !self.unheard
+    pub(super) fn is_past_startup(&self) -> bool {
+        self.runs && !self.starting && !self.node_unreachable
     }
 
     /// Returns whether its volume exists and is not about to disappear.
     fn has_volume(&self) -> bool {
-        let is_there = |volume: &Volume| volume.lost.is_none() && (!volume.deleted || self.holds);
-        self.volume.as_ref().is_some_and(is_there)
+        let exists =
+            |volume: &Volume| volume.lost.is_none() && (!volume.deleted || self.holds_volume);
+        self.volume.as_ref().is_some_and(exists)
     }
 
     /// Whether its volume's claim has been deleted, and only the pod still keeps it.
-    pub(super) fn is_last_hold(&self) -> bool {
-        self.holds && self.volume.as_ref().is_some_and(|volume| volume.deleted)
+    pub(super) fn holds_deleted_claim(&self) -> bool {
+        self.holds_volume && self.volume.as_ref().is_some_and(|volume| volume.deleted)
     }
 }
 
 /// The observed state of a cluster.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Situation {
+pub(crate) struct ClusterState {
     /// Name of the cluster, for messages.
     pub(crate) name: String,
     /// Desired node IDs, sorted.
-    pub(crate) wanted: Vec<i32>,
+    pub(crate) desired: Vec<i32>,
     /// IDs of dedicated controllers, whether desired or not.
     pub(crate) controllers: Vec<i32>,
     /// Desired controllers whose address every node has. Only these may vote.
     pub(crate) reachable_controllers: Vec<i32>,
     /// Nodes that have a StatefulSet, sorted.
-    pub(crate) brokers: Vec<Seen>,
+    pub(crate) brokers: Vec<NodeState>,
     /// IDs with a remaining pod or StatefulSet, including terminating ones.
-    pub(crate) lingering: Vec<i32>,
+    pub(crate) terminating_ids: Vec<i32>,
     /// IDs that have all their claims, including former brokers.
     pub(crate) claims: Vec<i32>,
     /// The last recorded scaling operation.
     pub(crate) scaling: Scaling,
     /// Whether the bootstrap has been recorded.
-    pub(crate) founded: bool,
+    pub(crate) bootstrapped: bool,
     /// Number of initial voters.
-    pub(crate) first_voters: usize,
+    pub(crate) initial_voters: usize,
     /// The last recorded voters.
     pub(crate) voters: Vec<i32>,
-    pub(crate) own_topics: Vec<OwnTopic>,
+    pub(crate) internal_topics: Vec<InternalTopic>,
     /// Whether to delete the volumes of removed brokers.
     pub(crate) delete_volumes: bool,
     /// Whether lost volumes are replaced automatically.
@@ -104,31 +105,31 @@ pub(crate) struct Situation {
     /// Whether features keep their levels after an upgrade.
     pub(crate) keep_features: bool,
     /// Maximum number of brokers in one zone that may restart together.
-    pub(crate) together: usize,
+    pub(crate) max_unavailable: usize,
     /// Reassignment throttle in bytes per second per broker.
     pub(crate) bandwidth: Option<u64>,
 }
 
-impl Situation {
+impl ClusterState {
     /// Returns the existing brokers that remain.
-    pub(super) fn staying(&self) -> impl Iterator<Item = &Seen> {
-        self.brokers.iter().filter(|b| self.wanted.contains(&b.id))
+    pub(super) fn remaining(&self) -> impl Iterator<Item = &NodeState> {
+        self.brokers.iter().filter(|b| self.desired.contains(&b.id))
     }
 
     /// Returns the IDs of existing brokers to remove.
-    pub(super) fn leaving(&self) -> Vec<i32> {
+    pub(super) fn departing(&self) -> Vec<i32> {
         let ids = self.brokers.iter().map(|b| b.id);
-        ids.filter(|id| !self.wanted.contains(id)).collect()
+        ids.filter(|id| !self.desired.contains(id)).collect()
     }
 
     /// Returns the desired nodes that store partitions.
-    pub(super) fn wanted_brokers(&self) -> Vec<i32> {
-        without(&self.wanted, &self.controllers)
+    pub(super) fn desired_brokers(&self) -> Vec<i32> {
+        without(&self.desired, &self.controllers)
     }
 
     /// Returns whether the spec has dedicated controllers.
-    pub(super) fn wants_controllers(&self) -> bool {
-        self.wanted.iter().any(|id| self.controllers.contains(id))
+    pub(super) fn has_desired_controllers(&self) -> bool {
+        self.desired.iter().any(|id| self.controllers.contains(id))
     }
 
     pub(super) fn listed(&self, ids: &[i32]) -> String {
@@ -136,7 +137,7 @@ impl Situation {
     }
 
     /// Returns the name of the claim that a message about this node should refer to.
-    pub(super) fn claim(&self, node: &Seen) -> String {
+    pub(super) fn claim(&self, node: &NodeState) -> String {
         node.volume.as_ref().map_or_else(|| names::volume(&self.name, node.id), |v| v.claim.clone())
     }
 
@@ -153,28 +154,30 @@ impl Situation {
     }
 
     /// Returns whether the cluster has and wants exactly one broker.
-    pub(super) fn is_alone(&self) -> bool {
-        self.brokers.len() == 1 && self.wanted.len() == 1
+    pub(super) fn is_single_broker(&self) -> bool {
+        self.brokers.len() == 1 && self.desired.len() == 1
     }
 
     /// Returns whether all desired brokers work, while a departing one is down or awaits
     /// unregistration.
-    pub(super) fn is_only_a_leaving_one_broken(&self) -> bool {
-        let is_broken = |b: &Seen| !self.wanted.contains(&b.id) && !b.is_ready();
+    pub(super) fn only_departing_is_down(&self) -> bool {
+        let is_broken = |b: &NodeState| !self.desired.contains(&b.id) && !b.is_ready();
         let is_one_broken = self.brokers.iter().any(is_broken) || self.gone().next().is_some();
-        self.away().next().is_none() && is_one_broken
+        self.unavailable().next().is_none() && is_one_broken
     }
 
     /// Ids of brokers that are being removed and have neither StatefulSet nor pod any more.
     pub(super) fn gone(&self) -> impl Iterator<Item = i32> {
-        let is_there =
-            |id: &i32| self.lingering.contains(id) || self.brokers.iter().any(|b| b.id == *id);
-        self.scaling.removing.iter().copied().filter(move |id| !is_there(id))
+        let exists = |id: &i32| {
+            self.terminating_ids.contains(id) || self.brokers.iter().any(|b| b.id == *id)
+        };
+        self.scaling.removing.iter().copied().filter(move |id| !exists(id))
     }
 
     /// Returns the desired brokers that are unready or about to stop.
-    pub(super) fn away(&self) -> impl Iterator<Item = i32> {
-        let works = |id: i32| self.brokers.iter().any(|b| b.id == id && b.is_ready() && !b.evicted);
-        self.wanted.iter().copied().filter(move |id| !works(*id))
+    pub(super) fn unavailable(&self) -> impl Iterator<Item = i32> {
+        let is_running =
+            |id: i32| self.brokers.iter().any(|b| b.id == id && b.is_ready() && !b.evicted);
+        self.desired.iter().copied().filter(move |id| !is_running(*id))
     }
 }

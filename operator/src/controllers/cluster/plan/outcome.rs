@@ -3,133 +3,136 @@
 use crds::{Reason, Scaling};
 use k8s_openapi::jiff::Timestamp;
 
-use super::estimate::Allowed;
+use super::estimate::Throughput;
 use super::scale_up::{with, without};
-use super::{Action, Situation, estimate, unknown};
-use crate::clients::safety::{Done, MovesAnswer, Order, SafetyFailure};
-use crate::kubernetes::conditions::Verdict;
+use super::{Action, ClusterState, estimate, unknown};
+use crate::clients::safety::{Command, CommandResult, MovesResponse, SafetyError};
+use crate::kubernetes::conditions::Health;
 
-/// Returns the updated intent and the verdict.
+/// Returns the updated intent and the health status.
 pub(crate) fn outcome(
-    situation: &Situation,
+    observed: &ClusterState,
     action: &Action,
-    said: Verdict,
-    result: &Result<Done, SafetyFailure>,
+    progress: Health,
+    result: &Result<CommandResult, SafetyError>,
     now: Timestamp,
-) -> (Scaling, Verdict) {
-    let scaling = situation.scaling.clone();
+) -> (Scaling, Health) {
+    let scaling = observed.scaling.clone();
     let done = match result {
         Ok(done) => done,
-        Err(failure) => return (scaling, unknown(said.message(), failure)),
+        Err(failure) => return (scaling, unknown(progress.message(), failure)),
     };
     match (action, done) {
-        (Action::Intend(intent), _) => (Scaling::clone(intent), said),
-        (Action::Forget { id, .. }, _) => {
+        (Action::RecordIntent(intent), _) => (Scaling::clone(intent), progress),
+        (Action::CleanUp { id, .. }, _) => {
             let removing = without(&scaling.removing, &[*id]);
             let rest = Scaling { removing, ..scaling };
             let none = rest.removing.is_empty() && rest.adding.is_empty();
             let replaced = Scaling { replacing: rest.replacing.clone(), ..Scaling::default() };
-            (if none { replaced } else { rest }, said)
+            (if none { replaced } else { rest }, progress)
         }
-        (Action::Order(Order::StopMoves(back)), _) => {
+        (Action::Command(Command::CancelMoves(back)), _) => {
             let intent = Scaling {
                 adding: with(&scaling.adding, back),
                 removing: without(&scaling.removing, back),
                 replacing: scaling.replacing,
                 ..Scaling::default()
             };
-            (intent, said)
+            (intent, progress)
         }
-        (Action::Order(Order::Evacuate(_)), Done::Moves(moves)) => {
-            let allowed = Allowed {
-                bandwidth: situation.bandwidth,
-                receivers: situation.wanted_brokers().len(),
+        (Action::Command(Command::Evacuate(_)), CommandResult::Moves(moves)) => {
+            let allowed = Throughput {
+                bandwidth: observed.bandwidth,
+                receivers: observed.desired_brokers().len(),
             };
-            evacuating(situation, moves, allowed, now)
+            evacuating(observed, moves, allowed, now)
         }
-        (Action::Order(Order::Spread), Done::Moves(moves)) => {
-            let receivers = without(&scaling.adding, &situation.controllers).len();
-            let allowed = Allowed { bandwidth: situation.bandwidth, receivers };
-            spreading(scaling, moves, (said, allowed), now)
+        (Action::Command(Command::Spread), CommandResult::Moves(moves)) => {
+            let receivers = without(&scaling.adding, &observed.controllers).len();
+            let allowed = Throughput { bandwidth: observed.bandwidth, receivers };
+            spreading(scaling, moves, (progress, allowed), now)
         }
-        _ => (scaling, said),
+        _ => (scaling, progress),
     }
 }
 
 /// Returns the error of an optional action: adding a voter, changing replication or raising feature
 /// levels.
-pub(crate) fn spared(
+pub(crate) fn optional_failure(
     action: &Action,
-    result: &Result<Done, SafetyFailure>,
-) -> Option<SafetyFailure> {
+    result: &Result<CommandResult, SafetyError>,
+) -> Option<SafetyError> {
     match (action, result) {
         (
-            Action::Order(Order::AddVoter { .. } | Order::Resize { .. } | Order::RaiseFeatures),
+            Action::Command(
+                Command::AddVoter { .. } | Command::Resize { .. } | Command::RaiseFeatures,
+            ),
             Err(failure),
         ) => Some(failure.clone()),
-        (Action::Order(Order::Resize { .. }), Ok(Done::Moves(moves)))
+        (Action::Command(Command::Resize { .. }), Ok(CommandResult::Moves(moves)))
             if moves.planned == 0 && moves.moving == 0 && moves.left > 0 =>
         {
-            let why = moves.blocked.first().map(|first| first.message.clone());
-            Some(SafetyFailure::Refused(why.unwrap_or_else(|| "nothing can move".to_owned())))
+            let cause = moves.blocked.first().map(|first| first.message.clone());
+            Some(SafetyError::Rejected(cause.unwrap_or_else(|| "nothing can move".to_owned())))
         }
         _ => None,
     }
 }
 
 fn evacuating(
-    situation: &Situation,
-    moves: &MovesAnswer,
-    allowed: Allowed,
+    observed: &ClusterState,
+    moves: &MovesResponse,
+    allowed: Throughput,
     now: Timestamp,
-) -> (Scaling, Verdict) {
-    let noted = estimate::note(&situation.scaling, moves, now);
-    let head = format!("removing {}", situation.listed(&noted.removing));
+) -> (Scaling, Health) {
+    let recorded = estimate::update(&observed.scaling, moves, now);
+    let head = format!("removing {}", observed.listed(&recorded.removing));
     let idle = moves.moving == 0 && moves.planned == 0;
     if idle && let Some(first) = moves.blocked.first() {
-        let topics = match noted.blocked_topics.as_slice() {
+        let topics = match recorded.blocked_topics.as_slice() {
             [] => "some partitions".to_owned(),
             [topic] => format!("topic {topic}"),
             topics => format!("topics {}", topics.join(", ")),
         };
         let text = format!("{head}: {topics} cannot move: {}", first.message);
-        return (noted, Verdict::stalled(Reason::ScaleDownBlocked, text));
+        return (recorded, Health::stalled(Reason::ScaleDownBlocked, text));
     }
     let text = format!(
         "{head}: {} replicas to move, {} in progress, {}",
         moves.left,
         moves.moving,
-        estimate::words(&noted, allowed, now)
+        estimate::describe(&recorded, allowed, now)
     );
-    (noted, Verdict::working(Reason::ScalingDown, text))
+    (recorded, Health::reconciling(Reason::ScalingDown, text))
 }
 
 /// Spreading ends when no moves are running or possible.
 fn spreading(
     scaling: Scaling,
-    moves: &MovesAnswer,
-    (said, allowed): (Verdict, Allowed),
+    moves: &MovesResponse,
+    (progress, allowed): (Health, Throughput),
     now: Timestamp,
-) -> (Scaling, Verdict) {
+) -> (Scaling, Health) {
     let idle = moves.moving == 0 && moves.planned == 0;
     if idle && (moves.left == 0 || !moves.blocked.is_empty()) {
         let rest = Scaling { removing: scaling.removing, ..Scaling::default() };
-        let said = match moves.blocked.first() {
-            None => said,
+        let progress = match moves.blocked.first() {
+            None => progress,
             Some(first) => {
-                let text = format!("{}: not everything moves: {}", said.message(), first.message);
-                Verdict::working(Reason::ScalingUp, text)
+                let text =
+                    format!("{}: not everything moves: {}", progress.message(), first.message);
+                Health::reconciling(Reason::ScalingUp, text)
             }
         };
-        return (rest, said);
+        return (rest, progress);
     }
-    let noted = estimate::note(&scaling, moves, now);
+    let recorded = estimate::update(&scaling, moves, now);
     let text = format!(
         "{}: {} replicas to move, {} in progress, {}",
-        said.message(),
+        progress.message(),
         moves.left,
         moves.moving,
-        estimate::words(&noted, allowed, now)
+        estimate::describe(&recorded, allowed, now)
     );
-    (noted, Verdict::working(Reason::ScalingUp, text))
+    (recorded, Health::reconciling(Reason::ScalingUp, text))
 }

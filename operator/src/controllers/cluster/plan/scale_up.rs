@@ -2,20 +2,20 @@
 
 use crds::{Reason, Scaling};
 
-use super::{Action, Answers, Concern, Situation, Step, act, wait};
-use crate::clients::safety::Order;
+use super::{Action, ClusterState, Decision, Responses, Step, act, wait};
+use crate::clients::safety::Command;
 
 /// Creates missing brokers. In an existing cluster, first records the intent to move partitions to
 /// them.
-pub(super) fn create(situation: &Situation) -> Concern {
-    let there = |id: &i32| situation.brokers.iter().any(|b| b.id == *id);
-    let missing: Vec<i32> = situation.wanted.iter().copied().filter(|id| !there(id)).collect();
+pub(super) fn create(observed: &ClusterState) -> Decision {
+    let existing = |id: &i32| observed.brokers.iter().any(|b| b.id == *id);
+    let missing: Vec<i32> = observed.desired.iter().copied().filter(|id| !existing(id)).collect();
     if missing.is_empty() {
         return None;
     }
-    let text = format!("creating {}", situation.listed(&missing));
-    let scaling = &situation.scaling;
-    let first = situation.brokers.is_empty() && *scaling == Scaling::default();
+    let text = format!("creating {}", observed.listed(&missing));
+    let scaling = &observed.scaling;
+    let first = observed.brokers.is_empty() && *scaling == Scaling::default();
     let intended = missing.iter().all(|id| scaling.adding.contains(id))
         && !missing.iter().any(|id| scaling.removing.contains(id));
     if !first && !intended {
@@ -25,10 +25,10 @@ pub(super) fn create(situation: &Situation) -> Concern {
             replacing: scaling.replacing.clone(),
             ..Scaling::default()
         };
-        return Some(act(Action::Intend(Box::new(intent)), Reason::Applying, text));
+        return Some(act(Action::RecordIntent(Box::new(intent)), Reason::Applying, text));
     }
     // An ongoing deletion would also remove the successor.
-    let free = without(&missing, &situation.lingering);
+    let free = without(&missing, &observed.terminating_ids);
     if free.is_empty() {
         return Some(wait(
             Reason::Applying,
@@ -39,35 +39,35 @@ pub(super) fn create(situation: &Situation) -> Concern {
 }
 
 /// Moves partitions to added brokers until no moves remain.
-pub(super) fn spread(situation: &Situation, answers: &Answers) -> Concern {
-    let adding = &situation.scaling.adding;
+pub(super) fn spread(observed: &ClusterState, responses: &Responses) -> Decision {
+    let adding = &observed.scaling.adding;
     if adding.is_empty() {
         return None;
     }
-    if without(adding, &situation.controllers).is_empty() {
-        let intent = Scaling { adding: Vec::new(), ..situation.scaling.clone() };
-        let text = format!("added {}", situation.listed(adding));
-        return Some(act(Action::Intend(Box::new(intent)), Reason::ScalingUp, text));
+    if without(adding, &observed.controllers).is_empty() {
+        let intent = Scaling { adding: Vec::new(), ..observed.scaling.clone() };
+        let text = format!("added {}", observed.listed(adding));
+        return Some(act(Action::RecordIntent(Box::new(intent)), Reason::ScalingUp, text));
     }
-    if situation.brokers.len() == 1 {
+    if observed.brokers.len() == 1 {
         // A single broker needs no rebalancing.
-        let none = Action::Intend(Box::default());
+        let none = Action::RecordIntent(Box::default());
         return Some(act(none, Reason::ScalingUp, "the broker is there"));
     }
-    let doing = format!("adding {}", situation.listed(adding));
-    let registered = match answers.registered(&doing) {
+    let operation = format!("adding {}", observed.listed(adding));
+    let registered = match responses.registered(&operation) {
         Ok(registered) => registered,
         Err(step) => return Some(step),
     };
-    let absent = without(&situation.wanted_brokers(), &registered);
+    let absent = without(&observed.desired_brokers(), &registered);
     if !absent.is_empty() {
         let text =
-            format!("{doing}: waiting until the cluster knows {}", situation.listed(&absent));
+            format!("{operation}: waiting until the cluster knows {}", observed.listed(&absent));
         return Some(wait(Reason::ScalingUp, text));
     }
-    Some(Step::Do(
-        Action::Order(Order::Spread),
-        crate::kubernetes::conditions::Verdict::working(Reason::ScalingUp, doing),
+    Some(Step::Execute(
+        Action::Command(Command::Spread),
+        crate::kubernetes::conditions::Health::reconciling(Reason::ScalingUp, operation),
     ))
 }
 

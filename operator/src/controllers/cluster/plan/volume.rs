@@ -18,17 +18,17 @@ pub(crate) struct Volume {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Request {
     /// Only if all its data is in sync elsewhere.
-    Safely,
+    Safe,
     /// Even if data is lost.
-    Anyway,
+    Force,
 }
 
 impl Request {
     /// Parses the annotation. Unknown values are ignored.
     pub(crate) fn parse(value: &str) -> Option<Self> {
         match value {
-            "true" => Some(Self::Safely),
-            "force" => Some(Self::Anyway),
+            "true" => Some(Self::Safe),
+            "force" => Some(Self::Force),
             _ => None,
         }
     }

@@ -2,67 +2,67 @@
 
 use crds::Reason;
 
-use super::replace::is_about_to_go;
-use super::{Action, Answers, Concern, Gate, Situation, Step, act, unknown, wait};
-use crate::clients::safety::{Order, QuorumAnswer, QuorumMember};
+use super::replace::is_pending_deletion;
+use super::{Action, ClusterState, Decision, Precondition, Responses, Step, act, unknown, wait};
+use crate::clients::safety::{Command, QuorumMember, QuorumResponse};
 use crate::cluster_info::identity::voter_count;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 
 /// Maximum lag of a voter candidate, in records. It catches up before the change commits.
 const MAX_LAG: u64 = 1000;
 
 /// Returns the nodes that may vote now. New controllers wait until all other nodes have restarted
 /// with their addresses or have been removed. Until then, brokers take their place.
-fn candidates(situation: &Situation) -> Vec<i32> {
-    let mut ids = situation.reachable_controllers.clone();
-    if !is_dedicated(situation) {
-        ids.extend(situation.wanted_brokers());
+fn candidates(observed: &ClusterState) -> Vec<i32> {
+    let mut ids = observed.reachable_controllers.clone();
+    if !is_dedicated(observed) {
+        ids.extend(observed.desired_brokers());
     }
     ids
 }
 
 /// Returns whether the reachable controllers can form the whole quorum.
-fn is_dedicated(situation: &Situation) -> bool {
-    situation.reachable_controllers.len() >= controller_votes(situation)
+fn is_dedicated(observed: &ClusterState) -> bool {
+    observed.reachable_controllers.len() >= controller_votes(observed)
 }
 
 /// Returns the voter count that the desired controllers provide, and at least one.
-fn controller_votes(situation: &Situation) -> usize {
-    voter_count(situation.wanted.len() - situation.wanted_brokers().len())
+fn controller_votes(observed: &ClusterState) -> usize {
+    voter_count(observed.desired.len() - observed.desired_brokers().len())
 }
 
 /// Returns the desired voter count. Without dedicated controllers, a cluster that started with
 /// three keeps three, which tolerates one failure and avoids voter changes.
-fn target(situation: &Situation) -> usize {
-    let count = voter_count(candidates(situation).len());
-    count.min(situation.first_voters.max(3).max(controller_votes(situation)))
+fn target(observed: &ClusterState) -> usize {
+    let count = voter_count(candidates(observed).len());
+    count.min(observed.initial_voters.max(3).max(controller_votes(observed)))
 }
 
 /// Adds missing voters once all brokers are ready. Failure does not block other steps.
-pub(super) fn gain(situation: &Situation, answers: &Answers) -> Concern {
-    if situation.away().next().is_some() {
+pub(super) fn add_missing(observed: &ClusterState, responses: &Responses) -> Decision {
+    if observed.unavailable().next().is_some() {
         return None;
     }
-    let quorum = match asked(situation, answers)? {
+    let quorum = match query_quorum(observed, responses)? {
         Ok(quorum) => quorum,
         Err(step) => return Some(step),
     };
-    if let Some(voter) = lost_disk(&quorum) {
-        return Some(demote(situation, voter, Reason::ScalingUp));
+    if let Some(voter) = voter_with_lost_disk(&quorum) {
+        return Some(demote(observed, voter, Reason::ScalingUp));
     }
-    let count = staying(situation, &quorum).count();
+    let count = remaining(observed, &quorum).count();
     // Brokers only stand in for controllers that leave, not for those that have yet to join.
-    let only_controllers = quorum.voters.iter().all(|v| situation.controllers.contains(&v.id));
-    let needs_brokers = count >= situation.reachable_controllers.len();
-    let can_wait = situation.wants_controllers() && only_controllers && needs_brokers;
-    if count >= target(situation) || can_wait || answers.no_vote().is_some() {
+    let only_controllers = quorum.voters.iter().all(|v| observed.controllers.contains(&v.id));
+    let needs_brokers = count >= observed.reachable_controllers.len();
+    let can_wait = observed.has_desired_controllers() && only_controllers && needs_brokers;
+    if count >= target(observed) || can_wait || responses.voter_error().is_some() {
         return None;
     }
-    promote(situation, &quorum, Reason::ScalingUp)
+    promote(observed, &quorum, Reason::ScalingUp)
 }
 
 /// Finds a voter whose broker returned with a new directory, which is not a voter yet.
-fn lost_disk(quorum: &QuorumAnswer) -> Option<&QuorumMember> {
+fn voter_with_lost_disk(quorum: &QuorumResponse) -> Option<&QuorumMember> {
     let moved = |v: &&QuorumMember| {
         let another = |o: &QuorumMember| {
             let other = !o.directory_id.is_empty() && o.directory_id != v.directory_id;
@@ -75,92 +75,95 @@ fn lost_disk(quorum: &QuorumAnswer) -> Option<&QuorumMember> {
 }
 
 /// Removes one surplus voter, since an even count is worse than one fewer.
-pub(super) fn lose(situation: &Situation, answers: &Answers) -> Concern {
-    if is_dedicated(situation)
-        && let Some(step) = hand_over(situation, answers).unwrap_or_else(Some)
+pub(super) fn remove_surplus(observed: &ClusterState, responses: &Responses) -> Decision {
+    if is_dedicated(observed)
+        && let Some(step) = move_to_controllers(observed, responses).unwrap_or_else(Some)
     {
         return Some(step);
     }
-    let quorum = match asked(situation, answers)? {
+    let quorum = match query_quorum(observed, responses)? {
         Ok(quorum) => quorum,
         Err(step) => return Some(step),
     };
-    if staying(situation, &quorum).count() <= target(situation) {
+    if remaining(observed, &quorum).count() <= target(observed) {
         return None;
     }
-    let surplus = staying(situation, &quorum).filter(|v| quorum.leader != Some(v.id));
-    surplus.max_by_key(|v| v.id).map(|voter| demote(situation, voter, Reason::ScalingDown))
+    let surplus = remaining(observed, &quorum).filter(|v| quorum.leader != Some(v.id));
+    surplus.max_by_key(|v| v.id).map(|voter| demote(observed, voter, Reason::ScalingDown))
 }
 
 /// Removes one broker from the voters, once enough dedicated controllers vote.
-fn hand_over(situation: &Situation, answers: &Answers) -> Gate<Concern> {
-    let quorum = answers.quorum("checking the metadata quorum")?;
-    let Some(voter) = next_to_remove(situation, &quorum, &situation.wanted_brokers()) else {
+fn move_to_controllers(observed: &ClusterState, responses: &Responses) -> Precondition<Decision> {
+    let quorum = responses.quorum("checking the metadata quorum")?;
+    let Some(voter) = next_to_remove(observed, &quorum, &observed.desired_brokers()) else {
         return Ok(None);
     };
-    let (count, target) = (staying(situation, &quorum).count(), target(situation));
+    let (count, target) = (remaining(observed, &quorum).count(), target(observed));
     if count < target {
         let text = format!("moving the metadata quorum: {count} of {target} controllers vote");
-        return Err(match answers.no_vote() {
+        return Err(match responses.voter_error() {
             Some(failure) => Step::Wait(unknown(&text, failure)),
             None => wait(Reason::ScalingUp, format!("{text}; waiting for the others to catch up")),
         });
     }
-    Ok(Some(demote(situation, voter, Reason::ScalingUp)))
+    Ok(Some(demote(observed, voter, Reason::ScalingUp)))
 }
 
 /// Selects a voter among `ids`. Unready nodes come first, so that the remaining voters keep a
 /// working majority. The active controller comes last, since removing it forces an election.
 fn next_to_remove<'a>(
-    situation: &Situation,
-    quorum: &'a QuorumAnswer,
+    observed: &ClusterState,
+    quorum: &'a QuorumResponse,
     ids: &[i32],
 ) -> Option<&'a QuorumMember> {
-    let is_ready = |id: i32| situation.brokers.iter().any(|b| b.id == id && b.is_ready());
+    let is_ready = |id: i32| observed.brokers.iter().any(|b| b.id == id && b.is_ready());
     let voters = quorum.voters.iter().filter(|v| ids.contains(&v.id));
     voters.min_by_key(|v| (quorum.leader == Some(v.id), is_ready(v.id), -v.id))
 }
 
 /// Returns the quorum state if there is a choice of voters and the query did not fail.
-fn asked(situation: &Situation, answers: &Answers) -> Option<Result<QuorumAnswer, Step>> {
-    if situation.wanted.len() < 2 {
+fn query_quorum(
+    observed: &ClusterState,
+    responses: &Responses,
+) -> Option<Result<QuorumResponse, Step>> {
+    if observed.desired.len() < 2 {
         return None;
     }
-    match answers.quorum("checking the metadata quorum") {
+    match responses.quorum("checking the metadata quorum") {
         Ok(quorum) => Some(Ok(quorum)),
-        Err(step @ Step::Ask(_)) => Some(Err(step)),
+        Err(step @ Step::Query(_)) => Some(Err(step)),
         Err(_) => None,
     }
 }
 
 /// Removes departing brokers as voters, after adding replacements. Returns `None` if none of them
 /// votes.
-pub(super) fn without(
-    situation: &Situation,
-    answers: &Answers,
-    going: &[i32],
+pub(super) fn remove_departing(
+    observed: &ClusterState,
+    responses: &Responses,
+    removing: &[i32],
     text: &str,
 ) -> Result<Option<Step>, Step> {
-    let quorum = answers.quorum(text)?;
-    let Some(voter) = next_to_remove(situation, &quorum, going) else { return Ok(None) };
-    if target(situation) == 1 && controller_votes(situation) > 1 && quorum.voters.len() > 2 {
+    let quorum = responses.quorum(text)?;
+    let Some(voter) = next_to_remove(observed, &quorum, removing) else { return Ok(None) };
+    if target(observed) == 1 && controller_votes(observed) > 1 && quorum.voters.len() > 2 {
         let text = format!(
             "{text}: the metadata quorum would have a single voter until the new controllers join; \
              keep the old nodes in the spec until the Cluster is ready, and replace a failed one \
              first, with `removeIds`"
         );
-        return Err(Step::Wait(Verdict::stalled(Reason::ScaleDownBlocked, text)));
+        return Err(Step::Wait(Health::stalled(Reason::ScaleDownBlocked, text)));
     }
-    let count = staying(situation, &quorum).count();
-    if count < target(situation)
-        && let Some(step) = promote(situation, &quorum, Reason::ScalingDown)
+    let count = remaining(observed, &quorum).count();
+    if count < target(observed)
+        && let Some(step) = promote(observed, &quorum, Reason::ScalingDown)
     {
-        return match answers.no_vote() {
+        return match responses.voter_error() {
             None => Ok(Some(step)),
             Some(failure) => Err(Step::Wait(unknown(text, failure))),
         };
     }
-    if is_dedicated(situation) && count < target(situation) {
+    if is_dedicated(observed) && count < target(observed) {
         let text = format!("{text}: waiting for the controllers to catch up");
         return Err(wait(Reason::ScalingDown, text));
     }
@@ -169,68 +172,70 @@ pub(super) fn without(
             "{text}: none of the brokers that stay votes in the metadata quorum or can take a vote over; \
              keep more brokers, or wait until one has caught up"
         );
-        return Err(Step::Wait(Verdict::stalled(Reason::ScaleDownBlocked, text)));
+        return Err(Step::Wait(Health::stalled(Reason::ScaleDownBlocked, text)));
     }
-    Ok(Some(demote(situation, voter, Reason::ScalingDown)))
+    Ok(Some(demote(observed, voter, Reason::ScalingDown)))
 }
 
 /// Removes a voter before its volume is deleted, adding a replacement first if possible. Returns
 /// `None` if it is not a voter.
-pub(super) fn unvote(
-    situation: &Situation,
-    answers: &Answers,
+pub(super) fn remove_voter(
+    observed: &ClusterState,
+    responses: &Responses,
     id: i32,
     text: &str,
 ) -> Result<Option<Step>, Step> {
-    let quorum = answers.quorum(text)?;
+    let quorum = responses.quorum(text)?;
     let Some(voter) = quorum.voters.iter().find(|v| v.id == id) else { return Ok(None) };
-    let others = staying(situation, &quorum).filter(|v| v.id != id).count();
-    if others < target(situation)
-        && answers.no_vote().is_none()
-        && let Some(step) = promote(situation, &quorum, Reason::ReplacingVolume)
+    let others = remaining(observed, &quorum).filter(|v| v.id != id).count();
+    if others < target(observed)
+        && responses.voter_error().is_none()
+        && let Some(step) = promote(observed, &quorum, Reason::ReplacingVolume)
     {
         return Ok(Some(step));
     }
     if others == 0 {
-        let noun = if is_dedicated(situation) { "controller" } else { "broker" };
+        let noun = if is_dedicated(observed) { "controller" } else { "broker" };
         let text = format!(
             "{text}: no other {noun} votes in the metadata quorum or can take its vote over; add a {noun}, or wait \
              until one has caught up"
         );
-        return Err(Step::Wait(Verdict::stalled(Reason::ReplaceBlocked, text)));
+        return Err(Step::Wait(Health::stalled(Reason::ReplaceBlocked, text)));
     }
-    Ok(Some(demote(situation, voter, Reason::ReplacingVolume)))
+    Ok(Some(demote(observed, voter, Reason::ReplacingVolume)))
 }
 
 /// Returns the voters that may remain voters.
-fn staying<'a>(
-    situation: &Situation,
-    quorum: &'a QuorumAnswer,
+fn remaining<'a>(
+    observed: &ClusterState,
+    quorum: &'a QuorumResponse,
 ) -> impl Iterator<Item = &'a QuorumMember> {
-    let candidates = candidates(situation);
+    let candidates = candidates(observed);
     quorum.voters.iter().filter(move |v| candidates.contains(&v.id))
 }
 
 /// Promotes a remaining, caught-up observer, unless its volume is about to be deleted. Controllers
 /// come first.
-fn promote(situation: &Situation, quorum: &QuorumAnswer, reason: Reason) -> Concern {
-    let candidates = candidates(situation);
+fn promote(observed: &ClusterState, quorum: &QuorumResponse, reason: Reason) -> Decision {
+    let candidates = candidates(observed);
     let fit = |m: &&QuorumMember| {
-        situation.staying().any(|b| b.id == m.id && b.is_ready() && !is_about_to_go(situation, b))
+        observed
+            .remaining()
+            .any(|b| b.id == m.id && b.is_ready() && !is_pending_deletion(observed, b))
             && candidates.contains(&m.id)
             && !quorum.voters.iter().any(|v| v.id == m.id)
             && m.lag.is_some_and(|lag| lag <= MAX_LAG)
             && !m.directory_id.is_empty()
     };
-    let rank = |m: &&QuorumMember| (!situation.controllers.contains(&m.id), m.id, m.age());
+    let rank = |m: &&QuorumMember| (!observed.controllers.contains(&m.id), m.id, m.age());
     let member = quorum.observers.iter().filter(fit).min_by_key(rank)?;
-    let order = Order::AddVoter { id: member.id, directory_id: member.directory_id.clone() };
-    let text = format!("{} becomes a voter of the metadata quorum", situation.listed(&[member.id]));
-    Some(act(Action::Order(order), reason, text))
+    let command = Command::AddVoter { id: member.id, directory_id: member.directory_id.clone() };
+    let text = format!("{} becomes a voter of the metadata quorum", observed.listed(&[member.id]));
+    Some(act(Action::Command(command), reason, text))
 }
 
-fn demote(situation: &Situation, voter: &QuorumMember, reason: Reason) -> Step {
-    let order = Order::RemoveVoter { id: voter.id, directory_id: voter.directory_id.clone() };
-    let text = format!("{} stops voting in the metadata quorum", situation.listed(&[voter.id]));
-    act(Action::Order(order), reason, text)
+fn demote(observed: &ClusterState, voter: &QuorumMember, reason: Reason) -> Step {
+    let command = Command::RemoveVoter { id: voter.id, directory_id: voter.directory_id.clone() };
+    let text = format!("{} stops voting in the metadata quorum", observed.listed(&[voter.id]));
+    act(Action::Command(command), reason, text)
 }

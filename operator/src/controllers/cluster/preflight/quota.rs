@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::Pod;
 
-use crate::workload::thousandths;
+use crate::workload::milli_units;
 
 /// Returns whether `error` reports an exceeded quota that may suffice once `old` is deleted.
 pub(super) fn fits_without(old: &Pod, error: &str) -> bool {
@@ -11,8 +11,8 @@ pub(super) fn fits_without(old: &Pod, error: &str) -> bool {
         list.unwrap_or_default().split(',').filter_map(|entry| entry.split_once('='))
     };
     let excess = |(resource, requested): (&str, &str)| {
-        let amount = |heading| thousandths(amounts(heading).find(|(name, _)| *name == resource)?.1);
-        let needed = amount("used: ")? - usage(old, resource)? + thousandths(requested)?;
+        let amount = |heading| milli_units(amounts(heading).find(|(name, _)| *name == resource)?.1);
+        let needed = amount("used: ")? - usage(old, resource)? + milli_units(requested)?;
         Some(needed - amount("limited: ")?)
     };
     error.contains("exceeded quota") && amounts("requested: ").filter_map(excess).all(|by| by < 1.0)
@@ -29,5 +29,5 @@ fn usage(pod: &Pod, resource: &str) -> Option<f64> {
             None => resources.requests.as_ref()?.get(resource.trim_start_matches("requests.")),
         }
     });
-    shares.filter_map(|share| thousandths(&share.0)).reduce(|sum, share| sum + share)
+    shares.filter_map(|share| milli_units(&share.0)).reduce(|sum, share| sum + share)
 }

@@ -9,34 +9,34 @@ use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 use serde_json::json;
 
-use super::{Live, Wanted, failed, next_pod};
+use super::{Desired, Live, failed, next_pod};
 use crate::cluster_info::members::broker_id;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::SPEC_HASH;
 use crate::kubernetes::ownership::owner_of;
 use crate::names::cluster as names;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 use crate::workload::{
-    self, PodState, Quantities, hash, is_unplaced, pod_state, same_resources, thousandths,
+    self, PodState, Quantities, hash, is_unschedulable, milli_units, pod_state, same_resources,
 };
 
-/// Starts the trial if one is needed, and returns a verdict until it has succeeded.
+/// Starts the trial if one is needed, and returns a health status until it has succeeded.
 pub(super) async fn run(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<Option<Verdict>, ApiFailure> {
-    let Some(desired) = desired(ctx, wanted, live) else { return Ok(None) };
-    let name = desired.name_any();
-    let found = api::get_owned(&ctx.client, &wanted.as_owner(), &wanted.namespace, &name).await?;
+) -> Result<Option<Health>, KubeError> {
+    let Some(trial) = trial_pod(ctx, desired, live) else { return Ok(None) };
+    let name = trial.name_any();
+    let found = api::get_owned(&ctx.client, &desired.as_owner(), &desired.namespace, &name).await?;
     let pod = match found {
         Some(pod) => pod,
-        None => match api::create(&ctx.client, Cluster::MANAGER, &desired).await {
+        None => match api::create(&ctx.client, Cluster::MANAGER, &trial).await {
             // A quota or policy that admits the broker need not admit an additional pod.
-            Err(failure) if failure.is_refusal() => {
-                tracing::warn!(cluster = wanted.name, %failure, "restarting without a trial");
+            Err(failure) if failure.is_rejection() => {
+                tracing::warn!(cluster = desired.name, %failure, "restarting without a trial");
                 return Ok(None);
             }
             created => created?,
@@ -46,10 +46,10 @@ pub(super) async fn run(
     let exit_code = exit_code(&pod).filter(|_| !api::is_deleted(&pod));
     Ok(match (exit_code, pod_state(&pod)) {
         (Some(0), _) => None,
-        (None, PodState::Waiting(state)) if !is_unplaced(&pod) => {
-            Some(Verdict::working(Reason::Rolling, text(&state)))
+        (None, PodState::Waiting(state)) if !is_unschedulable(&pod) => {
+            Some(Health::reconciling(Reason::Rolling, text(&state)))
         }
-        (_, PodState::Ready) => Some(Verdict::working(Reason::Rolling, text("is running"))),
+        (_, PodState::Ready) => Some(Health::reconciling(Reason::Rolling, text("is running"))),
         (_, PodState::Waiting(state) | PodState::Failing(state)) => {
             Some(failed(Reason::PodFailing, &text(&state)))
         }
@@ -59,27 +59,27 @@ pub(super) async fn run(
 /// Deletes the trial's pod once its spec has been applied, changed or reverted.
 pub(crate) async fn clean_up(
     ctx: &Context,
-    wanted: &Wanted,
+    desired: &Desired,
     live: &Live,
-) -> Result<(), ApiFailure> {
-    let name = names::trial(&wanted.name);
-    let found = api::get::<Pod>(&ctx.client, &wanted.namespace, &name).await?;
+) -> Result<(), KubeError> {
+    let name = names::trial(&desired.name);
+    let found = api::get::<Pod>(&ctx.client, &desired.namespace, &name).await?;
     let Some(pod) = found else { return Ok(()) };
     // A restore removes the owner reference, and the pod has no labels by which to adopt it.
     if owner_of(&pod.metadata).is_none() && pod.annotations().contains_key(SPEC_HASH) {
         return api::delete(&ctx.client, &pod).await;
     }
     let is_same = |next: Pod| next.annotations().get(SPEC_HASH) == pod.annotations().get(SPEC_HASH);
-    if !wanted.as_owner().owns(&pod) || desired(ctx, wanted, live).is_some_and(is_same) {
+    if !desired.as_owner().owns(&pod) || trial_pod(ctx, desired, live).is_some_and(is_same) {
         Ok(())
     } else {
         api::delete(&ctx.client, &pod).await
     }
 }
 
-fn desired(ctx: &Context, wanted: &Wanted, live: &Live) -> Option<Pod> {
+fn trial_pod(ctx: &Context, desired: &Desired, live: &Live) -> Option<Pod> {
     let ([set], [broker]) = (&live.sets[..], &live.pods[..]) else { return None };
-    let next = next_pod(ctx, wanted, broker_id(set)?, set)?.spec?;
+    let next = next_pod(ctx, desired, broker_id(set)?, set)?.spec?;
     let current = set.spec.as_ref()?.template.spec.as_ref()?;
     let is_resized = !same_resources(&resources_of(current), &resources_of(&next));
     if (!is_resized && fingerprint(&next) == fingerprint(current))
@@ -115,10 +115,10 @@ fn desired(ctx: &Context, wanted: &Wanted, live: &Live) -> Option<Pod> {
     spec.affinity.get_or_insert_default().pod_anti_affinity = None;
     // The cluster's labels would make the pod an endpoint of its Services.
     let metadata = ObjectMeta {
-        name: Some(names::trial(&wanted.name)),
-        namespace: Some(wanted.namespace.clone()),
+        name: Some(names::trial(&desired.name)),
+        namespace: Some(desired.namespace.clone()),
         annotations: Some([(SPEC_HASH.to_owned(), hash)].into()),
-        owner_references: wanted.owner.clone().map(|owner| vec![owner]),
+        owner_references: desired.owner.clone().map(|owner| vec![owner]),
         ..Default::default()
     };
     Some(Pod { metadata, spec: Some(spec), status: None })
@@ -134,8 +134,8 @@ fn increase(running: &ResourceRequirements, next: ResourceRequirements) -> Resou
     let mut requests = Quantities::new();
     // A request defaults to its limit.
     for (name, needed) in next.limits.iter().chain(&next.requests).flatten() {
-        let held = running.requests.as_ref().and_then(|all| thousandths(&all.get(name)?.0));
-        let missing = thousandths(&needed.0).unwrap_or_default() - held.unwrap_or_default();
+        let held = running.requests.as_ref().and_then(|all| milli_units(&all.get(name)?.0));
+        let missing = milli_units(&needed.0).unwrap_or_default() - held.unwrap_or_default();
         requests.insert(name.clone(), Quantity(format!("{:.0}m", missing.max(0.0))));
     }
     ResourceRequirements { requests: Some(requests), ..next }

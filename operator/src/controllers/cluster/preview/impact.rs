@@ -6,64 +6,64 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::change::Change;
-use crate::clients::safety::{Answer, Brokers, Question, ReplicasAnswer, SafetyFailure};
+use crate::clients::safety::{Brokers, Query, ReplicasResponse, Response, SafetyError};
 
 /// Maximum number of brokers queried individually about restart impact.
-const MAX_RESTARTS_ASKED: usize = 16;
+const MAX_RESTART_QUERIES: usize = 16;
 
-type Known<T> = Result<T, SafetyFailure>;
+type QueryResult<T> = Result<T, SafetyError>;
 
 /// The brokers' responses. `None` means not queried.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Toll {
+pub(super) struct Impact {
     /// Replicas on all brokers, of which new brokers get a share.
-    pub(super) all: Option<Known<ReplicasAnswer>>,
+    pub(super) all: Option<QueryResult<ReplicasResponse>>,
     /// Replicas on departing brokers.
-    pub(super) going: Option<Known<ReplicasAnswer>>,
+    pub(super) departing: Option<QueryResult<ReplicasResponse>>,
     /// Topics whose only replica is on a restarting broker.
-    pub(super) silent: Option<Known<BTreeSet<String>>>,
+    pub(super) offline_topics: Option<QueryResult<BTreeSet<String>>>,
 }
 
-pub(super) async fn ask(change: &Change, brokers: &impl Brokers) -> Toll {
-    let mut toll = Toll::default();
+pub(super) async fn query(change: &Change, brokers: &impl Brokers) -> Impact {
+    let mut impact = Impact::default();
     if !change.adds.is_empty() {
-        toll.all = Some(replicas(brokers, &change.there).await);
+        impact.all = Some(replicas(brokers, &change.existing).await);
     }
     if !change.removes.is_empty() {
-        toll.going = Some(replicas(brokers, &change.removes).await);
+        impact.departing = Some(replicas(brokers, &change.removes).await);
     }
     if !change.restarts.is_empty() {
-        toll.silent = Some(silent(brokers, &change.restarts).await);
+        impact.offline_topics = Some(offline_topics(brokers, &change.restarts).await);
     }
-    toll
+    impact
 }
 
 /// Returns a result in which every query timed out.
-pub(super) fn none_reported(within: Duration) -> Toll {
-    let failure = SafetyFailure::Unknown(format!("no response within {} s", within.as_secs()));
-    Toll {
+pub(super) fn timed_out(within: Duration) -> Impact {
+    let failure = SafetyError::Unknown(format!("no response within {} s", within.as_secs()));
+    Impact {
         all: Some(Err(failure.clone())),
-        going: Some(Err(failure.clone())),
-        silent: Some(Err(failure)),
+        departing: Some(Err(failure.clone())),
+        offline_topics: Some(Err(failure)),
     }
 }
 
-async fn replicas(brokers: &impl Brokers, ids: &[i32]) -> Known<ReplicasAnswer> {
-    match brokers.ask(&Question::Replicas(ids.to_vec())).await? {
-        Answer::Replicas(answer) => Ok(answer),
-        _ => Err(SafetyFailure::mismatched()),
+async fn replicas(brokers: &impl Brokers, ids: &[i32]) -> QueryResult<ReplicasResponse> {
+    match brokers.query(&Query::Replicas(ids.to_vec())).await? {
+        Response::Replicas(response) => Ok(response),
+        _ => Err(SafetyError::mismatched()),
     }
 }
 
-async fn silent(brokers: &impl Brokers, ids: &[i32]) -> Known<BTreeSet<String>> {
+async fn offline_topics(brokers: &impl Brokers, ids: &[i32]) -> QueryResult<BTreeSet<String>> {
     let mut topics = BTreeSet::new();
     // Query concurrently. Each response can take a heartbeat interval, and a concurrent write
     // restarts admission.
-    let asked = ids.iter().take(MAX_RESTARTS_ASKED);
-    let questions: Vec<_> = asked.map(|id| Question::Restart(vec![*id])).collect();
-    for answer in join_all(questions.iter().map(|question| brokers.ask(question))).await {
-        let Answer::Restart(answer) = answer? else { return Err(SafetyFailure::mismatched()) };
-        topics.extend(answer.unavoidable.into_iter().filter_map(|obstacle| obstacle.topic));
+    let queried = ids.iter().take(MAX_RESTART_QUERIES);
+    let queries: Vec<_> = queried.map(|id| Query::Restart(vec![*id])).collect();
+    for response in join_all(queries.iter().map(|query| brokers.query(query))).await {
+        let Response::Restart(response) = response? else { return Err(SafetyError::mismatched()) };
+        topics.extend(response.unavoidable.into_iter().filter_map(|obstacle| obstacle.topic));
     }
     Ok(topics)
 }

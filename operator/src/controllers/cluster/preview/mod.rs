@@ -18,11 +18,11 @@ use super::dereference::dereference;
 use super::dynamic_config::{self, Record};
 use super::preflight;
 use super::security::check_upgrade;
-use super::validate::{Wanted, validate};
+use super::validate::{Desired, validate};
 use crate::clients::access;
 use crate::clients::kafka::KafkaClients;
 use crate::config::extensions::BrokerConfigCheck;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::pki::authority::Authority;
 
 /// Total timeout for broker queries, after which the preview omits them. It is short because the
@@ -34,13 +34,13 @@ const BROKERS_TIMEOUT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// If the live state cannot be read.
-pub(crate) async fn foresee(
+pub(crate) async fn preview(
     (client, http, kafka): (&Client, &reqwest::Client, &KafkaClients),
     default_image: &str,
     check: Option<BrokerConfigCheck>,
     object: &Cluster,
     edited: &[String],
-) -> Result<Vec<String>, ApiFailure> {
+) -> Result<Vec<String>, KubeError> {
     let live = dereference(object, client).await?;
     if live.sets.is_empty() {
         return Ok(Vec::new());
@@ -51,33 +51,34 @@ pub(crate) async fn foresee(
         return Ok(vec![text.to_owned()]);
     }
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
-    let wanted = validate(object, &live, default_image, &random_id);
-    let wanted = match wanted.and_then(|wanted| check_upgrade(wanted, &live)) {
+    let desired = validate(object, &live, default_image, &random_id);
+    let desired = match desired.and_then(|desired| check_upgrade(desired, &live)) {
         // Removing brokers eventually changes the configuration of the rest.
-        Ok(wanted) => Wanted {
-            config: wanted.config_later.clone(),
-            run_time: Record::next(Some(&wanted.run_time), &wanted.config_later),
-            security: wanted.security.at_goal(),
-            ..wanted
+        Ok(desired) => Desired {
+            config: desired.final_config.clone(),
+            dynamic_config: Record::next(Some(&desired.dynamic_config), &desired.final_config),
+            security: desired.security.at_target(),
+            ..desired
         },
-        Err(verdict) => return Ok(vec![warnings::stuck(verdict.message())]),
+        Err(health) => return Ok(vec![warnings::rejected(health.message())]),
     };
-    if let Some(verdict) = preflight::config(client, check, default_image, (&wanted, &live)).await?
+    if let Some(health) = preflight::config(client, check, default_image, (&desired, &live)).await?
     {
-        return Ok(vec![warnings::stuck(verdict.message())]);
+        return Ok(vec![warnings::rejected(health.message())]);
     }
-    let change = change::change(&wanted, &live);
+    let change = change::change(&desired, &live);
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let parts = (live.sets.as_slice(), live.pods.as_slice(), live.identity.as_ref());
     let authority = live.authority.as_ref().and_then(Authority::of_secret);
     let login = (authority.as_ref(), access::is_tls(live.identity.as_ref()));
     let brokers = access::brokers((http, kafka), (&name, &namespace), parts, login);
-    let asked = tokio::time::timeout(BROKERS_TIMEOUT, impact::ask(&change, &brokers)).await;
-    let toll = asked.unwrap_or_else(|_| impact::none_reported(BROKERS_TIMEOUT));
-    let set = wanted.run_time.changed_since(&dynamic_config::read(&live).unwrap_or_default());
-    let mut sentences = warnings::sentences(&change, &toll, edited);
-    sentences.extend(warnings::at_run_time(&change, &set));
-    Ok(sentences)
+    let queried = tokio::time::timeout(BROKERS_TIMEOUT, impact::query(&change, &brokers)).await;
+    let impact = queried.unwrap_or_else(|_| impact::timed_out(BROKERS_TIMEOUT));
+    let set =
+        desired.dynamic_config.changed_since(&dynamic_config::read(&live).unwrap_or_default());
+    let mut describe = warnings::describe(&change, &impact, edited);
+    describe.extend(warnings::dynamic_changes(&change, &set));
+    Ok(describe)
 }
 
 #[cfg(test)]

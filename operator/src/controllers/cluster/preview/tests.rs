@@ -3,59 +3,60 @@
 use std::collections::BTreeSet;
 
 use super::change::Change;
-use super::impact::{Toll, ask, none_reported};
-use super::warnings::{sentences, stuck};
+use super::impact::{Impact, query, timed_out};
+use super::warnings::{describe, rejected};
 use crate::clients::safety::{
-    Answer, Brokers, Done, Obstacle, Order, Question, ReplicasAnswer, RestartAnswer, SafetyFailure,
+    Brokers, Command, CommandResult, Obstacle, Query, ReplicasResponse, Response, RestartResponse,
+    SafetyError,
 };
 
 fn cluster_of_three() -> Change {
-    Change { there: vec![0, 1, 2], together: 1, ..Change::default() }
+    Change { existing: vec![0, 1, 2], max_unavailable: 1, ..Change::default() }
 }
 
-fn held(replicas: u64, bytes_left: u64) -> ReplicasAnswer {
-    ReplicasAnswer { replicas, bytes_left, ..ReplicasAnswer::default() }
+fn held(replicas: u64, bytes_left: u64) -> ReplicasResponse {
+    ReplicasResponse { replicas, bytes_left, ..ReplicasResponse::default() }
 }
 
 /// Brokers that hold ten replicas of 100 MiB each, and a topic with one replica on broker 1.
-struct Ten;
+struct FakeBrokers;
 
-impl Brokers for Ten {
-    async fn ask(&self, question: &Question) -> Result<Answer, SafetyFailure> {
-        Ok(match question {
-            Question::Replicas(ids) => {
+impl Brokers for FakeBrokers {
+    async fn query(&self, query: &Query) -> Result<Response, SafetyError> {
+        Ok(match query {
+            Query::Replicas(ids) => {
                 let count = 10 * ids.len() as u64;
-                Answer::Replicas(held(count, count * (100 << 20)))
+                Response::Replicas(held(count, count * (100 << 20)))
             }
-            Question::Restart(ids) => {
+            Query::Restart(ids) => {
                 let lonely = Obstacle { topic: Some("lonely".into()), ..Obstacle::default() };
                 let unavoidable = if ids == &[1] { vec![lonely] } else { Vec::new() };
-                Answer::Restart(RestartAnswer { unavoidable, ..RestartAnswer::default() })
+                Response::Restart(RestartResponse { unavoidable, ..RestartResponse::default() })
             }
             other => panic!("{other:?} tells nothing of a change"),
         })
     }
 
-    async fn order(&self, order: &Order) -> Result<Done, SafetyFailure> {
-        panic!("a forecast changes nothing: {order:?}")
+    async fn execute(&self, command: &Command) -> Result<CommandResult, SafetyError> {
+        panic!("a forecast changes nothing: {command:?}")
     }
 }
 
-async fn said(change: &Change, edited: &[&str]) -> Vec<String> {
+async fn warnings_of(change: &Change, edited: &[&str]) -> Vec<String> {
     let edited: Vec<String> = edited.iter().map(|path| (*path).to_owned()).collect();
-    sentences(change, &ask(change, &Ten).await, &edited)
+    describe(change, &query(change, &FakeBrokers).await, &edited)
 }
 
 #[tokio::test]
 async fn an_edit_that_touches_no_broker_says_nothing() {
-    assert_eq!(said(&cluster_of_three(), &["spec.brokers.maxUnavailable"]).await, [""; 0]);
+    assert_eq!(warnings_of(&cluster_of_three(), &["spec.brokers.maxUnavailable"]).await, [""; 0]);
 }
 
 #[tokio::test]
 async fn reports_share_of_new_brokers() {
     let change = Change { adds: vec![3, 4], ..cluster_of_three() };
     assert_eq!(
-        said(&change, &["spec.brokers.replicas"]).await,
+        warnings_of(&change, &["spec.brokers.replicas"]).await,
         ["brokers 3, 4 would be added, and about 12 replicas (1.1 GiB) would move on to them"]
     );
 }
@@ -63,7 +64,7 @@ async fn reports_share_of_new_brokers() {
 #[tokio::test]
 async fn reports_drain_of_removed_brokers() {
     let change = Change { removes: vec![1], ..cluster_of_three() };
-    let kept = said(&change, &[]).await;
+    let kept = warnings_of(&change, &[]).await;
     assert_eq!(
         kept,
         [
@@ -71,8 +72,8 @@ async fn reports_drain_of_removed_brokers() {
         ]
     );
     let change = Change { deletes_volumes: true, ..change };
-    assert!(said(&change, &[]).await[0].ends_with("the volume is deleted"));
-    let blocked = ReplicasAnswer {
+    assert!(warnings_of(&change, &[]).await[0].ends_with("the volume is deleted"));
+    let blocked = ReplicasResponse {
         blocked: vec![Obstacle {
             topic: Some("t".into()),
             message: "too few".into(),
@@ -80,12 +81,15 @@ async fn reports_drain_of_removed_brokers() {
         }],
         ..held(10, 1)
     };
-    let toll = Toll { going: Some(Ok(blocked)), ..Toll::default() };
-    assert_eq!(sentences(&change, &toll, &[])[1], "the removal could not be completed: t: too few");
+    let impact = Impact { departing: Some(Ok(blocked)), ..Impact::default() };
+    assert_eq!(
+        describe(&change, &impact, &[])[1],
+        "the removal could not be completed: t: too few"
+    );
     let replaced = Change { adds: vec![3], ..change };
-    assert!(!sentences(&replaced, &toll, &[]).concat().contains("too few"));
+    assert!(!describe(&replaced, &impact, &[]).concat().contains("too few"));
     let fewer = Change { removes: vec![1, 2], ..replaced };
-    assert!(sentences(&fewer, &toll, &[]).concat().contains("might not be completed"));
+    assert!(describe(&fewer, &impact, &[]).concat().contains("might not be completed"));
 }
 
 #[tokio::test]
@@ -93,31 +97,33 @@ async fn restart_preview_names_fields_and_unavailable_topics() {
     let change = Change { restarts: vec![0, 1, 2], ..cluster_of_three() };
     let fields = ["spec.config.a", "b", "c", "d", "e", "f"];
     assert_eq!(
-        said(&change, &fields).await,
+        warnings_of(&change, &fields).await,
         [
             "brokers 0, 1, 2 would be restarted, one at a time, for spec.config.a, b, c, d and 2 more",
             "unavailable while their only broker restarts: lonely"
         ]
     );
-    let zones = Change { together: 2, ..change };
-    assert!(said(&zones, &[]).await[0].ends_with("those of a zone together where that is safe"));
+    let zones = Change { max_unavailable: 2, ..change };
+    assert!(
+        warnings_of(&zones, &[]).await[0].ends_with("those of a zone together where that is safe")
+    );
 }
 
 #[test]
 fn reports_unknown_impact_when_brokers_do_not_respond() {
     let change =
         Change { adds: vec![3], removes: vec![1], restarts: vec![0], ..cluster_of_three() };
-    let toll = none_reported(super::BROKERS_TIMEOUT);
-    let said = sentences(&change, &toll, &[]);
-    assert_eq!(said.len(), 4);
-    assert!(said[0].ends_with("is not known: no response within 1 s"), "{}", said[0]);
-    let silent = Toll { silent: Some(Ok(BTreeSet::new())), ..toll };
-    assert_eq!(sentences(&change, &silent, &[]).len(), 3);
+    let impact = timed_out(super::BROKERS_TIMEOUT);
+    let warnings_of = describe(&change, &impact, &[]);
+    assert_eq!(warnings_of.len(), 4);
+    assert!(warnings_of[0].ends_with("is not known: no response within 1 s"), "{}", warnings_of[0]);
+    let offline_topics = Impact { offline_topics: Some(Ok(BTreeSet::new())), ..impact };
+    assert_eq!(describe(&change, &offline_topics, &[]).len(), 3);
 }
 
 #[test]
 fn truncates_warnings_to_api_server_limit() {
-    let text = stuck(&"x".repeat(400));
+    let text = rejected(&"x".repeat(400));
     assert_eq!(text.chars().count(), 256);
     assert!(text.ends_with('…'));
 }

@@ -5,8 +5,8 @@
 //! so each covers one topic, leads with the key point, and limits its lists.
 
 use super::change::Change;
-use super::impact::Toll;
-use crate::clients::safety::ReplicasAnswer;
+use super::impact::Impact;
+use crate::clients::safety::ReplicasResponse;
 use crate::controllers::cluster::plan::listed;
 use crate::workload::format_bytes;
 
@@ -14,31 +14,35 @@ const MAX_CHARS: usize = 256;
 const MAX_NAMES: usize = 4;
 
 /// Warns that the operator would not apply the edit.
-pub(super) fn stuck(why: &str) -> String {
-    shorten(format!("the operator would not act on this: {why}"))
+pub(super) fn rejected(cause: &str) -> String {
+    shorten(format!("the operator would not act on this: {cause}"))
 }
 
 /// Returns one warning per effect. Empty if no broker is affected.
-pub(super) fn sentences(change: &Change, toll: &Toll, edited: &[String]) -> Vec<String> {
+pub(super) fn describe(change: &Change, impact: &Impact, edited: &[String]) -> Vec<String> {
     let all =
-        [added(change, toll), removed(change, toll), quorum(change), restarted(change, edited)];
-    let all = all.into_iter().flatten().chain(blocked(change, toll)).chain(silent(change, toll));
+        [added(change, impact), removed(change, impact), quorum(change), restarted(change, edited)];
+    let all = all
+        .into_iter()
+        .flatten()
+        .chain(blocked(change, impact))
+        .chain(offline_topics(change, impact));
     all.map(shorten).collect()
 }
 
 /// Describes dynamic config changes, unless the brokers restart anyway.
-pub(super) fn at_run_time(change: &Change, keys: &[String]) -> Option<String> {
+pub(super) fn dynamic_changes(change: &Change, keys: &[String]) -> Option<String> {
     let text = || shorten(format!("{} would change without a restart", names(keys)));
     (change.restarts.is_empty() && !keys.is_empty()).then(text)
 }
 
-fn added(change: &Change, toll: &Toll) -> Option<String> {
-    let (adds, there) = (&change.adds, &change.there);
+fn added(change: &Change, impact: &Impact) -> Option<String> {
+    let (adds, existing) = (&change.adds, &change.existing);
     if adds.is_empty() {
         return None;
     }
-    let stay = there.iter().filter(|id| !change.removes.contains(id)).count();
-    let share = match &toll.all {
+    let stay = existing.iter().filter(|id| !change.removes.contains(id)).count();
+    let share = match &impact.all {
         Some(Ok(held)) => {
             let (new, all) = (adds.len() as u64, (adds.len() + stay) as u64);
             format!("about {} would move on to them", amount(held, new, all.max(1)))
@@ -50,7 +54,7 @@ fn added(change: &Change, toll: &Toll) -> Option<String> {
 }
 
 /// Formats the fraction `part / whole` of `held`: `12 replicas (1.5 GiB)`.
-fn amount(held: &ReplicasAnswer, part: u64, whole: u64) -> String {
+fn amount(held: &ReplicasResponse, part: u64, whole: u64) -> String {
     let share =
         |count: u64| (u128::from(count) * u128::from(part)).div_ceil(u128::from(whole.max(1)));
     let size = format_bytes(i64::try_from(share(held.bytes_left)).unwrap_or(i64::MAX));
@@ -59,12 +63,12 @@ fn amount(held: &ReplicasAnswer, part: u64, whole: u64) -> String {
     format!("{count} {noun} ({size})")
 }
 
-fn removed(change: &Change, toll: &Toll) -> Option<String> {
+fn removed(change: &Change, impact: &Impact) -> Option<String> {
     let removes = &change.removes;
     if removes.is_empty() {
         return None;
     }
-    let held = match &toll.going {
+    let held = match &impact.departing {
         Some(Ok(held)) => format!("{} would move to the others first", amount(held, 1, 1)),
         Some(Err(failure)) => format!("how much would move first is not known: {failure}"),
         None => "partitions would move to the others first".to_owned(),
@@ -75,35 +79,36 @@ fn removed(change: &Change, toll: &Toll) -> Option<String> {
 }
 
 fn quorum(change: &Change) -> Option<String> {
-    let wanted = &change.wanted_controllers;
-    let nodes = if wanted.is_empty() { "the brokers".to_owned() } else { listed(wanted, wanted) };
-    (*wanted != change.controllers).then(|| format!("the metadata quorum would move to {nodes}"))
+    let desired = &change.desired_controllers;
+    let nodes =
+        if desired.is_empty() { "the brokers".to_owned() } else { listed(desired, desired) };
+    (*desired != change.controllers).then(|| format!("the metadata quorum would move to {nodes}"))
 }
 
 fn restarted(change: &Change, edited: &[String]) -> Option<String> {
     let restarts = &change.restarts;
-    let how = match (restarts.len(), change.together) {
+    let how = match (restarts.len(), change.max_unavailable) {
         (0, _) => return None,
         (1, _) => "",
         (_, ..=1) => ", one at a time",
         _ => ", those of a zone together where that is safe",
     };
-    let why = if edited.is_empty() { String::new() } else { format!(", for {}", names(edited)) };
-    Some(format!("{} would be restarted{how}{why}", listed(restarts, &change.controllers)))
+    let cause = if edited.is_empty() { String::new() } else { format!(", for {}", names(edited)) };
+    Some(format!("{} would be restarted{how}{cause}", listed(restarts, &change.controllers)))
 }
 
 /// Describes a topic that blocks a broker's removal.
-fn blocked(change: &Change, toll: &Toll) -> Option<String> {
-    // The answer does not count brokers that have yet to be added.
+fn blocked(change: &Change, impact: &Impact) -> Option<String> {
+    // The response does not count brokers that have yet to be added.
     let verb = match change.adds.len() {
         0 => "could not",
         adds if adds < change.removes.len() => "might not",
         _ => return None,
     };
-    let Some(Ok(going)) = &toll.going else { return None };
-    let first = going.blocked.first()?;
+    let Some(Ok(departing)) = &impact.departing else { return None };
+    let first = departing.blocked.first()?;
     let topic = first.topic.as_deref().unwrap_or("a partition");
-    let more = match going.blocked.len() {
+    let more = match departing.blocked.len() {
         1 => String::new(),
         count => format!(" (and {} more)", count - 1),
     };
@@ -111,11 +116,11 @@ fn blocked(change: &Change, toll: &Toll) -> Option<String> {
 }
 
 /// Describes topics that are unavailable during a restart.
-fn silent(change: &Change, toll: &Toll) -> Option<String> {
+fn offline_topics(change: &Change, impact: &Impact) -> Option<String> {
     if change.restarts.is_empty() {
         return None;
     }
-    match &toll.silent {
+    match &impact.offline_topics {
         Some(Ok(topics)) if !topics.is_empty() => {
             let topics: Vec<String> = topics.iter().cloned().collect();
             Some(format!("unavailable while their only broker restarts: {}", names(&topics)))
@@ -128,10 +133,10 @@ fn silent(change: &Change, toll: &Toll) -> Option<String> {
 }
 
 fn names(all: &[String]) -> String {
-    let shown = all.iter().take(MAX_NAMES).map(String::as_str).collect::<Vec<_>>().join(", ");
+    let reported = all.iter().take(MAX_NAMES).map(String::as_str).collect::<Vec<_>>().join(", ");
     match all.len().checked_sub(MAX_NAMES) {
-        None | Some(0) => shown,
-        Some(more) => format!("{shown} and {more} more"),
+        None | Some(0) => reported,
+        Some(more) => format!("{reported} and {more} more"),
     }
 }
 

@@ -5,12 +5,12 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 
 use super::build::Children;
 use super::dereference::Live;
-use crate::controllers::user::Rights;
+use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::{self, Step};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::children::apply_set;
 use crate::reconciler::context::Context;
 
@@ -20,22 +20,22 @@ pub(super) async fn apply(
     owner: &Owner,
     live: &Live,
     children: &Children,
-) -> Result<Result<StatefulSet, Verdict>, ApiFailure> {
+) -> Result<Result<StatefulSet, Health>, KubeError> {
     match &children.policy {
         Some(policy) => drop(api::apply(&ctx.client, Cluster::MANAGER, policy).await?),
         None => delete_own(ctx, owner, live.policy.as_slice()).await?,
     }
     let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
-    if let Err(verdict) = worker::apply(ctx, &live.login, step, Rights::of_workers()).await? {
-        live.login.require_logins(ctx, live.set.as_ref()).await?;
-        return Ok(Err(verdict));
+    if let Err(health) = worker::apply(ctx, &live.login, step, Permissions::of_workers()).await? {
+        live.login.require_authentication(ctx, live.set.as_ref()).await?;
+        return Ok(Err(health));
     }
     api::apply_all(&ctx.client, Cluster::MANAGER, &children.services).await?;
     apply_set(ctx, Cluster::MANAGER, &children.set).await.map(Ok)
 }
 
 /// Returns whether everything is gone. The policy and the User stay until the pods have ended.
-pub(super) async fn remove(ctx: &Context, owner: &Owner, live: &Live) -> Result<bool, ApiFailure> {
+pub(super) async fn remove(ctx: &Context, owner: &Owner, live: &Live) -> Result<bool, KubeError> {
     delete_own(ctx, owner, &live.services).await?;
     delete_own(ctx, owner, live.set.as_slice()).await?;
     if !live.pods.is_empty() || live.set.as_ref().is_some_and(|set| owner.owns(set)) {
@@ -50,7 +50,7 @@ async fn delete_own<K: api::Namespaced>(
     ctx: &Context,
     owner: &Owner,
     objects: &[K],
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     for object in objects.iter().filter(|object| owner.owns(*object) && !api::is_deleted(*object)) {
         api::delete(&ctx.client, object).await?;
     }

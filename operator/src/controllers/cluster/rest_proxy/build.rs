@@ -47,16 +47,16 @@ pub(super) fn build(
         selector: labels.selector(),
         replicas: spec.replicas,
         service: names::headless(&name),
-        template: extras.added_to(template((&name, &namespace), spec, login.as_ref(), image.name)),
+        template: extras.apply_to(template((&name, &namespace), spec, login.as_ref(), image.name)),
         claims: Vec::new(),
         delete_claims: false,
     };
     let network = object.spec.security.as_ref().and_then(|it| it.network_policy.clone());
-    let requires_logins = login.is_some_and(|login| !login.is_optional);
-    let rule = security::rule_of_proxy(
+    let requires_authentication = login.is_some_and(|login| !login.is_optional);
+    let rule = security::proxy_rule(
         PORT.into(),
         &network.unwrap_or_default(),
-        requires_logins,
+        requires_authentication,
         &config.own_namespace,
     );
     let policy = NetworkPolicy {
@@ -101,8 +101,8 @@ fn template(
         volumes: Vec::new(),
         mounts: Vec::new(),
         grace_s: GRACE_S,
-        apart: true,
-        last_words: true,
+        spread_zones: true,
+        logs_on_error: true,
     };
     if let Some(login) = login {
         login.add_to(&mut pod);

@@ -4,8 +4,8 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 
-use crate::controllers::user::worker::{Found, Kind};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::controllers::user::worker::{Kind, WorkerAuth};
+use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::ownership::{Conflict, Owner};
 use crate::names::rest_proxy as names;
 use crate::reconciler::context::Context;
@@ -18,14 +18,14 @@ pub(super) struct Live {
     pub(super) services: Vec<Service>,
     pub(super) policy: Option<NetworkPolicy>,
     pub(super) brokers_have_policy: bool,
-    pub(super) login: Found,
+    pub(super) login: WorkerAuth,
 }
 
 pub(super) async fn dereference(
     ctx: &Context,
     (name, namespace): (&str, &str),
     set: Option<StatefulSet>,
-) -> Result<Live, ApiFailure> {
+) -> Result<Live, KubeError> {
     let (common, headless) = (names::common(name), names::headless(name));
     let (labels, of_brokers) = (names::labels(name).query(), crate::names::cluster::common(name));
     let (pods, service, headless, policy, of_brokers, login) = tokio::try_join!(
@@ -34,7 +34,7 @@ pub(super) async fn dereference(
         api::get(&ctx.client, namespace, &headless),
         api::get(&ctx.client, namespace, &common),
         api::get::<NetworkPolicy>(&ctx.client, namespace, &of_brokers),
-        Found::read(ctx, Kind::RestProxy, namespace, name, name),
+        WorkerAuth::read(ctx, Kind::RestProxy, namespace, name, name),
     )?;
     let services = service.into_iter().chain(headless).collect();
     Ok(Live { set, pods, services, policy, brokers_have_policy: of_brokers.is_some(), login })

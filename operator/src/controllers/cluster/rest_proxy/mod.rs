@@ -17,21 +17,21 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::{Resource as _, ResourceExt as _};
 
 use self::dereference::Live;
-use super::status::noting;
+use super::status::with_note;
 use crate::controllers::user::worker::{self, Login};
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
 use crate::names::rest_proxy as names;
-use crate::reconciler::children::ask_service;
+use crate::reconciler::children::check_service;
 use crate::reconciler::context::Context;
-use crate::reconciler::diagnosis::{self, Suspect};
+use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::{Outcome, stuck_pods};
-use crate::workload::{PodExtras, pods_verdict, set_state};
+use crate::workload::{PodExtras, pods_health, set_state};
 
 pub(super) const CONTAINER: &str = "rest-proxy";
 /// Poll interval during changes. StatefulSet events usually arrive sooner.
-const POLL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reconciles the proxy and adds the result to the brokers' outcome.
 pub(super) async fn reconcile(
@@ -39,35 +39,37 @@ pub(super) async fn reconcile(
     ctx: &Context,
     outcome: Outcome<ClusterStatus>,
 ) -> Outcome<ClusterStatus> {
-    let Outcome::Found { mut verdict, mut status, mut again } = outcome else { return outcome };
+    let Outcome::Reconciled { mut health, mut status, mut requeue } = outcome else {
+        return outcome;
+    };
     let before = object.status.as_ref().and_then(|status| status.rest_proxy.clone());
     let is_known = object.spec.rest_proxy.is_some() || before.is_some();
-    let mut shown = before.unwrap_or_default();
-    let found = pass(object, ctx, is_known, &mut shown).await;
-    let found = found.unwrap_or_else(|failure| is_known.then(|| failure.verdict()));
+    let mut reported = before.unwrap_or_default();
+    let found = reconcile_proxy(object, ctx, is_known, &mut reported).await;
+    let found = found.unwrap_or_else(|failure| is_known.then(|| failure.health()));
     status.rest_proxy = None;
-    if let Some(of_proxy) = found {
-        shown.ready = matches!(of_proxy, Verdict::Ready(..));
-        of_proxy.message().clone_into(&mut shown.message);
-        verdict = noting(
-            (!shown.ready).then(|| format!("the REST proxy is not ready: {}", shown.message)),
-            verdict,
+    if let Some(proxy_health) = found {
+        reported.ready = matches!(proxy_health, Health::Ready(..));
+        proxy_health.message().clone_into(&mut reported.message);
+        health = with_note(
+            (!reported.ready).then(|| format!("the REST proxy is not ready: {}", reported.message)),
+            health,
         );
-        if matches!(of_proxy, Verdict::Working(..)) {
-            again = Some(again.map_or(POLL, |again| again.min(POLL)));
+        if matches!(proxy_health, Health::Reconciling(..)) {
+            requeue = Some(requeue.map_or(POLL_INTERVAL, |requeue| requeue.min(POLL_INTERVAL)));
         }
-        status.rest_proxy = Some(shown);
+        status.rest_proxy = Some(reported);
     }
-    Outcome::Found { verdict, status, again }
+    Outcome::Reconciled { health, status, requeue }
 }
 
 /// Returns `None` if no proxy exists or is requested.
-async fn pass(
+async fn reconcile_proxy(
     object: &Cluster,
     ctx: &Context,
     is_known: bool,
-    shown: &mut RestProxyStatus,
-) -> Result<Option<Verdict>, ApiFailure> {
+    reported: &mut RestProxyStatus,
+) -> Result<Option<Health>, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let set = api::get::<StatefulSet>(&ctx.client, &namespace, &names::common(&name)).await?;
     if !is_known && !set.as_ref().is_some_and(|set| owner(object).owns(set)) {
@@ -75,42 +77,42 @@ async fn pass(
     }
     let live = dereference::dereference(ctx, (&name, &namespace), set).await?;
     if let Some(spec) = &object.spec.rest_proxy {
-        return run(object, ctx, (spec, &live), shown).await.map(Some);
+        return run(object, ctx, (spec, &live), reported).await.map(Some);
     }
-    *shown = RestProxyStatus::default();
+    *reported = RestProxyStatus::default();
     let is_gone = apply::remove(ctx, &owner(object), &live).await?;
-    Ok((!is_gone).then(|| Verdict::working(Reason::Deleting, "it is being removed")))
+    Ok((!is_gone).then(|| Health::reconciling(Reason::Deleting, "it is being removed")))
 }
 
 async fn run(
     object: &Cluster,
     ctx: &Context,
     (spec, live): (&RestProxy, &Live),
-    shown: &mut RestProxyStatus,
-) -> Result<Verdict, ApiFailure> {
+    reported: &mut RestProxyStatus,
+) -> Result<Health, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     live.check(&owner(object))?;
     // Until a broker is ready, the status may not show that authentication is required.
     if live.set.is_none() && object.status.as_ref().is_none_or(|status| status.ready_replicas == 0)
     {
-        return Ok(Verdict::working(Reason::ClusterNotReady, "waiting for the brokers"));
+        return Ok(Health::reconciling(Reason::ClusterNotReady, "waiting for the brokers"));
     }
     let extras = match PodExtras::with_shared_account("spec.restProxy.pod", spec.pod.as_ref()) {
         Ok(extras) => extras,
-        Err(verdict) => {
-            live.login.require_logins(ctx, live.set.as_ref()).await?;
-            return Ok(verdict);
+        Err(health) => {
+            live.login.require_authentication(ctx, live.set.as_ref()).await?;
+            return Ok(health);
         }
     };
     let children = build::build(object, (spec, &extras), live, &ctx.config);
     let applied = match apply::apply(ctx, &owner(object), live, &children).await? {
         Ok(applied) => applied,
-        Err(verdict) => return Ok(verdict),
+        Err(health) => return Ok(health),
     };
     stuck_pods::delete(ctx, &namespace, &[&applied], &live.pods).await?;
     let url = names::url(&name, &namespace);
-    shown.url = Some(worker::public_url(&url, Login::of(&children.set).as_ref(), &live.pods));
-    shown.ready_replicas = set_state(&applied).ready;
+    reported.url = Some(worker::public_url(&url, Login::of(&children.set).as_ref(), &live.pods));
+    reported.ready_replicas = set_state(&applied).ready;
     Ok(serves(ctx, (&applied, &live.pods), spec.replicas, &url).await)
 }
 
@@ -123,12 +125,12 @@ async fn serves(
     (set, pods): (&StatefulSet, &[Pod]),
     replicas: i32,
     url: &str,
-) -> Verdict {
+) -> Health {
     let name = set.name_any();
     let expected: Vec<_> = (0..replicas).map(|ordinal| format!("{name}-{ordinal}")).collect();
-    let Some(verdict) = pods_verdict("instances", &expected, pods, set_state(set)) else {
-        return ask_service(ctx, url, replicas).await;
+    let Some(health) = pods_health("instances", &expected, pods, set_state(set)) else {
+        return check_service(ctx, url, replicas).await;
     };
-    let suspect = (pods.len() < expected.len()).then(|| Suspect::stateful_set(&name));
-    diagnosis::explain(ctx, &set.namespace().unwrap_or_default(), suspect, verdict).await
+    let event_source = (pods.len() < expected.len()).then(|| EventSource::stateful_set(&name));
+    diagnosis::explain(ctx, &set.namespace().unwrap_or_default(), event_source, health).await
 }

@@ -10,12 +10,12 @@ use kube::ResourceExt as _;
 
 use super::listeners::{ID, is_routed};
 use super::pod;
-use crate::clients::safety::Order;
+use crate::clients::safety::Command;
 use crate::cluster_info::members::{broker_id, is_controller};
 use crate::controllers::cluster::dereference::Live;
 use crate::controllers::cluster::plan::{Action, Step};
 use crate::kubernetes::api;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 
 /// Placeholder for the node's address, expanded by Kubernetes at container start.
@@ -58,12 +58,13 @@ impl Addresses {
     pub(super) fn find(
         listeners: &[Listener],
         cluster: (&str, &str),
-        wanted: &[i32],
+        desired: &[i32],
         live: &Live,
         services: &[Service],
     ) -> Self {
         let sets = live.sets.iter().filter(|set| !api::is_deleted(*set) && !is_controller(*set));
-        let ids: BTreeSet<i32> = wanted.iter().copied().chain(sets.filter_map(broker_id)).collect();
+        let ids: BTreeSet<i32> =
+            desired.iter().copied().chain(sets.filter_map(broker_id)).collect();
         let mut found = Self { ids: ids.clone(), ..Self::default() };
         for listener in listeners {
             for id in ids.iter().copied().map(Some).chain([None]) {
@@ -71,7 +72,7 @@ impl Addresses {
                 let service = services.iter().find(|service| service.name_any() == name);
                 let address = address(listener, id, cluster, service).or_else(|| {
                     // A departing broker must not delay its own replacement.
-                    found.pending.extend(id.is_none_or(|id| wanted.contains(&id)).then_some(name));
+                    found.pending.extend(id.is_none_or(|id| desired.contains(&id)).then_some(name));
                     let set = live.set(&names::broker(cluster.0, id?))?;
                     pod::advertised_by(set, &listener.name)
                 });
@@ -89,12 +90,12 @@ impl Addresses {
     /// `changes_pools`, draining the old brokers is such a move.
     pub(crate) fn before_moving(&self, step: Step, changes_pools: bool) -> Step {
         let moves = match &step {
-            Step::Do(Action::Order(Order::Spread), _) => true,
-            Step::Do(Action::Order(Order::Evacuate(_)), _) => changes_pools,
+            Step::Execute(Action::Command(Command::Spread), _) => true,
+            Step::Execute(Action::Command(Command::Evacuate(_)), _) => changes_pools,
             _ => false,
         };
         match self.waiting() {
-            Some(text) if moves => Step::Wait(Verdict::working(Reason::ScalingUp, text)),
+            Some(text) if moves => Step::Wait(Health::reconciling(Reason::ScalingUp, text)),
             _ => step,
         }
     }

@@ -5,33 +5,33 @@ use crds::cluster::resource::Cluster;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 
-use super::{Certificates, Protected, keystore, verify};
+use super::{Certificates, SecuredCluster, keystore, verify};
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::names::cluster as names;
 use crate::pki::authority::{self, Authority, IssueError, Phase, Progress, Requests, Signer};
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 
-/// Stores the persisted CA and any problem in `kept`.
+/// Stores the persisted CA and any problem in `state`.
 pub(super) async fn step(
     ctx: &Context,
-    (cluster, live): (&Protected, &Live),
+    (cluster, live): (&SecuredCluster, &Live),
     has_keystore: bool,
-    kept: &mut Certificates,
-) -> Result<(), ApiFailure> {
+    state: &mut Certificates,
+) -> Result<(), KubeError> {
     let next = match requests(ctx, cluster).await? {
-        Ok(requests) => next(ctx, (cluster, live), &requests, has_keystore, kept).await,
+        Ok(requests) => next(ctx, (cluster, live), &requests, has_keystore, state).await,
         Err(problem) => Err(problem),
     };
     match next {
-        Ok(next) if Some(&next) == kept.authority.as_ref() => {}
+        Ok(next) if Some(&next) == state.authority.as_ref() => {}
         Ok(next) => {
             write(ctx, cluster, live, &next).await?;
-            (kept.authority, kept.is_busy) = (Some(next), true);
+            (state.authority, state.needs_requeue) = (Some(next), true);
         }
-        Err(problem) => kept.problem = Some(problem),
+        Err(problem) => state.problem = Some(problem),
     }
     Ok(())
 }
@@ -39,32 +39,37 @@ pub(super) async fn step(
 /// Returns the Cluster's CA requests, including the CA from a user-provided Secret.
 async fn requests(
     ctx: &Context,
-    cluster: &Protected,
-) -> Result<Result<Requests, Verdict>, ApiFailure> {
+    cluster: &SecuredCluster,
+) -> Result<Result<Requests, Health>, KubeError> {
     let requests = cluster.security.requests.clone();
     let Some(name) = &cluster.security.authority_secret else { return Ok(Ok(requests)) };
     let pair = keystore::pair(ctx, &cluster.namespace, name).await?;
-    let given = pair.and_then(|pair| {
+    let provided = pair.and_then(|pair| {
         Signer::read(&pair.certificate_pem, &pair.key_pem)
-            .and_then(Signer::tried)
+            .and_then(Signer::verified)
             .map_err(|e| format!("Secret {name}: {e}"))
     });
-    Ok(given.map(|given| Requests { given: Some(given), ..requests }).map_err(|why| {
-        Verdict::stalled(Reason::InvalidSpec, format!("spec.security.authority.secretName: {why}"))
-    }))
+    Ok(provided.map(|provided| Requests { provided: Some(provided), ..requests }).map_err(
+        |cause| {
+            Health::stalled(
+                Reason::InvalidSpec,
+                format!("spec.security.authority.secretName: {cause}"),
+            )
+        },
+    ))
 }
 
 /// Returns the CA state to persist.
 async fn next(
     ctx: &Context,
-    (cluster, live): (&Protected, &Live),
+    (cluster, live): (&SecuredCluster, &Live),
     requests: &Requests,
     has_keystore: bool,
-    kept: &mut Certificates,
-) -> Result<Authority, Verdict> {
+    state: &mut Certificates,
+) -> Result<Authority, Health> {
     let now = Timestamp::now();
-    let Some(authority) = &kept.authority else {
-        let is_lost = has_keystore && requests.given.is_none();
+    let Some(authority) = &state.authority else {
+        let is_lost = has_keystore && requests.provided.is_none();
         if is_lost || live.authority.is_some() {
             return Err(lost(&cluster.name));
         }
@@ -74,14 +79,14 @@ async fn next(
         _ if *authority.phase() == Phase::Stable => Progress::Verified,
         Some(end) if now < end => Progress::Waiting(format!("the end of the overlap at {end:.0}")),
         _ => {
-            kept.is_busy = true;
+            state.needs_requeue = true;
             verify::progress(ctx, (cluster, live), authority).await
         }
     };
     if let Progress::Waiting(what) = &progress {
-        kept.waiting_for = Some(what.clone());
+        state.waiting_for = Some(what.clone());
         let is_near = |end: Timestamp| end.duration_since(now).as_mins() < 2;
-        kept.is_busy |= authority.overlap_ends(requests).is_some_and(is_near);
+        state.needs_requeue |= authority.overlap_ends(requests).is_some_and(is_near);
     }
     authority.next(requests, &progress, now).map_err(|error| unusable(&error))
 }
@@ -89,10 +94,10 @@ async fn next(
 /// Fails on a concurrent update, so that no key is silently overwritten.
 async fn write(
     ctx: &Context,
-    cluster: &Protected,
+    cluster: &SecuredCluster,
     live: &Live,
     authority: &Authority,
-) -> Result<Secret, ApiFailure> {
+) -> Result<Secret, KubeError> {
     let name = authority::secret_name(&cluster.name);
     tracing::info!(
         secret = name,
@@ -111,16 +116,16 @@ async fn write(
     }
 }
 
-pub(super) fn unusable(error: &IssueError) -> Verdict {
-    Verdict::stalled(Reason::InvalidSpec, format!("spec.security.authority: {error}"))
+pub(super) fn unusable(error: &IssueError) -> Health {
+    Health::stalled(Reason::InvalidSpec, format!("spec.security.authority: {error}"))
 }
 
-fn lost(cluster: &str) -> Verdict {
+fn lost(cluster: &str) -> Health {
     let (own, keystore) = (authority::secret_name(cluster), names::keystore(cluster));
     let text = format!(
         "Secret {own} does not hold the CA that signed the brokers' certificate: restore its \
          latest version; or create a new CA, which no client trusts yet: \
          kubectl delete secret --ignore-not-found {own} {keystore}"
     );
-    Verdict::stalled(Reason::IdentityLost, text)
+    Health::stalled(Reason::IdentityLost, text)
 }

@@ -6,30 +6,32 @@ use std::net::IpAddr;
 use k8s_openapi::jiff::Timestamp;
 
 use super::addresses::NODE_HOST;
-use super::{BROKER_NAME, Protected};
+use super::{BROKER_NAME, SecuredCluster};
 use crate::controllers::cluster::dereference::Live;
 use crate::names::cluster as names;
-use crate::pki::authority::{Authority, Facts, IssueError, Issued, Subject};
+use crate::pki::authority::{Authority, CertificateInfo, IssueError, Issued, Subject};
 
 /// Maximum number of obsolete names kept in a certificate.
 const MAX_FORMER_NAMES: usize = 64;
 
 /// Keeps or reissues the certificate. Adding a name keeps the old ones, since brokers advertise
 /// them until restarted and pods may return to their nodes.
-pub(super) fn keep(
-    cluster: &Protected,
+pub(super) fn renew(
+    cluster: &SecuredCluster,
     live: &Live,
     authority: &Authority,
     before: Option<Issued>,
     now: Timestamp,
 ) -> Result<Issued, IssueError> {
     let mut needed = server_names(cluster, live);
-    if cluster.is_held_back {
-        let facts = before.as_ref().and_then(|before| Facts::read(&before.certificate_pem));
-        needed.extend(facts.into_iter().flat_map(|facts| facts.server_names));
+    if cluster.is_blocked {
+        let info =
+            before.as_ref().and_then(|before| CertificateInfo::read(&before.certificate_pem));
+        needed.extend(info.into_iter().flat_map(|info| info.server_names));
     }
     if let Some(before) = before
-        && let Some(Facts { server_names: had, .. }) = Facts::read(&before.certificate_pem)
+        && let Some(CertificateInfo { server_names: had, .. }) =
+            CertificateInfo::read(&before.certificate_pem)
         && authority.is_current(&before.certificate_pem, &subject(had.clone()), now)
     {
         if had.is_superset(&needed) {
@@ -45,13 +47,13 @@ fn subject(names: BTreeSet<String>) -> Subject {
     Subject { common_name: BROKER_NAME.to_owned(), server_names: names.into_iter().collect() }
 }
 
-fn server_names(cluster: &Protected, live: &Live) -> BTreeSet<String> {
+fn server_names(cluster: &SecuredCluster, live: &Live) -> BTreeSet<String> {
     let (security, namespace) = (&cluster.security, &cluster.namespace);
     let mut all = vec!["localhost".to_owned(), "127.0.0.1".to_owned()];
     let bootstrap = names::bootstrap_service(&cluster.name);
-    for ending in [".svc", ".svc.cluster.local"] {
-        all.push(format!("*.{}.{namespace}{ending}", names::headless(&cluster.name)));
-        all.push(format!("{bootstrap}.{namespace}{ending}"));
+    for terminating in [".svc", ".svc.cluster.local"] {
+        all.push(format!("*.{}.{namespace}{terminating}", names::headless(&cluster.name)));
+        all.push(format!("{bootstrap}.{namespace}{terminating}"));
     }
     all.extend([format!("{bootstrap}.{namespace}"), bootstrap]);
     let ids = || security.addresses.ids.iter().copied().map(Some).chain([None]);
@@ -64,8 +66,9 @@ fn server_names(cluster: &Protected, live: &Live) -> BTreeSet<String> {
         }
     }
     // Normalize IP addresses to their certificate form.
-    let spelled = |name: String| name.parse::<IpAddr>().map_or(name, |address| address.to_string());
-    all.into_iter().map(spelled).collect()
+    let normalize =
+        |name: String| name.parse::<IpAddr>().map_or(name, |address| address.to_string());
+    all.into_iter().map(normalize).collect()
 }
 
 pub(super) fn node_addresses(live: &Live) -> BTreeSet<String> {

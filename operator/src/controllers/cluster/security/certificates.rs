@@ -4,15 +4,15 @@ use crds::cluster::resource::Cluster;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::jiff::Timestamp;
 
-use super::{Protected, authority, keystore};
+use super::{SecuredCluster, authority, keystore};
 use crate::cluster_info::security_stage::Stage;
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
 use crate::names::cluster as names;
 use crate::pki::authority::{Authority, TRUSTED_KEY};
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 
 /// A cluster's certificates after a pass.
@@ -23,63 +23,64 @@ pub(crate) struct Certificates {
     /// The condition that a CA replacement is waiting for.
     pub(super) waiting_for: Option<String>,
     /// Whether to requeue for work that no event will trigger.
-    pub(crate) is_busy: bool,
+    pub(crate) needs_requeue: bool,
     /// A problem that requires user action. Existing certificates remain in use.
-    pub(crate) problem: Option<Verdict>,
+    pub(crate) problem: Option<Health>,
     /// Whether required broker certificates could not be issued.
     pub(crate) are_missing: bool,
 }
 
-pub(crate) async fn keep_certificates(
+pub(crate) async fn reconcile_certificates(
     ctx: &Context,
-    cluster: &Protected,
+    cluster: &SecuredCluster,
     live: &Live,
-) -> Result<Certificates, ApiFailure> {
+) -> Result<Certificates, KubeError> {
     let authority = live.authority.as_ref().and_then(Authority::of_secret);
-    let mut kept = Certificates { authority, ..Certificates::default() };
+    let mut state = Certificates { authority, ..Certificates::default() };
     if cluster.security.is_open() {
-        if cluster.security.is_concerned {
+        if cluster.security.is_managed {
             ctx.metrics.forget_certificates(&cluster.namespace, &cluster.name);
             keystore::delete(ctx, cluster).await?;
         }
-        return Ok(kept);
+        return Ok(state);
     }
     let old = keystore::read(ctx, cluster).await?;
-    if let Some(conflict) = of_another_owner(ctx, cluster, old.as_ref()).await? {
-        (kept.problem, kept.are_missing) = (Some(conflict), cluster.security.stage != Stage::OPEN);
-        return Ok(kept);
+    if let Some(conflict) = ownership_conflict(ctx, cluster, old.as_ref()).await? {
+        (state.problem, state.are_missing) =
+            (Some(conflict), cluster.security.stage != Stage::OPEN);
+        return Ok(state);
     }
-    kept.authority.take_if(|authority| old.as_ref().is_some_and(|old| !authority.matches(old)));
-    authority::step(ctx, (cluster, live), old.is_some(), &mut kept).await?;
-    let Some(authority) = kept.authority.clone() else {
-        kept.are_missing = cluster.security.stage != Stage::OPEN;
-        return Ok(kept);
+    state.authority.take_if(|authority| old.as_ref().is_some_and(|old| !authority.matches(old)));
+    authority::step(ctx, (cluster, live), old.is_some(), &mut state).await?;
+    let Some(authority) = state.authority.clone() else {
+        state.are_missing = cluster.security.stage != Stage::OPEN;
+        return Ok(state);
     };
     publish(ctx, cluster, &authority).await?;
-    keystore::keep(ctx, (cluster, live), &authority, old.as_ref(), &mut kept).await?;
-    let ends = [Some(authority.signer().facts().not_after), kept.brokers_not_after];
-    ctx.metrics.certificates_end(&cluster.namespace, &cluster.name, ends);
-    Ok(kept)
+    keystore::reconcile(ctx, (cluster, live), &authority, old.as_ref(), &mut state).await?;
+    let ends = [Some(authority.signer().info().not_after), state.brokers_not_after];
+    ctx.metrics.set_certificate_expiry(&cluster.namespace, &cluster.name, ends);
+    Ok(state)
 }
 
 /// Returns a conflict if a foreign object has a name that the cluster needs.
-async fn of_another_owner(
+async fn ownership_conflict(
     ctx: &Context,
-    cluster: &Protected,
+    cluster: &SecuredCluster,
     keystore: Option<&Secret>,
-) -> Result<Option<Verdict>, ApiFailure> {
+) -> Result<Option<Health>, KubeError> {
     let trusted = names::trusted(&cluster.name);
     let trusted = api::get::<ConfigMap>(&ctx.client, &cluster.namespace, &trusted).await?;
     let owner = cluster.as_owner();
     let conflict = keystore.and_then(|secret| owner.check(secret).err());
-    Ok(conflict.or_else(|| owner.check(&trusted?).err()).map(|conflict| conflict.verdict()))
+    Ok(conflict.or_else(|| owner.check(&trusted?).err()).map(|conflict| conflict.health()))
 }
 
 async fn publish(
     ctx: &Context,
-    cluster: &Protected,
+    cluster: &SecuredCluster,
     authority: &Authority,
-) -> Result<(), ApiFailure> {
+) -> Result<(), KubeError> {
     let (labels, name) = (names::labels(&cluster.name), names::trusted(&cluster.name));
     let config_map = ConfigMap {
         metadata: labels.meta(name, &cluster.namespace, cluster.owner.clone()),

@@ -11,16 +11,17 @@ use transport::tls::Acceptor;
 
 use super::authority::unusable;
 use super::certificates::Certificates;
-use super::{Protected, broker_certificate};
+use super::{SecuredCluster, broker_certificate};
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
 use crate::names::cluster as names;
 use crate::pki::authority::{
-    Authority, CERTIFICATE_KEY, Facts, Issued, PRIVATE_KEY, TRUSTED_KEY, holder_labels, secret_text,
+    Authority, CERTIFICATE_KEY, CertificateInfo, Issued, PRIVATE_KEY, TRUSTED_KEY, holder_labels,
+    secret_text,
 };
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 use crate::workload::hash;
 
@@ -39,11 +40,14 @@ pub(super) fn listener_file(listener: &str) -> String {
     format!("listener-{listener}.pem")
 }
 
-pub(super) async fn read(ctx: &Context, cluster: &Protected) -> Result<Option<Secret>, ApiFailure> {
+pub(super) async fn read(
+    ctx: &Context,
+    cluster: &SecuredCluster,
+) -> Result<Option<Secret>, KubeError> {
     api::get(&ctx.client, &cluster.namespace, &names::keystore(&cluster.name)).await
 }
 
-pub(super) async fn delete(ctx: &Context, cluster: &Protected) -> Result<(), ApiFailure> {
+pub(super) async fn delete(ctx: &Context, cluster: &SecuredCluster) -> Result<(), KubeError> {
     match read(ctx, cluster).await?.filter(|secret| cluster.as_owner().owns(secret)) {
         Some(secret) => api::delete(&ctx.client, &secret).await,
         None => Ok(()),
@@ -55,7 +59,7 @@ pub(super) async fn pair(
     ctx: &Context,
     namespace: &str,
     name: &str,
-) -> Result<Result<Issued, String>, ApiFailure> {
+) -> Result<Result<Issued, String>, KubeError> {
     let secret = api::get::<Secret>(&ctx.client, namespace, name).await?;
     let missing =
         || format!("there is no Secret {name} with a certificate in tls.crt and a key in tls.key");
@@ -64,31 +68,32 @@ pub(super) async fn pair(
 
 fn pair_of(secret: &Secret) -> Option<Issued> {
     let certificate =
-        secret_text(secret, CERTIFICATE_KEY).filter(|pem| Facts::read(pem).is_some())?;
+        secret_text(secret, CERTIFICATE_KEY).filter(|pem| CertificateInfo::read(pem).is_some())?;
     let key = secret_text(secret, PRIVATE_KEY).filter(|pem| pem.contains("PRIVATE KEY"))?;
     Some(Issued { certificate_pem: certificate.to_owned(), key_pem: key.to_owned() })
 }
 
-pub(super) async fn keep(
+pub(super) async fn reconcile(
     ctx: &Context,
-    (cluster, live): (&Protected, &Live),
+    (cluster, live): (&SecuredCluster, &Live),
     authority: &Authority,
     old: Option<&Secret>,
-    kept: &mut Certificates,
-) -> Result<(), ApiFailure> {
+    state: &mut Certificates,
+) -> Result<(), KubeError> {
     let before = old.and_then(pair_of);
-    let own = match broker_certificate::keep(cluster, live, authority, before, Timestamp::now()) {
+    let own = match broker_certificate::renew(cluster, live, authority, before, Timestamp::now()) {
         Ok(own) => own,
         Err(error) => {
-            (kept.problem, kept.are_missing) = (Some(unusable(&error)), old.is_none());
+            (state.problem, state.are_missing) = (Some(unusable(&error)), old.is_none());
             return Ok(());
         }
     };
-    kept.brokers_not_after = Facts::read(&own.certificate_pem).map(|facts| facts.not_after);
-    let mut files = listener_files(ctx, (cluster, live), old, &own, kept).await?;
+    state.brokers_not_after =
+        CertificateInfo::read(&own.certificate_pem).map(|info| info.not_after);
+    let mut files = listener_files(ctx, (cluster, live), old, &own, state).await?;
     files.extend([
         (TRUSTED_KEY.to_owned(), authority.trusted_pem().to_owned()),
-        (KEYSTORE.to_owned(), in_one_file(&own)),
+        (KEYSTORE.to_owned(), combined_pem(&own)),
         (COMMAND_CONFIG.to_owned(), command_config(cluster)),
         (CERTIFICATE_KEY.to_owned(), own.certificate_pem),
         (PRIVATE_KEY.to_owned(), own.key_pem),
@@ -97,7 +102,7 @@ pub(super) async fn keep(
     let secret = secret(cluster, files);
     if old.is_none_or(|old| old.data != secret.data) {
         // Annotate the pods in the next reconcile, once their kubelets have seen the Secret.
-        kept.is_busy = true;
+        state.needs_requeue = true;
         return api::apply(&ctx.client, Cluster::MANAGER, &secret).await.map(drop);
     }
     if let Some(old) = old {
@@ -113,11 +118,11 @@ pub(super) async fn keep(
 /// one falls back to its previous version or the broker certificate.
 async fn listener_files(
     ctx: &Context,
-    (cluster, live): (&Protected, &Live),
+    (cluster, live): (&SecuredCluster, &Live),
     old: Option<&Secret>,
     own: &Issued,
-    kept: &mut Certificates,
-) -> Result<Map, ApiFailure> {
+    state: &mut Certificates,
+) -> Result<Map, KubeError> {
     let templates = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
     let args = templates.flat_map(|pod| &pod.containers).flat_map(|c| c.args.iter().flatten());
     let used = args.filter_map(|arg| Some(arg.rsplit_once(&format!("={TLS_DIR}/"))?.1));
@@ -127,11 +132,11 @@ async fn listener_files(
         let Some(name) = &listener.certificate_secret else { continue };
         let file = listener_file(&listener.name);
         match pair(ctx, &cluster.namespace, name).await?.and_then(|pair| servable(name, pair)) {
-            Ok(pair) => drop(files.insert(file, in_one_file(&pair))),
-            Err(why) => {
-                let text = format!("certificateSecret of listener {}: {why}", listener.name);
-                kept.problem.get_or_insert(Verdict::stalled(Reason::InvalidSpec, text));
-                files.entry(file).or_insert_with(|| in_one_file(own));
+            Ok(pair) => drop(files.insert(file, combined_pem(&pair))),
+            Err(cause) => {
+                let text = format!("certificateSecret of listener {}: {cause}", listener.name);
+                state.problem.get_or_insert(Health::stalled(Reason::InvalidSpec, text));
+                files.entry(file).or_insert_with(|| combined_pem(own));
             }
         }
     }
@@ -154,11 +159,11 @@ fn servable(secret: &str, pair: Issued) -> Result<Issued, String> {
     }
 }
 
-fn in_one_file(pair: &Issued) -> String {
+fn combined_pem(pair: &Issued) -> String {
     format!("{}\n{}", pair.key_pem.trim_end(), pair.certificate_pem)
 }
 
-fn command_config(cluster: &Protected) -> String {
+fn command_config(cluster: &SecuredCluster) -> String {
     if !cluster.security.stage.is_tls() {
         return "security.protocol=PLAINTEXT\n".to_owned();
     }
@@ -168,7 +173,7 @@ fn command_config(cluster: &Protected) -> String {
     )
 }
 
-fn secret(cluster: &Protected, files: Map) -> Secret {
+fn secret(cluster: &SecuredCluster, files: Map) -> Secret {
     let (labels, name) = (names::labels(&cluster.name), names::keystore(&cluster.name));
     let mut metadata = labels.meta(name, &cluster.namespace, cluster.owner.clone());
     metadata

@@ -9,15 +9,15 @@ use super::{MTLS_PORT, SCRAM_PORT};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT};
 
 /// Names of the operator's own listeners and ports.
-const TAKEN_NAMES: [&str; 6] = ["admin", "internal", "kafka", "mtls", "plaintext", "scram"];
-const TAKEN_PORTS: [i32; 4] = [KAFKA_PORT, SCRAM_PORT, MTLS_PORT, ADMIN_PORT];
+const RESERVED_NAMES: [&str; 6] = ["admin", "internal", "kafka", "mtls", "plaintext", "scram"];
+const RESERVED_PORTS: [i32; 4] = [KAFKA_PORT, SCRAM_PORT, MTLS_PORT, ADMIN_PORT];
 /// The broker ID placeholder in `advertisedHost`.
 pub(super) const ID: &str = "{id}";
 
 /// Returns the first problem with its field path.
 pub(super) fn problem(listeners: &[Listener]) -> Option<String> {
     listeners.iter().enumerate().find_map(|(nth, listener)| {
-        let problem = clash(listener, &listeners[..nth]).or_else(|| incomplete(listener))?;
+        let problem = conflict(listener, &listeners[..nth]).or_else(|| incomplete(listener))?;
         Some(format!("spec.listeners[{nth}] ({}): {problem}", listener.name))
     })
 }
@@ -27,13 +27,13 @@ pub(super) fn is_routed(listener: &Listener) -> bool {
     matches!(listener.type_, ListenerType::TlsRoute | ListenerType::Ingress)
 }
 
-fn clash(listener: &Listener, before: &[Listener]) -> Option<String> {
+fn conflict(listener: &Listener, before: &[Listener]) -> Option<String> {
     let Listener { name, port, .. } = listener;
-    if TAKEN_NAMES.contains(&name.as_str()) || before.iter().any(|other| other.name == *name) {
-        return Some(format!("the name is taken; the operator has {}", TAKEN_NAMES.join(", ")));
+    if RESERVED_NAMES.contains(&name.as_str()) || before.iter().any(|other| other.name == *name) {
+        return Some(format!("the name is taken; the operator has {}", RESERVED_NAMES.join(", ")));
     }
-    let is_taken = TAKEN_PORTS.contains(port) || before.iter().any(|other| other.port == *port);
-    is_taken.then(|| format!("port {port} is taken; the operator has {TAKEN_PORTS:?}"))
+    let is_taken = RESERVED_PORTS.contains(port) || before.iter().any(|other| other.port == *port);
+    is_taken.then(|| format!("port {port} is taken; the operator has {RESERVED_PORTS:?}"))
 }
 
 fn incomplete(listener: &Listener) -> Option<String> {
@@ -56,13 +56,13 @@ fn incomplete(listener: &Listener) -> Option<String> {
              {id}, such as broker-{id}.example.com",
         ),
     ];
-    if let Some((_, text)) = problems.into_iter().find(|(is_so, _)| *is_so) {
+    if let Some((_, text)) = problems.into_iter().find(|(applies, _)| *applies) {
         return Some(text.to_owned());
     }
     let single = listener.brokers.iter().filter_map(|broker| broker.host.clone());
     let mut hosts = single.chain(bootstrap).chain(pattern.map(|host| host.replace(ID, "0")));
-    let odd = hosts.find(|host| !is_host(host))?;
-    Some(format!("{odd:?} is neither a host name in lower case nor an IP address"))
+    let unexpected = hosts.find(|host| !is_host(host))?;
+    Some(format!("{unexpected:?} is neither a host name in lower case nor an IP address"))
 }
 
 fn is_host(host: &str) -> bool {

@@ -1,4 +1,4 @@
-//! Cluster security. Everything in this module is derived from [`Protection`].
+//! Cluster security. Everything in this module is derived from [`SecurityConfig`].
 //!
 //! Without I/O: [`validate`], [`listeners`] and [`upgrade`] check the spec.
 //! [`crate::cluster_info::security_stage`] handles mode transitions, and [`addresses`] the
@@ -34,17 +34,17 @@ use crds::cluster::security::SecurityMode;
 
 pub(super) use self::addresses::Addresses;
 pub(super) use self::advance::advance;
-pub(super) use self::certificates::{Certificates, keep_certificates};
+pub(super) use self::certificates::{Certificates, reconcile_certificates};
 pub(super) use self::expose::expose;
 pub(super) use self::pod::{add_to_pod, args};
-pub(super) use self::policy::rule_of_proxy;
-pub(super) use self::secured::Protected;
+pub(super) use self::policy::proxy_rule;
+pub(super) use self::secured::SecuredCluster;
 pub(super) use self::services::client_ports;
 pub(super) use self::status::{add_to_status, authority_status};
 pub(super) use self::upgrade::check_upgrade;
 pub(super) use self::validate::validate;
 use crate::cluster_info::security_stage::Stage;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{RENEW_AUTHORITY, REPLACE_AUTHORITY};
 use crate::pki::authority::Requests;
 
@@ -55,13 +55,13 @@ const BROKER_NAME: &str = "vltava:broker";
 
 /// A cluster's validated security settings, with defaults applied.
 #[derive(Clone, Debug)]
-pub(crate) struct Protection {
+pub(crate) struct SecurityConfig {
     /// The target mode.
-    pub(super) goal: SecurityMode,
+    pub(super) target: SecurityMode,
     /// The modes that brokers have now. StatefulSets are built for `stage.to`.
     pub(super) stage: Stage,
     /// Whether security is, was or will be enabled. Otherwise this module creates no objects.
-    is_concerned: bool,
+    is_managed: bool,
     listeners: Vec<Listener>,
     pub(super) addresses: Addresses,
     super_users: Vec<String>,
@@ -72,15 +72,15 @@ pub(crate) struct Protection {
     requests: Requests,
     network: NetworkRules,
     /// The error from reconciling the NetworkPolicy.
-    policy_problem: Option<Verdict>,
+    policy_problem: Option<Health>,
 }
 
-impl Default for Protection {
+impl Default for SecurityConfig {
     fn default() -> Self {
         Self {
-            goal: SecurityMode::Disabled,
+            target: SecurityMode::Disabled,
             stage: Stage::OPEN,
-            is_concerned: false,
+            is_managed: false,
             listeners: Vec::new(),
             addresses: Addresses::default(),
             super_users: Vec::new(),
@@ -94,25 +94,25 @@ impl Default for Protection {
     }
 }
 
-impl Protection {
+impl SecurityConfig {
     /// Returns the stage to record in the identity ConfigMap.
-    pub(super) fn noted(&self) -> Option<Stage> {
-        self.is_concerned.then_some(self.stage)
+    pub(super) fn recorded(&self) -> Option<Stage> {
+        self.is_managed.then_some(self.stage)
     }
 
     /// Returns these settings at the target mode.
-    pub(super) fn at_goal(&self) -> Self {
-        Self { stage: Stage::at(self.goal), ..self.clone() }
+    pub(super) fn at_target(&self) -> Self {
+        Self { stage: Stage::at(self.target), ..self.clone() }
     }
 
     /// Returns whether no broker has or will get TLS.
     fn is_open(&self) -> bool {
-        self.goal == SecurityMode::Disabled && self.stage == Stage::OPEN
+        self.target == SecurityMode::Disabled && self.stage == Stage::OPEN
     }
 
     /// Returns whether no broker accepts or will accept anonymous clients.
     fn stays_required(&self) -> bool {
-        self.goal == SecurityMode::Required && self.stage == Stage::at(SecurityMode::Required)
+        self.target == SecurityMode::Required && self.stage == Stage::at(SecurityMode::Required)
     }
 
     /// Describes an ignored annotation that targets a user-provided CA.
@@ -130,9 +130,9 @@ impl Protection {
     }
 
     /// Returns the mode that clients and workers should use.
-    fn shown_mode(&self) -> SecurityMode {
-        let all_take_plain = self.stage.most() < SecurityMode::Required;
-        if all_take_plain { self.stage.least().min(self.goal) } else { self.stage.least() }
+    fn client_mode(&self) -> SecurityMode {
+        let all_take_plain = self.stage.strongest() < SecurityMode::Required;
+        if all_take_plain { self.stage.weakest().min(self.target) } else { self.stage.weakest() }
     }
 }
 
@@ -142,13 +142,13 @@ mod tests {
 
     #[test]
     fn reports_ignored_replacement_of_user_provided_ca() {
-        let mut protection = Protection::default();
-        protection.requests.replace = Some("1".to_owned());
-        assert_eq!(protection.ignored_request(), None);
-        protection.authority_secret = Some("ours".to_owned());
-        let text = protection.ignored_request().unwrap();
+        let mut security_config = SecurityConfig::default();
+        security_config.requests.replace = Some("1".to_owned());
+        assert_eq!(security_config.ignored_request(), None);
+        security_config.authority_secret = Some("ours".to_owned());
+        let text = security_config.ignored_request().unwrap();
         assert!(text.contains("replace-authority has no effect") && text.contains("Secret ours"));
-        protection.requests.replace = None;
-        assert_eq!(protection.ignored_request(), None);
+        security_config.requests.replace = None;
+        assert_eq!(security_config.ignored_request(), None);
     }
 }

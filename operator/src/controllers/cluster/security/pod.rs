@@ -13,7 +13,7 @@ use super::addresses::{Address, NODE_HOST};
 use super::keystore::{COMMAND_CONFIG, TLS_DIR};
 use super::{MTLS_PORT, SCRAM_PORT, settings};
 use crate::cluster_info::security_stage::{mode_name, mode_named};
-use crate::controllers::cluster::validate::Wanted;
+use crate::controllers::cluster::validate::Desired;
 use crate::names::cluster as names;
 use crate::workload::{PodPlan, field, mount};
 
@@ -25,15 +25,15 @@ const LISTENERS: &str = "vltava.dev/listeners";
 const FILE_MODE: i32 = 0o440;
 
 /// Returns a broker's security arguments, if any.
-pub(crate) fn args(wanted: &Wanted, id: i32) -> Vec<String> {
-    if wanted.security.stage.to == SecurityMode::Disabled {
+pub(crate) fn args(desired: &Desired, id: i32) -> Vec<String> {
+    if desired.security.stage.to == SecurityMode::Disabled {
         return Vec::new();
     }
-    let host = names::host(&wanted.name, id, &wanted.namespace);
-    let settings = if wanted.members().is_controller(id) {
-        settings::of_controller(&wanted.security, &host)
+    let host = names::host(&desired.name, id, &desired.namespace);
+    let settings = if desired.members().is_controller(id) {
+        settings::of_controller(&desired.security, &host)
     } else {
-        settings::of_broker(&wanted.security, &host, &served(wanted, id))
+        settings::of_broker(&desired.security, &host, &served(desired, id))
     };
     let arg = |(key, value): (String, String)| match key.as_str() {
         // The hosts are validated, and Kubernetes must expand `$(HOST_IP)`.
@@ -43,13 +43,13 @@ pub(crate) fn args(wanted: &Wanted, id: i32) -> Vec<String> {
     settings.into_iter().map(arg).collect()
 }
 
-pub(crate) fn add_to_pod(pod: &mut PodPlan<'_>, wanted: &Wanted, id: i32) {
-    let mode = wanted.security.stage.to;
+pub(crate) fn add_to_pod(pod: &mut PodPlan<'_>, desired: &Desired, id: i32) {
+    let mode = desired.security.stage.to;
     if mode == SecurityMode::Disabled {
         return;
     }
-    let served = served(wanted, id);
-    pod.args.extend(args(wanted, id));
+    let served = served(desired, id);
+    pod.args.extend(args(desired, id));
     pod.annotations.insert(MODE.to_owned(), mode_name(mode).to_owned());
     if !served.is_empty() {
         let entries: Vec<_> = served.iter().map(|(l, at)| format!("{}={at}", l.name)).collect();
@@ -62,11 +62,11 @@ pub(crate) fn add_to_pod(pod: &mut PodPlan<'_>, wanted: &Wanted, id: i32) {
         "VLTAVA_COMMAND_CONFIG",
         &format!("{TLS_DIR}/{COMMAND_CONFIG}"),
     ));
-    if !wanted.members().is_controller(id) {
+    if !desired.members().is_controller(id) {
         pod.ports.extend([("scram", SCRAM_PORT), ("mtls", MTLS_PORT)]);
     }
     let secret = SecretVolumeSource {
-        secret_name: Some(names::keystore(&wanted.name)),
+        secret_name: Some(names::keystore(&desired.name)),
         default_mode: Some(FILE_MODE),
         ..Default::default()
     };
@@ -76,8 +76,8 @@ pub(crate) fn add_to_pod(pod: &mut PodPlan<'_>, wanted: &Wanted, id: i32) {
 
 /// The listeners for which a broker has an address. It starts without the others, so that it never
 /// waits for a load balancer.
-fn served(wanted: &Wanted, id: i32) -> Vec<(&Listener, &Address)> {
-    let security = &wanted.security;
+fn served(desired: &Desired, id: i32) -> Vec<(&Listener, &Address)> {
+    let security = &desired.security;
     let with_address = |listener| Some((listener, security.addresses.get(listener, Some(id))?));
     security.listeners.iter().filter_map(with_address).collect()
 }

@@ -17,7 +17,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::{MTLS_PORT, SCRAM_PORT};
 use crate::cluster_info::security_stage::Stage;
-use crate::controllers::cluster::validate::Wanted;
+use crate::controllers::cluster::validate::Desired;
 use crate::kubernetes::labels::{MANAGED_BY, Map};
 use crate::names::cluster as names;
 use crate::workload::{ADMIN_PORT, KAFKA_PORT};
@@ -25,16 +25,16 @@ use crate::workload::{ADMIN_PORT, KAFKA_PORT};
 /// Builds the policy. It is created once authentication is required and kept until security is
 /// disabled, since inter-broker traffic may depend on it.
 pub(super) fn policy(
-    wanted: &Wanted,
+    desired: &Desired,
     exists: bool,
     operator_namespace: &str,
 ) -> Option<NetworkPolicy> {
-    let is_kept = exists && wanted.security.stage != Stage::OPEN;
-    (is_kept || wanted.security.stays_required()).then(|| build(wanted, operator_namespace))
+    let is_kept = exists && desired.security.stage != Stage::OPEN;
+    (is_kept || desired.security.stays_required()).then(|| build(desired, operator_namespace))
 }
 
-fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
-    let (security, labels) = (&wanted.security, names::labels(&wanted.name));
+fn build(desired: &Desired, operator_namespace: &str) -> NetworkPolicy {
+    let (security, labels) = (&desired.security, names::labels(&desired.name));
     let [operator, workers] = operator_and_workers(operator_namespace);
     let (clients, scrapers) = (&security.network.clients_from, &security.network.metrics_from);
     let tenants = security.tenant_namespaces.iter().map(|name| in_namespace(name, workers.clone()));
@@ -54,7 +54,11 @@ fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
     let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);
     rules.extend(reached.map(|listener| rule(&[listener.port], peers(&listener.from))));
     NetworkPolicy {
-        metadata: labels.meta(names::common(&wanted.name), &wanted.namespace, wanted.owner.clone()),
+        metadata: labels.meta(
+            names::common(&desired.name),
+            &desired.namespace,
+            desired.owner.clone(),
+        ),
         spec: Some(NetworkPolicySpec {
             pod_selector: labels.label_selector().into(),
             policy_types: Some(vec!["Ingress".to_owned()]),
@@ -66,16 +70,16 @@ fn build(wanted: &Wanted, operator_namespace: &str) -> NetworkPolicy {
 
 /// Builds the rule for a proxy port. It admits only peers that the brokers admit, plus metrics
 /// readers while authentication is required.
-pub(crate) fn rule_of_proxy(
+pub(crate) fn proxy_rule(
     port: i32,
     network: &NetworkRules,
-    requires_logins: bool,
+    requires_authentication: bool,
     operator_namespace: &str,
 ) -> NetworkPolicyIngressRule {
-    if requires_logins && network.clients_from.is_empty() {
+    if requires_authentication && network.clients_from.is_empty() {
         return rule(&[port], Vec::new());
     }
-    let scrapers = if requires_logins { peers(&network.metrics_from) } else { Vec::new() };
+    let scrapers = if requires_authentication { peers(&network.metrics_from) } else { Vec::new() };
     let own = operator_and_workers(operator_namespace).into();
     rule(&[port], [own, peers(&network.clients_from), scrapers].concat())
 }

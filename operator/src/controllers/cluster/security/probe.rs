@@ -15,7 +15,7 @@ const REQUEST: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff];
 const HEADER_BYTES: usize = 10;
 /// A key, and its lowest and highest version.
 const ENTRY_BYTES: usize = 6;
-const MAX_ANSWER_BYTES: usize = 4096;
+const MAX_RESPONSE_BYTES: usize = 4096;
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
@@ -24,24 +24,24 @@ pub(super) async fn api_keys(
     (host, port): (&str, i32),
     security: &ClientSecurity,
 ) -> Result<Vec<i16>, String> {
-    match tokio::time::timeout(TIMEOUT, ask(host, port, security)).await {
+    match tokio::time::timeout(TIMEOUT, query(host, port, security)).await {
         Ok(result) => result.map_err(|error| error.to_string()),
         Err(_) => Err(format!("no answer within {} s", TIMEOUT.as_secs())),
     }
 }
 
-async fn ask(host: &str, port: i32, security: &ClientSecurity) -> Result<Vec<i16>, Failure> {
+async fn query(host: &str, port: i32, security: &ClientSecurity) -> Result<Vec<i16>, Failure> {
     let socket = TcpStream::connect((host, u16::try_from(port)?)).await?;
     let mut stream = security.secure(socket, host).await?.stream;
     stream.write_all(&REQUEST).await?;
     stream.flush().await?;
     let length = usize::try_from(stream.read_u32().await?)?;
-    if !(HEADER_BYTES..=MAX_ANSWER_BYTES).contains(&length) {
+    if !(HEADER_BYTES..=MAX_RESPONSE_BYTES).contains(&length) {
         return Err("the response is not from a broker".into());
     }
-    let mut answer = vec![0; length];
-    stream.read_exact(&mut answer).await?;
-    let (entries, _) = answer[HEADER_BYTES..].as_chunks::<ENTRY_BYTES>();
+    let mut response = vec![0; length];
+    stream.read_exact(&mut response).await?;
+    let (entries, _) = response[HEADER_BYTES..].as_chunks::<ENTRY_BYTES>();
     Ok(entries.iter().map(|[high, low, ..]| i16::from_be_bytes([*high, *low])).collect())
 }
 
@@ -70,8 +70,8 @@ mod tests {
                 return;
             };
             accepted.stream.read_exact(&mut [0; REQUEST.len()]).await.unwrap();
-            let answer = [0, 0, 0, 16, 0, 0, 0, 1, 0, 0, 0, 0, 0, 1, 0, 30, 0, 1, 0, 3];
-            accepted.stream.write_all(&answer).await.unwrap();
+            let response = [0, 0, 0, 16, 0, 0, 0, 1, 0, 0, 0, 0, 0, 1, 0, 30, 0, 1, 0, 3];
+            accepted.stream.write_all(&response).await.unwrap();
             accepted.stream.flush().await.unwrap();
         });
         port.into()

@@ -7,7 +7,7 @@ use kube::{Resource as _, ResourceExt as _};
 use serde_json::json;
 
 use super::services;
-use crate::controllers::cluster::validate::Wanted;
+use crate::controllers::cluster::validate::Desired;
 use crate::names::cluster as names;
 
 const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
@@ -23,14 +23,14 @@ const PASSTHROUGH: [&str; 3] = [
 /// Builds a routed listener's object in each candidate API version. The Service owns it, for
 /// garbage collection.
 pub(super) fn route(
-    wanted: &Wanted,
+    desired: &Desired,
     (listener, id): (&Listener, Option<i32>),
     service: &Service,
 ) -> Vec<(ApiResource, DynamicObject)> {
-    let Some(address) = wanted.security.addresses.get(listener, id) else { return Vec::new() };
+    let Some(address) = desired.security.addresses.get(listener, id) else { return Vec::new() };
     let (name, host, port) = (service.name_any(), &address.host, listener.port);
-    let labels = names::labels(&wanted.name);
-    let mut meta = labels.meta(name.clone(), &wanted.namespace, service.owner_ref(&()));
+    let labels = names::labels(&desired.name);
+    let mut meta = labels.meta(name.clone(), &desired.namespace, service.owner_ref(&()));
     let (mut annotations, _) = services::details(listener, id);
     let (kinds, spec) = match listener.type_ {
         ListenerType::TlsRoute => {

@@ -5,35 +5,35 @@ use crds::cluster::resource::Cluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::{Protection, validate};
+use super::{SecurityConfig, validate};
 use crate::cluster_info::identity::Identity;
 use crate::cluster_info::security_stage::Stage;
 use crate::controllers::cluster::dereference::Live;
-use crate::controllers::cluster::validate::Wanted;
+use crate::controllers::cluster::validate::Desired;
 use crate::kubernetes::ownership::Owner;
 use crate::names::cluster as names;
 use crate::pki::authority::Authority;
 
 /// A cluster with managed certificates.
 #[derive(Debug)]
-pub(crate) struct Protected {
+pub(crate) struct SecuredCluster {
     pub(crate) name: String,
     pub(super) namespace: String,
     pub(super) owner: Option<OwnerReference>,
-    pub(super) security: Protection,
+    pub(super) security: SecurityConfig,
     /// Whether the brokers follow an earlier spec, and so may advertise names that `security`
     /// lacks.
-    pub(super) is_held_back: bool,
+    pub(super) is_blocked: bool,
 }
 
-impl Protected {
-    pub(crate) fn of(wanted: &Wanted) -> Self {
+impl SecuredCluster {
+    pub(crate) fn of(desired: &Desired) -> Self {
         Self {
-            name: wanted.name.clone(),
-            namespace: wanted.namespace.clone(),
-            owner: wanted.owner.clone(),
-            security: wanted.security.clone(),
-            is_held_back: false,
+            name: desired.name.clone(),
+            namespace: desired.namespace.clone(),
+            owner: desired.owner.clone(),
+            security: desired.security.clone(),
+            is_blocked: false,
         }
     }
 
@@ -43,16 +43,16 @@ impl Protected {
 
     /// Derives the state of a cluster whose spec cannot be applied. Returns `None` if it uses no
     /// certificates.
-    pub(crate) fn as_it_runs(object: &Cluster, live: &Live) -> Option<Self> {
+    pub(crate) fn from_live(object: &Cluster, live: &Live) -> Option<Self> {
         live.authority.as_ref().and_then(Authority::of_secret)?;
-        let noted = live.identity.as_ref().and_then(Identity::read).unwrap_or_default().noted;
-        let security = validate::as_it_runs(object, live, &noted);
+        let recorded = live.identity.as_ref().and_then(Identity::read).unwrap_or_default().recorded;
+        let security = validate::from_live(object, live, &recorded);
         (security.stage != Stage::OPEN && !live.sets.is_empty()).then(|| Self {
             name: object.name_any(),
             namespace: object.namespace().unwrap_or_default(),
             owner: object.controller_owner_ref(&()),
             security,
-            is_held_back: true,
+            is_blocked: true,
         })
     }
 }

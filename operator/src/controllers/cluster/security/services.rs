@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Service;
 
 use super::listeners::is_routed;
 use super::{MTLS_PORT, SCRAM_PORT};
-use crate::controllers::cluster::validate::Wanted;
+use crate::controllers::cluster::validate::Desired;
 use crate::kubernetes::labels::{BROKER_ID, Map};
 use crate::names::cluster as names;
 use crate::workload::{self, KAFKA_PORT};
@@ -15,19 +15,20 @@ use crate::workload::{self, KAFKA_PORT};
 pub(super) const LISTENER_TYPE: &str = "vltava.dev/listener-type";
 
 /// Returns the client ports of the headless and bootstrap Services.
-pub(crate) fn client_ports(wanted: &Wanted) -> Vec<(&str, i32)> {
+pub(crate) fn client_ports(desired: &Desired) -> Vec<(&str, i32)> {
     let mut ports = vec![("kafka", KAFKA_PORT)];
-    if wanted.security.stage.most() > SecurityMode::Disabled {
+    if desired.security.stage.strongest() > SecurityMode::Disabled {
         ports.extend([("scram", SCRAM_PORT), ("mtls", MTLS_PORT)]);
-        let inside = wanted.security.listeners.iter().filter(|l| l.type_ == ListenerType::Internal);
+        let inside =
+            desired.security.listeners.iter().filter(|l| l.type_ == ListenerType::Internal);
         ports.extend(inside.map(|listener| (listener.name.as_str(), listener.port)));
     }
     ports
 }
 
 /// Returns each listener and broker with a dedicated Service. `None` is the bootstrap address.
-pub(super) fn exposed(wanted: &Wanted) -> Vec<(&Listener, Option<i32>)> {
-    let security = &wanted.security;
+pub(super) fn exposed(desired: &Desired) -> Vec<(&Listener, Option<i32>)> {
+    let security = &desired.security;
     let has_services = |listener: &&Listener| {
         !matches!(listener.type_, ListenerType::Internal | ListenerType::PortForward)
     };
@@ -36,15 +37,15 @@ pub(super) fn exposed(wanted: &Wanted) -> Vec<(&Listener, Option<i32>)> {
     listeners.flat_map(|listener| ids().map(move |id| (listener, id))).collect()
 }
 
-pub(super) fn service(wanted: &Wanted, listener: &Listener, id: Option<i32>) -> Service {
-    let labels = names::labels(&wanted.name);
-    let name = names::listener_service(&wanted.name, &listener.name, id);
-    let mut meta = labels.meta(name, &wanted.namespace, wanted.owner.clone());
+pub(super) fn service(desired: &Desired, listener: &Listener, id: Option<i32>) -> Service {
+    let labels = names::labels(&desired.name);
+    let name = names::listener_service(&desired.name, &listener.name, id);
+    let mut meta = labels.meta(name, &desired.namespace, desired.owner.clone());
     let kind = format!("{:?}", listener.type_);
     meta.labels.get_or_insert_default().insert(LISTENER_TYPE.to_owned(), kind.clone());
     let (annotations, node_port) = details(listener, id);
     meta.annotations = Some(annotations).filter(|all| !all.is_empty() && !is_routed(listener));
-    let mut selector = wanted.broker_selector();
+    let mut selector = desired.broker_selector();
     selector.extend(id.map(|id| (BROKER_ID.to_owned(), id.to_string())));
     let mut service = workload::service(meta, selector, &[("kafka", listener.port)]);
     let spec = service.spec.get_or_insert_default();

@@ -7,7 +7,7 @@ use crds::cluster::security::{ListenerAuthentication, SecurityMode};
 
 use super::addresses::Address;
 use super::keystore::{KEYSTORE, TLS_DIR, listener_file};
-use super::{BROKER_NAME, MTLS_PORT, Protection, SCRAM_PORT};
+use super::{BROKER_NAME, MTLS_PORT, SCRAM_PORT, SecurityConfig};
 use crate::clients::kafka::OPERATOR_NAME;
 use crate::pki::authority::TRUSTED_KEY;
 use crate::workload::KAFKA_PORT;
@@ -16,7 +16,7 @@ type Settings = BTreeMap<String, String>;
 
 /// Prefixes of keys that would override the operator's settings, including after
 /// `listener.name.NAME.`.
-const OPERATORS: [&str; 12] = [
+const RESERVED_PREFIXES: [&str; 12] = [
     "authorizer.class.name",
     "listener.security.protocol.map",
     "principal.builder.class",
@@ -32,19 +32,19 @@ const OPERATORS: [&str; 12] = [
 ];
 const KAFKA: &str = "org.apache.kafka";
 
-pub(super) fn is_the_operators(key: &str) -> bool {
+pub(super) fn is_reserved(key: &str) -> bool {
     let of_listener = key.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
     let key = of_listener.map_or(key, |(_, key)| key);
-    OPERATORS.iter().any(|beginning| key.starts_with(beginning))
+    RESERVED_PREFIXES.iter().any(|beginning| key.starts_with(beginning))
 }
 
 /// Returns a broker's settings for its in-cluster host name and custom listener addresses.
 pub(super) fn of_broker(
-    protection: &Protection,
+    security_config: &SecurityConfig,
     host: &str,
     served: &[(&Listener, &Address)],
 ) -> Settings {
-    let mut settings = of_controller(protection, host);
+    let mut settings = of_controller(security_config, host);
     let own = [
         ("scram", ListenerAuthentication::Scram, SCRAM_PORT),
         ("mtls", ListenerAuthentication::Tls, MTLS_PORT),
@@ -66,17 +66,17 @@ pub(super) fn of_broker(
 }
 
 /// Returns the settings of a dedicated controller, which may have only the inter-broker listener.
-pub(super) fn of_controller(protection: &Protection, host: &str) -> Settings {
-    let mut settings = common(protection);
+pub(super) fn of_controller(security_config: &SecurityConfig, host: &str) -> Settings {
+    let mut settings = common(security_config);
     let address = Address { host: host.to_owned(), port: KAFKA_PORT };
     add_listener(&mut settings, ("internal", KAFKA_PORT, &address), ListenerAuthentication::Tls);
     settings
 }
 
-fn common(protection: &Protection) -> Settings {
-    let is_optional = protection.stage.to == SecurityMode::Optional;
+fn common(security_config: &SecurityConfig) -> Settings {
+    let is_optional = security_config.stage.to == SecurityMode::Optional;
     let own = [BROKER_NAME, OPERATOR_NAME].into_iter().chain(is_optional.then_some("ANONYMOUS"));
-    let users = own.map(|name| format!("User:{name}")).chain(protection.super_users.clone());
+    let users = own.map(|name| format!("User:{name}")).chain(security_config.super_users.clone());
     let all = [
         ("authorizer.class.name", format!("{KAFKA}.metadata.authorizer.StandardAuthorizer")),
         ("inter.broker.listener.name", "INTERNAL".to_owned()),

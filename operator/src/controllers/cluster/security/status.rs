@@ -12,7 +12,7 @@ use super::certificates::Certificates;
 use super::{MTLS_PORT, SCRAM_PORT, pod};
 use crate::cluster_info::members::is_controller;
 use crate::controllers::cluster::dereference::Live;
-use crate::controllers::cluster::validate::Wanted;
+use crate::controllers::cluster::validate::Desired;
 use crate::names::cluster as names;
 
 /// Maximum number of nodes in a bootstrap address.
@@ -20,14 +20,14 @@ const MAX_NODES: usize = 3;
 
 pub(crate) fn add_to_status(
     status: &mut ClusterStatus,
-    (wanted, live): (&Wanted, &Live),
+    (desired, live): (&Desired, &Live),
     certificates: &Certificates,
 ) {
-    let mode = wanted.security.shown_mode();
+    let mode = desired.security.client_mode();
     if mode == SecurityMode::Disabled {
         return;
     }
-    let host = names::bootstrap_host(&wanted.name, &wanted.namespace);
+    let host = names::bootstrap_host(&desired.name, &desired.namespace);
     if mode == SecurityMode::Required {
         status.bootstrap = Some(format!("{host}:{SCRAM_PORT}"));
     }
@@ -41,30 +41,30 @@ pub(crate) fn add_to_status(
         bootstrap: format!("{host}:{port}"),
         commands: Vec::new(),
     });
-    let further = wanted.security.listeners.iter().filter_map(|l| listener(wanted, live, l));
+    let further = desired.security.listeners.iter().filter_map(|l| listener(desired, live, l));
     let (listeners, authority) =
-        (own.chain(further).collect(), authority_status(&wanted.name, certificates));
+        (own.chain(further).collect(), authority_status(&desired.name, certificates));
     status.security = Some(SecurityStatus { mode, listeners, authority });
 }
 
 /// Returns the status of a listener that all brokers serve. It stays listed while a new broker
 /// waits for its address.
-fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<ListenerStatus> {
-    let mut shown = live.status.security.iter().flat_map(|security| &security.listeners);
-    let before = shown.find(|shown| shown.name == listener.name);
+fn listener(desired: &Desired, live: &Live, listener: &Listener) -> Option<ListenerStatus> {
+    let mut reported = live.status.security.iter().flat_map(|security| &security.listeners);
+    let before = reported.find(|reported| reported.name == listener.name);
     let is_served = |set| pod::advertised_by(set, &listener.name).is_some();
     let mut brokers = live.sets.iter().filter(|set| !is_controller(*set)).peekable();
     if brokers.peek().is_none() || !brokers.all(is_served) {
         return before.cloned();
     }
-    let addresses = &wanted.security.addresses;
+    let addresses = &desired.security.addresses;
     let mut commands = Vec::new();
     let first: Vec<Address> = match addresses.get(listener, None) {
         _ if listener.type_ == ListenerType::PortForward => {
             let own = |id: &i32| Some((*id, addresses.get(listener, Some(*id))?.clone()));
             let all: Vec<_> = addresses.ids.iter().filter_map(own).collect();
             commands.extend(all.iter().map(|(id, address)| {
-                let (namespace, pod) = (&wanted.namespace, names::pod(&wanted.name, *id));
+                let (namespace, pod) = (&desired.namespace, names::pod(&desired.name, *id));
                 format!(
                     "kubectl -n {namespace} port-forward pod/{pod} {}:{}",
                     address.port, listener.port
@@ -80,9 +80,9 @@ fn listener(wanted: &Wanted, live: &Live, listener: &Listener) -> Option<Listene
     };
     // A node port works on every node, so the previous address stays valid while a pod is
     // unscheduled.
-    let is_placed = live.pods.iter().filter_map(|p| p.status.as_ref()?.host_ip.as_ref()).count()
+    let is_scheduled = live.pods.iter().filter_map(|p| p.status.as_ref()?.host_ip.as_ref()).count()
         == live.sets.len();
-    let is_moving = listener.type_ == ListenerType::NodePort && !is_placed;
+    let is_moving = listener.type_ == ListenerType::NodePort && !is_scheduled;
     if first.is_empty() || is_moving {
         return before.cloned();
     }
@@ -99,11 +99,11 @@ pub(crate) fn authority_status(
     certificates: &Certificates,
 ) -> Option<AuthorityStatus> {
     let authority = certificates.authority.as_ref()?;
-    let facts = authority.signer().facts();
+    let info = authority.signer().info();
     let mut status = AuthorityStatus::default();
     status.config_map = names::trusted(cluster);
-    status.name.clone_from(&facts.common_name);
-    status.not_after = facts.not_after.to_string();
+    status.name.clone_from(&info.common_name);
+    status.not_after = info.not_after.to_string();
     status.brokers_not_after =
         certificates.brokers_not_after.map(|at| at.to_string()).unwrap_or_default();
     status.phase = authority.phase().name().to_owned();

@@ -4,24 +4,24 @@
 use crds::Reason;
 
 use crate::controllers::cluster::dereference::Live;
-use crate::controllers::cluster::validate::Wanted;
-use crate::kubernetes::conditions::Verdict;
+use crate::controllers::cluster::validate::Desired;
+use crate::kubernetes::conditions::Health;
 
 /// Blocks image changes while the spec has such a key.
-pub(crate) fn check_upgrade(wanted: Wanted, live: &Live) -> Result<Wanted, Verdict> {
+pub(crate) fn check_upgrade(desired: Desired, live: &Live) -> Result<Desired, Health> {
     let pods = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
     let running: Vec<_> = pods.filter_map(|pod| pod.containers.first()?.image.as_ref()).collect();
-    let other = wanted.brokers.iter().find(|broker| !running.contains(&&broker.image.name));
-    let key = wanted.config.iter().find(|(key, value)| locks_out(key, value));
+    let other = desired.brokers.iter().find(|broker| !running.contains(&&broker.image.name));
+    let key = desired.config.iter().find(|(key, value)| locks_out(key, value));
     if let (Some(broker), Some((key, _))) = (other, key) {
         let text = format!(
             "spec.config sets {key}, with which brokers of image {} may reject all clients: \
              remove it, and use spec.security to protect the cluster",
             broker.image.name
         );
-        return Err(Verdict::stalled(Reason::InvalidSpec, text));
+        return Err(Health::stalled(Reason::InvalidSpec, text));
     }
-    Ok(wanted)
+    Ok(desired)
 }
 
 fn locks_out(key: &str, value: &str) -> bool {

@@ -1,4 +1,4 @@
-//! Derives [`Protection`] from the spec and live state. No I/O.
+//! Derives [`SecurityConfig`] from the spec and live state. No I/O.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;
@@ -6,11 +6,11 @@ use crds::cluster::security::SecurityMode;
 use k8s_openapi::jiff::SignedDuration;
 use kube::ResourceExt as _;
 
-use super::{Addresses, Protection, listeners, pod, settings};
-use crate::cluster_info::identity::Noted;
+use super::{Addresses, SecurityConfig, listeners, pod, settings};
+use crate::cluster_info::identity::Recorded;
 use crate::cluster_info::security_stage::Stage;
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{CLUSTER_KEY, RENEW_AUTHORITY, REPLACE_AUTHORITY};
 use crate::pki::authority::Requests;
 use crate::workload::{PodState, pod_state};
@@ -18,37 +18,42 @@ use crate::workload::{PodState, pod_state};
 /// A day.
 const DEFAULT_OVERLAP_S: i32 = 86_400;
 
-/// `noted` comes from the identity ConfigMap, and `ids` are the desired brokers.
+/// `recorded` comes from the identity ConfigMap, and `ids` are the desired brokers.
 pub(crate) fn validate(
     object: &Cluster,
     live: &Live,
-    noted: &Noted,
+    recorded: &Recorded,
     ids: &[i32],
-) -> Result<Protection, Verdict> {
-    let asked = object.spec.security.as_ref().and_then(|spec| spec.mode);
-    let protection = unchecked(object, noted, modes(asked, live, noted));
-    match problem(&protection, object) {
-        Some(problem) => Err(Verdict::stalled(Reason::InvalidSpec, problem)),
-        None => Ok(with_addresses(protection, object, live, ids)),
+) -> Result<SecurityConfig, Health> {
+    let requested = object.spec.security.as_ref().and_then(|spec| spec.mode);
+    let security_config = unchecked(object, recorded, modes(requested, live, recorded));
+    match problem(&security_config, object) {
+        Some(problem) => Err(Health::stalled(Reason::InvalidSpec, problem)),
+        None => Ok(with_addresses(security_config, object, live, ids)),
     }
 }
 
 /// Returns the current stage and the valid listeners, for a spec that cannot be applied.
-pub(super) fn as_it_runs(object: &Cluster, live: &Live, noted: &Noted) -> Protection {
-    let stage = noted.security.unwrap_or_else(|| unnoted(live));
-    let mut protection = unchecked(object, noted, (stage.to, stage));
-    protection.listeners.retain(|one| listeners::problem(std::slice::from_ref(one)).is_none());
-    with_addresses(protection, object, live, &[])
+pub(super) fn from_live(object: &Cluster, live: &Live, recorded: &Recorded) -> SecurityConfig {
+    let stage = recorded.security.unwrap_or_else(|| infer_stage(live));
+    let mut security_config = unchecked(object, recorded, (stage.to, stage));
+    security_config.listeners.retain(|one| listeners::problem(std::slice::from_ref(one)).is_none());
+    with_addresses(security_config, object, live, &[])
 }
 
-fn unchecked(object: &Cluster, noted: &Noted, (goal, stage): (SecurityMode, Stage)) -> Protection {
+fn unchecked(
+    object: &Cluster,
+    recorded: &Recorded,
+    (target, stage): (SecurityMode, Stage),
+) -> SecurityConfig {
     let spec = object.spec.security.clone().unwrap_or_default();
     let authority = spec.authority.unwrap_or_default();
     let overlap_s = authority.overlap_seconds.unwrap_or(DEFAULT_OVERLAP_S);
-    Protection {
-        goal,
+    SecurityConfig {
+        target,
         stage,
-        is_concerned: noted.security.is_some() || goal.max(stage.most()) > SecurityMode::Disabled,
+        is_managed: recorded.security.is_some()
+            || target.max(stage.strongest()) > SecurityMode::Disabled,
         listeners: object.spec.listeners.clone(),
         addresses: Addresses::default(),
         super_users: spec.super_users,
@@ -57,7 +62,7 @@ fn unchecked(object: &Cluster, noted: &Noted, (goal, stage): (SecurityMode, Stag
         authority_secret: authority.secret_name,
         requests: Requests {
             cluster: object.name_any(),
-            given: None,
+            provided: None,
             renew: object.annotations().get(RENEW_AUTHORITY).cloned(),
             replace: object.annotations().get(REPLACE_AUTHORITY).cloned(),
             overlap: SignedDuration::from_secs(overlap_s.into()),
@@ -68,36 +73,46 @@ fn unchecked(object: &Cluster, noted: &Noted, (goal, stage): (SecurityMode, Stag
 }
 
 fn with_addresses(
-    protection: Protection,
+    security_config: SecurityConfig,
     object: &Cluster,
     live: &Live,
     ids: &[i32],
-) -> Protection {
+) -> SecurityConfig {
     let cluster = (object.name_any(), object.namespace().unwrap_or_default());
-    let addresses =
-        Addresses::find(&protection.listeners, (&cluster.0, &cluster.1), ids, live, &live.services);
-    Protection { addresses, ..protection }
+    let addresses = Addresses::find(
+        &security_config.listeners,
+        (&cluster.0, &cluster.1),
+        ids,
+        live,
+        &live.services,
+    );
+    SecurityConfig { addresses, ..security_config }
 }
 
 /// The goal and the stage.
-fn modes(asked: Option<SecurityMode>, live: &Live, noted: &Noted) -> (SecurityMode, Stage) {
+fn modes(
+    requested: Option<SecurityMode>,
+    live: &Live,
+    recorded: &Recorded,
+) -> (SecurityMode, Stage) {
     let is_down = live.sets.is_empty() && live.pods.is_empty();
-    let stage = noted.security.unwrap_or_else(|| unnoted(live));
+    let stage = recorded.security.unwrap_or_else(|| infer_stage(live));
     let is_new = is_down && live.claims.is_empty();
-    let goal = asked.unwrap_or(if is_new { SecurityMode::Required } else { stage.most() });
+    let target =
+        requested.unwrap_or(if is_new { SecurityMode::Required } else { stage.strongest() });
     // Brokers whose image rejects the settings never start, so no rolling restart could revert
     // them.
-    let has_never_run = !noted.founded
+    let has_never_run = !recorded.bootstrapped
         && live.status.ready_replicas == 0
         && live.pods.iter().any(|pod| matches!(pod_state(pod), PodState::Failing(_)))
         && live.pods.iter().all(|pod| pod_state(pod) != PodState::Ready);
-    let needs_no_roll = is_down || (has_never_run && goal == SecurityMode::Disabled);
-    (goal, if needs_no_roll { Stage::at(goal) } else { stage })
+    let needs_no_roll = is_down || (has_never_run && target == SecurityMode::Disabled);
+    (target, if needs_no_roll { Stage::at(target) } else { stage })
 }
 
 /// Infers the stage if none is recorded, because the cluster was never secured or the ConfigMap was
 /// lost.
-fn unnoted(live: &Live) -> Stage {
+fn infer_stage(live: &Live) -> Stage {
     // Only the operator's own ConfigMap proves that the volumes were never protected.
     let is_recorded_as_open =
         live.identity.as_ref().is_some_and(|map| map.labels().contains_key(CLUSTER_KEY));
@@ -109,26 +124,26 @@ fn unnoted(live: &Live) -> Stage {
     }
 }
 
-fn problem(protection: &Protection, object: &Cluster) -> Option<String> {
-    if protection.goal == SecurityMode::Disabled && !protection.listeners.is_empty() {
+fn problem(security_config: &SecurityConfig, object: &Cluster) -> Option<String> {
+    if security_config.target == SecurityMode::Disabled && !security_config.listeners.is_empty() {
         let text = "spec.listeners are for a protected cluster: set spec.security.mode to optional or \
          required, or remove them";
         return Some(text.to_owned());
     }
-    if protection.is_open() {
+    if security_config.is_open() {
         return None;
     }
-    if let Some(key) = object.spec.config.keys().find(|key| settings::is_the_operators(key)) {
+    if let Some(key) = object.spec.config.keys().find(|key| settings::is_reserved(key)) {
         return Some(format!(
             "spec.config may not set {key} in a protected cluster: the operator sets it from \
              spec.security and spec.listeners; remove it"
         ));
     }
-    let is_odd = |user: &&String| {
+    let is_invalid = |user: &&String| {
         !user.starts_with("User:") || user.contains(';') || user.contains(char::is_control)
     };
-    if let Some(user) = protection.super_users.iter().find(is_odd) {
+    if let Some(user) = security_config.super_users.iter().find(is_invalid) {
         return Some(format!("spec.security.superUsers has {user:?}: write User: and one name"));
     }
-    listeners::problem(&protection.listeners)
+    listeners::problem(&security_config.listeners)
 }

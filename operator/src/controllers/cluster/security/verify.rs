@@ -9,11 +9,11 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::{Api, ListParams};
 
-use super::{Protected, pod, probe};
+use super::{SecuredCluster, pod, probe};
 use crate::clients::kafka::{client_properties, operator_subject};
 use crate::cluster_info::members::broker_id;
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::ApiFailure;
+use crate::kubernetes::api::KubeError;
 use crate::kubernetes::labels::{HOLDER_CLUSTER, HOLDER_NAMESPACE};
 use crate::names::cluster as names;
 use crate::pki::authority::{
@@ -26,7 +26,7 @@ const PAGE: u32 = 200;
 
 pub(super) async fn progress(
     ctx: &Context,
-    (cluster, live): (&Protected, &Live),
+    (cluster, live): (&SecuredCluster, &Live),
     authority: &Authority,
 ) -> Progress {
     // A Secret in an unauthorized namespace must not be able to block a CA replacement.
@@ -35,7 +35,7 @@ pub(super) async fn progress(
     let is_watched = |name: &&String| ctx.config.watches(name);
     let namespaces: Vec<&String> = all.filter(is_watched).collect();
     for namespace in namespaces {
-        match holder_behind(ctx, cluster, namespace, authority).await {
+        match outdated_secret(ctx, cluster, namespace, authority).await {
             Ok(None) => {}
             Ok(Some(name)) => return Progress::Waiting(format!("Secret {namespace}/{name}")),
             Err(failure) => return Progress::Waiting(failure.describe()),
@@ -45,18 +45,18 @@ pub(super) async fn progress(
 }
 
 /// Returns the first Secret in a namespace that has not reached the phase.
-async fn holder_behind(
+async fn outdated_secret(
     ctx: &Context,
-    cluster: &Protected,
+    cluster: &SecuredCluster,
     namespace: &str,
     authority: &Authority,
-) -> Result<Option<String>, ApiFailure> {
+) -> Result<Option<String>, KubeError> {
     let secrets = Api::<Secret>::namespaced(ctx.client.clone(), namespace);
     let labels = format!("{HOLDER_CLUSTER}={}", cluster.name);
     let mut page = ListParams::default().labels(&labels).limit(PAGE);
     loop {
         let list = secrets.list(&page).await;
-        let list = list.map_err(|e| ApiFailure::new(format!("list Secrets of {namespace}"), e))?;
+        let list = list.map_err(|e| KubeError::new(format!("list Secrets of {namespace}"), e))?;
         let is_ours = |s: &&Secret| s.labels().get(HOLDER_NAMESPACE) == Some(&cluster.namespace);
         if let Some(secret) = list.items.iter().filter(is_ours).find(|s| is_behind(s, authority)) {
             return Ok(Some(secret.name_any()));
@@ -79,7 +79,11 @@ fn is_behind(secret: &Secret, authority: &Authority) -> bool {
 
 /// Checks that every TLS broker accepts a certificate from the new CA and, once that CA is issuing,
 /// presents one.
-async fn brokers(cluster: &Protected, live: &Live, authority: &Authority) -> Result<(), String> {
+async fn brokers(
+    cluster: &SecuredCluster,
+    live: &Live,
+    authority: &Authority,
+) -> Result<(), String> {
     let (new, trusted) = match authority.phase() {
         Phase::Trusting(next) => (next, authority.trusted_pem()),
         _ => (authority.signer(), authority.signer().certificate_pem()),
@@ -89,10 +93,10 @@ async fn brokers(cluster: &Protected, live: &Live, authority: &Authority) -> Res
     let security = &security.map_err(|error| error.to_string())?;
     let protected = live.sets.iter().filter(|set| pod::mode_of_set(set) > SecurityMode::Disabled);
     let ids: Vec<i32> = protected.filter_map(broker_id).collect();
-    let ask = |id: i32| async move {
+    let query = |id: i32| async move {
         let host = names::host(&cluster.name, id, &cluster.namespace);
-        let answer = probe::api_keys((&host, KAFKA_PORT), security).await;
-        answer.map(drop).map_err(|why| format!("broker {id}: {why}"))
+        let response = probe::api_keys((&host, KAFKA_PORT), security).await;
+        response.map(drop).map_err(|cause| format!("broker {id}: {cause}"))
     };
-    join_all(ids.into_iter().map(ask)).await.into_iter().collect()
+    join_all(ids.into_iter().map(query)).await.into_iter().collect()
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::names::connect as names;
 use crate::names::connect::VOLUME;
 use crate::reconciler::children::{Children, Shared};
@@ -18,30 +18,34 @@ use crate::workload::{
 /// Key of the ConfigMap, and name of the file.
 const FILE: &str = "connect.properties";
 
-pub(crate) fn build(wanted: &Wanted) -> Children {
-    let labels = names::labels(&wanted.name);
-    let owner = || wanted.owner.clone();
-    let text = properties::text(&wanted.config);
-    let common = names::common(&wanted.name);
+pub(crate) fn build(desired: &Desired) -> Children {
+    let labels = names::labels(&desired.name);
+    let owner = || desired.owner.clone();
+    let text = properties::text(&desired.config);
+    let common = names::common(&desired.name);
     let claim = |ordinal| {
-        workload::claim_of(labels, VOLUME, &common, ordinal, &wanted.namespace, &wanted.storage)
+        workload::claim_of(labels, VOLUME, &common, ordinal, &desired.namespace, &desired.storage)
     };
     Children {
-        claims: (0..wanted.replicas).map(claim).collect(),
-        set: set::stateful_set(wanted, &properties::trimmed(&wanted.config)),
+        claims: (0..desired.replicas).map(claim).collect(),
+        set: set::stateful_set(desired, &properties::trimmed(&desired.config)),
         shared: Shared {
-            account: wanted.pod.service_account(labels.meta(
+            account: desired.pod.service_account(labels.meta(
                 common.clone(),
-                &wanted.namespace,
+                &desired.namespace,
                 owner(),
             )),
             config: Some(ConfigMap {
-                metadata: labels.meta(names::config_map(&wanted.name), &wanted.namespace, owner()),
+                metadata: labels.meta(
+                    names::config_map(&desired.name),
+                    &desired.namespace,
+                    owner(),
+                ),
                 data: Some(BTreeMap::from([(FILE.to_owned(), text)])),
                 ..Default::default()
             }),
-            services: vec![service::headless(wanted), service::rest(wanted)],
-            budget: workload::budget(labels, common.clone(), &wanted.namespace, owner()),
+            services: vec![service::headless(desired), service::rest(desired)],
+            budget: workload::budget(labels, common.clone(), &desired.namespace, owner()),
         },
     }
 }

@@ -2,35 +2,35 @@
 
 use k8s_openapi::api::core::v1::Service;
 
-use super::super::validate::Wanted;
+use super::super::validate::Desired;
 use crate::names::connect as names;
 use crate::workload::{self, REST_PORT};
 
 /// Gives each worker a DNS name for request forwarding.
-pub(super) fn headless(wanted: &Wanted) -> Service {
+pub(super) fn headless(desired: &Desired) -> Service {
     workload::headless(
-        meta(wanted, names::headless(&wanted.name)),
-        selector(wanted),
+        meta(desired, names::headless(&desired.name)),
+        selector(desired),
         &[("rest", REST_PORT)],
     )
 }
 
 /// The REST API: any ready worker.
-pub(super) fn rest(wanted: &Wanted) -> Service {
+pub(super) fn rest(desired: &Desired) -> Service {
     workload::service(
-        meta(wanted, names::common(&wanted.name)),
-        selector(wanted),
+        meta(desired, names::common(&desired.name)),
+        selector(desired),
         &[("rest", REST_PORT)],
     )
 }
 
 fn meta(
-    wanted: &Wanted,
+    desired: &Desired,
     name: String,
 ) -> k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta {
-    names::labels(&wanted.name).meta(name, &wanted.namespace, wanted.owner.clone())
+    names::labels(&desired.name).meta(name, &desired.namespace, desired.owner.clone())
 }
 
-fn selector(wanted: &Wanted) -> crate::kubernetes::labels::Map {
-    names::labels(&wanted.name).selector()
+fn selector(desired: &Desired) -> crate::kubernetes::labels::Map {
+    names::labels(&desired.name).selector()
 }

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::super::size;
-use super::super::validate::Wanted;
+use super::super::validate::Desired;
 use super::FILE;
 use crate::names::connect as names;
 use crate::names::connect::VOLUME;
@@ -26,91 +26,91 @@ const LIVE_PATH: &str = "/connector-plugins";
 /// The liveness path when the REST API requires authentication.
 const OPEN_LIVE_PATH: &str = "/metrics";
 
-fn template(wanted: &Wanted, properties: &str) -> PodTemplateSpec {
+fn template(desired: &Desired, properties: &str) -> PodTemplateSpec {
     let config_hash = hash::of([properties]);
     // Going from one worker to several restarts the first anyway.
-    let is_current = wanted.has_several
-        || wanted.login.is_some()
-        || !workload::keeps_first_template(
-            wanted.template.as_ref(),
-            &wanted.image.name,
+    let is_current = desired.has_multiple_workers
+        || desired.login.is_some()
+        || !workload::keeps_legacy_template(
+            desired.template.as_ref(),
+            &desired.image.name,
             &config_hash,
         );
-    let live = match wanted.login {
+    let live = match desired.login {
         Some(_) => OPEN_LIVE_PATH,
         None if is_current => LIVE_PATH,
         None => READY_PATH,
     };
     let mut pod = PodPlan {
-        labels: names::labels(&wanted.name),
+        labels: names::labels(&desired.name),
         extra_labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
-        last_words: is_current,
+        logs_on_error: is_current,
         config_hash,
-        service_account: names::common(&wanted.name),
+        service_account: names::common(&desired.name),
         container: "connect",
-        image: wanted.image.name.clone(),
-        args: args(wanted),
+        image: desired.image.name.clone(),
+        args: args(desired),
         env: Vec::new(),
         ports: vec![("rest", REST_PORT)],
         probes: Probes { port: REST_PORT, live, ready: READY_PATH },
-        resources: workload::resources(wanted.resources.as_ref(), ["100m", "128Mi"], "1Gi"),
-        volumes: vec![config_volume("config", names::config_map(&wanted.name))],
+        resources: workload::resources(desired.resources.as_ref(), ["100m", "128Mi"], "1Gi"),
+        volumes: vec![config_volume("config", names::config_map(&desired.name))],
         mounts: vec![mount(VOLUME, DATA_DIR, false), mount("config", CONFIG_DIR, true)],
         grace_s: GRACE_S,
-        apart: is_current,
+        spread_zones: is_current,
     };
-    for named in &wanted.mounts {
-        pod.mounts.push(mount(&named.volume.name, &named.folder, true));
+    for named in &desired.mounts {
+        pod.mounts.push(mount(&named.volume.name, &named.dir, true));
         pod.volumes.push(named.volume.clone());
     }
-    if let Some(login) = &wanted.login {
+    if let Some(login) = &desired.login {
         login.add_to(&mut pod);
     }
-    if let Some(remote) = &wanted.remote {
+    if let Some(remote) = &desired.remote {
         remote.add_to(&mut pod);
     }
-    let mut template = wanted.pod.added_to(pod.template());
-    if let Some(pod) = template.spec.as_mut().filter(|_| wanted.has_several) {
+    let mut template = desired.pod.apply_to(pod.template());
+    if let Some(pod) = template.spec.as_mut().filter(|_| desired.has_multiple_workers) {
         size::add_image_check(pod);
     }
     template
 }
 
-pub(super) fn stateful_set(wanted: &Wanted, properties: &str) -> StatefulSet {
-    let labels = names::labels(&wanted.name);
+pub(super) fn stateful_set(desired: &Desired, properties: &str) -> StatefulSet {
+    let labels = names::labels(&desired.name);
     let claim = || {
         let meta = ObjectMeta {
             name: Some(VOLUME.to_owned()),
             labels: Some(labels.all()),
             ..Default::default()
         };
-        vec![workload::claim(meta, &wanted.storage)]
+        vec![workload::claim(meta, &desired.storage)]
     };
     let mut meta =
-        labels.meta(names::common(&wanted.name), &wanted.namespace, wanted.owner.clone());
-    meta.annotations = Some(wanted.image.annotation());
+        labels.meta(names::common(&desired.name), &desired.namespace, desired.owner.clone());
+    meta.annotations = Some(desired.image.annotation());
     let plan = StatefulSetPlan {
         meta,
         selector: labels.selector(),
-        replicas: wanted.replicas,
-        service: names::headless(&wanted.name),
-        template: template(wanted, properties),
-        claims: wanted.claims.clone().unwrap_or_else(claim),
+        replicas: desired.replicas,
+        service: names::headless(&desired.name),
+        template: template(desired, properties),
+        claims: desired.claims.clone().unwrap_or_else(claim),
         delete_claims: false,
     };
     plan.object()
 }
 
 /// `$(POD_NAME)` is filled in by the kubelet.
-fn args(wanted: &Wanted) -> Vec<String> {
-    let url = names::worker_url(&wanted.name, &wanted.namespace, "$(POD_NAME)");
+fn args(desired: &Desired) -> Vec<String> {
+    let url = names::worker_url(&desired.name, &desired.namespace, "$(POD_NAME)");
     [
         "connect".to_owned(),
-        format!("--bootstrap={}", wanted.bootstrap),
+        format!("--bootstrap={}", desired.bootstrap),
         format!("--rest-listen=0.0.0.0:{REST_PORT}"),
         format!("--files-dir={DATA_DIR}/files"),
-        format!("--group-id={}", wanted.group_id),
+        format!("--group-id={}", desired.group_id),
         format!("--advertise-url={url}"),
         format!("--config={CONFIG_DIR}/{FILE}"),
     ]

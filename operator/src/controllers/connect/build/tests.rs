@@ -6,8 +6,8 @@ use k8s_openapi::api::core::v1::{Pod, PodSpec};
 use super::super::dereference::Live;
 use super::super::validate::validate;
 use super::{Children, build};
-use crate::kubernetes::conditions::Verdict;
-use crate::reconciler::references::ClusterFound;
+use crate::kubernetes::conditions::Health;
+use crate::reconciler::references::ResolvedCluster;
 
 fn connect(spec: serde_json::Value) -> Connect {
     let mut spec = spec;
@@ -19,7 +19,7 @@ fn connect(spec: serde_json::Value) -> Connect {
 }
 
 fn live(ready: bool) -> Live {
-    let cluster = ClusterFound {
+    let cluster = ResolvedCluster {
         remote: None,
         address: "demo-kafka.shop.svc:9092".into(),
         ready,
@@ -27,12 +27,12 @@ fn live(ready: bool) -> Live {
         deleting: false,
         reason: "PodsNotReady".into(),
         stalled: false,
-        copies: 1,
+        default_replicas: 1,
     };
     Live { cluster: Some(cluster), ..Default::default() }
 }
 
-fn children(spec: serde_json::Value, live: &Live) -> Result<Children, Verdict> {
+fn children(spec: serde_json::Value, live: &Live) -> Result<Children, Health> {
     validate(&connect(spec), live, "vltava:1").map(|w| build(&w))
 }
 
@@ -60,10 +60,10 @@ fn spec_overrides_defaults() {
 
 #[test]
 fn workers_start_with_a_ready_cluster_and_outlive_its_restart() {
-    let Err(verdict) = children(serde_json::json!({}), &live(false)) else {
+    let Err(health) = children(serde_json::json!({}), &live(false)) else {
         panic!("started without brokers")
     };
-    assert_eq!(verdict.reason(), Reason::ClusterNotReady);
+    assert_eq!(health.reason(), Reason::ClusterNotReady);
     let set = children(serde_json::json!({}), &live(true)).unwrap().set;
     let running = Live { set: Some(set.clone()), ..live(false) };
     assert_eq!(children(serde_json::json!({}), &running).unwrap().set, set);
@@ -127,9 +127,9 @@ fn named_secrets_and_config_maps_are_mounted_where_the_provider_may_read() {
     let names = [(SECRETS, "db"), (CONFIG_MAPS, "db")];
     object.metadata.annotations = Some(names.map(|(k, v)| (k.to_owned(), v.to_owned())).into());
     let children = build(&validate(&object, &live(true), "vltava:1").unwrap());
-    let volume_at = |folder: &str| {
+    let volume_at = |dir: &str| {
         let mounts = pod(&children).containers[0].volume_mounts.as_ref().unwrap();
-        let name = &mounts.iter().find(|mount| mount.mount_path == folder).unwrap().name;
+        let name = &mounts.iter().find(|mount| mount.mount_path == dir).unwrap().name;
         pod(&children).volumes.iter().flatten().find(|v| v.name == *name).unwrap().clone()
     };
     assert_eq!(volume_at("/mnt/secrets/db").secret.unwrap().secret_name.unwrap(), "db");

@@ -29,7 +29,7 @@ fn scales_up_only_after_worker_reports_newer_release() {
         (3, live(2, "v:1", None), None),
         (3, Live::default(), None),
     ] {
-        let found = refusal(replicas, "v:2", &live).map(|verdict| verdict.reason());
+        let found = check_scale_up(replicas, "v:2", &live).map(|health| health.reason());
         assert_eq!(found, expected, "{replicas} {live:?}");
     }
 }
@@ -40,7 +40,7 @@ fn reports_failed_image_check() {
         let check = json!({"name": CHECK, "image": "v:1", "imageID": "", "ready": false, "restartCount": 1,
             "state": state, "lastState": last});
         let pod = json!({"status": {"initContainerStatuses": [check]}});
-        failed_image_check(&serde_json::from_value(pod).unwrap()).map(|verdict| verdict.reason())
+        failed_image_check(&serde_json::from_value(pod).unwrap()).map(|health| health.reason())
     };
     let ended = |code: i32| json!({"terminated": {"exitCode": code}});
     let waiting = |reason: &str| json!({"waiting": {"reason": reason}});
@@ -53,7 +53,7 @@ fn reports_failed_image_check() {
 #[test]
 fn orphaned_worker_blocks_scale_up_unless_image_was_checked() {
     let mut left = Live { set: None, ..live(1, "v:1", Some("0.1.0")) };
-    assert_eq!(refusal(3, "v:2", &left).unwrap().reason(), Reason::EndpointNotReady);
+    assert_eq!(check_scale_up(3, "v:2", &left).unwrap().reason(), Reason::EndpointNotReady);
     add_image_check(left.pods[0].spec.as_mut().unwrap());
-    assert_eq!(refusal(3, "v:2", &left), None);
+    assert_eq!(check_scale_up(3, "v:2", &left), None);
 }

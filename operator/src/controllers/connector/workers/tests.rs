@@ -50,9 +50,9 @@ fn the_placement_of_a_connect_stays_unless_the_connector_has_one() {
 
 #[test]
 fn a_connector_that_is_created_again_does_not_find_the_old_config() {
-    let again = next(&with_workers("later", 1), None).unwrap();
+    let requeue = next(&with_workers("later", 1), None).unwrap();
     assert_eq!(made().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");
-    assert_eq!(again.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");
+    assert_eq!(requeue.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");
 }
 
 #[test]
@@ -68,27 +68,27 @@ fn only_its_owner_uses_or_changes_a_connect() {
         (guest.clone(), made(), Some(Reason::Conflict)),
         (guest, unowned, None),
     ] {
-        assert_eq!(refusal(&object, &connect).map(|verdict| verdict.reason()), reason);
+        assert_eq!(ownership_conflict(&object, &connect).map(|health| health.reason()), reason);
         assert_eq!(next(&object, Some(&connect)), None);
     }
 }
 
 #[test]
 fn connector_reflects_current_status_of_its_connect() {
-    let said = |verdict: Verdict, generation| {
+    let message = |health: Health, generation| {
         let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
         let mut connect = made();
         connect.metadata.generation = Some(2);
         let status = connect.status.insert(crds::ConnectStatus::default());
         status.observed_generation = Some(generation);
-        status.conditions = verdict.conditions(&[], Some(generation), now);
+        status.conditions = health.conditions(&[], Some(generation), now);
         unready(&with_workers("u", 1), &connect)
     };
-    let stalled = || Verdict::stalled(Reason::ClusterNotFound, "no Cluster");
-    let repeated = Verdict::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");
-    assert_eq!(said(stalled(), 2), Some(repeated));
-    assert_eq!(said(Verdict::ready("1 worker serves"), 2), None);
-    for earlier in [stalled(), Verdict::ready("1 worker serves")] {
-        assert!(matches!(said(earlier, 1), Some(Verdict::Working(..))));
+    let stalled = || Health::stalled(Reason::ClusterNotFound, "no Cluster");
+    let repeated = Health::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");
+    assert_eq!(message(stalled(), 2), Some(repeated));
+    assert_eq!(message(Health::ready("1 worker serves"), 2), None);
+    for earlier in [stalled(), Health::ready("1 worker serves")] {
+        assert!(matches!(message(earlier, 1), Some(Health::Reconciling(..))));
     }
 }

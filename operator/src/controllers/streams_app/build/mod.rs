@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use super::validate::Wanted;
+use super::validate::Desired;
 use crate::names::streams_app as names;
 use crate::reconciler::children::{Children, Shared};
 use crate::workload::{self, ADMIN_PORT};
@@ -19,37 +19,38 @@ pub(super) fn volume(pod: &str) -> String {
     format!("{VOLUME}-{pod}")
 }
 
-pub(crate) fn build(wanted: &Wanted) -> Children {
-    let labels = names::labels(&wanted.name);
-    let common = names::common(&wanted.name);
-    let meta = || labels.meta(common.clone(), &wanted.namespace, wanted.owner.clone());
+pub(crate) fn build(desired: &Desired) -> Children {
+    let labels = names::labels(&desired.name);
+    let common = names::common(&desired.name);
+    let meta = || labels.meta(common.clone(), &desired.namespace, desired.owner.clone());
     let claim = |ordinal| {
-        workload::claim_of(labels, VOLUME, &common, ordinal, &wanted.namespace, &wanted.storage)
+        workload::claim_of(labels, VOLUME, &common, ordinal, &desired.namespace, &desired.storage)
     };
     let mut services =
         vec![workload::headless(meta(), labels.selector(), &[("admin", ADMIN_PORT)])];
-    if wanted.is_queryable {
-        let meta = labels.meta(names::query(&wanted.name), &wanted.namespace, wanted.owner.clone());
+    if desired.is_queryable {
+        let meta =
+            labels.meta(names::query(&desired.name), &desired.namespace, desired.owner.clone());
         services.push(workload::service(meta, labels.selector(), &[("query", names::QUERY_PORT)]));
     }
     Children {
-        claims: (0..wanted.replicas).map(claim).collect(),
+        claims: (0..desired.replicas).map(claim).collect(),
         shared: Shared {
-            account: wanted.pod.service_account(meta()),
+            account: desired.pod.service_account(meta()),
             config: Some(ConfigMap {
                 metadata: meta(),
-                data: Some(BTreeMap::from([(names::APP_FILE.to_owned(), wanted.app.clone())])),
+                data: Some(BTreeMap::from([(names::APP_FILE.to_owned(), desired.app.clone())])),
                 ..Default::default()
             }),
             services,
             budget: workload::budget(
                 labels,
                 common.clone(),
-                &wanted.namespace,
-                wanted.owner.clone(),
+                &desired.namespace,
+                desired.owner.clone(),
             ),
         },
-        set: set::stateful_set(wanted),
+        set: set::stateful_set(desired),
     }
 }
 

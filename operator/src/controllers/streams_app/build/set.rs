@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::super::reset::RESETS;
-use super::super::validate::Wanted;
+use super::super::validate::Desired;
 use super::VOLUME;
 use crate::names::streams_app as names;
 use crate::names::streams_app::{APP_FILE, QUERY_PORT};
@@ -22,39 +22,39 @@ const GRACE_S: i64 = 30;
 /// and the probe takes six seconds to detect a failure.
 const MIN_READY_S: i32 = 10;
 
-pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
-    let labels = names::labels(&wanted.name);
-    let common = names::common(&wanted.name);
-    let config_hash = wanted.config_hash.clone();
+pub(super) fn stateful_set(desired: &Desired) -> StatefulSet {
+    let labels = names::labels(&desired.name);
+    let common = names::common(&desired.name);
+    let config_hash = desired.config_hash.clone();
     let mut ports = vec![("admin", ADMIN_PORT)];
-    ports.extend(wanted.is_queryable.then_some(("query", QUERY_PORT)));
+    ports.extend(desired.is_queryable.then_some(("query", QUERY_PORT)));
     let mut pod = PodPlan {
         labels,
         extra_labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
-        last_words: !workload::keeps_first_template(
-            wanted.template.as_ref(),
-            &wanted.image.name,
+        logs_on_error: !workload::keeps_legacy_template(
+            desired.template.as_ref(),
+            &desired.image.name,
             &config_hash,
         ),
         config_hash,
         service_account: common.clone(),
         container: "streams",
-        image: wanted.image.name.clone(),
-        args: args(wanted),
-        env: wanted.registry_secret.as_deref().map(user_info).into_iter().collect(),
+        image: desired.image.name.clone(),
+        args: args(desired),
+        env: desired.registry_secret.as_deref().map(user_info).into_iter().collect(),
         ports,
         probes: Probes { port: ADMIN_PORT, live: "/livez", ready: "/readyz" },
-        resources: workload::resources(wanted.resources.as_ref(), ["100m", "128Mi"], "1Gi"),
+        resources: workload::resources(desired.resources.as_ref(), ["100m", "128Mi"], "1Gi"),
         volumes: vec![config_volume("config", common.clone())],
         mounts: vec![mount(VOLUME, DATA_DIR, false), mount("config", CONFIG_DIR, true)],
         grace_s: GRACE_S,
-        apart: false,
+        spread_zones: false,
     };
-    if let Some(login) = &wanted.login {
+    if let Some(login) = &desired.login {
         login.add_to(&mut pod);
     }
-    if let Some(remote) = &wanted.remote {
+    if let Some(remote) = &desired.remote {
         remote.add_to(&mut pod);
     }
     let claim = || {
@@ -63,19 +63,19 @@ pub(super) fn stateful_set(wanted: &Wanted) -> StatefulSet {
             labels: Some(labels.all()),
             ..Default::default()
         };
-        vec![workload::claim(meta, &wanted.storage)]
+        vec![workload::claim(meta, &desired.storage)]
     };
-    let mut meta = labels.meta(common.clone(), &wanted.namespace, wanted.owner.clone());
-    let mut annotations = wanted.image.annotation();
-    annotations.insert(RESETS.to_owned(), wanted.resets.clone());
+    let mut meta = labels.meta(common.clone(), &desired.namespace, desired.owner.clone());
+    let mut annotations = desired.image.annotation();
+    annotations.insert(RESETS.to_owned(), desired.resets.clone());
     meta.annotations = Some(annotations);
     let plan = StatefulSetPlan {
         meta,
         selector: labels.selector(),
-        replicas: if wanted.stops_all { 0 } else { wanted.replicas },
+        replicas: if desired.stop_all { 0 } else { desired.replicas },
         service: common,
-        template: wanted.pod.added_to(pod.template()),
-        claims: wanted.claims.clone().unwrap_or_else(claim),
+        template: desired.pod.apply_to(pod.template()),
+        claims: desired.claims.clone().unwrap_or_else(claim),
         // Changelog topics back the state, so volumes can be deleted with the application.
         delete_claims: true,
     };
@@ -95,21 +95,21 @@ fn user_info(secret: &str) -> EnvVar {
     EnvVar { name: USER_INFO_VARIABLE.to_owned(), value: None, value_from: Some(source) }
 }
 
-fn args(wanted: &Wanted) -> Vec<String> {
-    let app = if wanted.has_own_topology {
-        format!("--application-id={}", wanted.application_id)
+fn args(desired: &Desired) -> Vec<String> {
+    let app = if desired.has_own_topology {
+        format!("--application-id={}", desired.application_id)
     } else {
         format!("--app={CONFIG_DIR}/{APP_FILE}")
     };
     let mut args = vec![
         "streams".to_owned(),
         app,
-        format!("--bootstrap={}", wanted.bootstrap),
+        format!("--bootstrap={}", desired.bootstrap),
         format!("--state-dir={DATA_DIR}/state"),
         format!("--admin-listen=0.0.0.0:{ADMIN_PORT}"),
     ];
-    if wanted.is_queryable {
-        let (service, namespace) = (names::common(&wanted.name), &wanted.namespace);
+    if desired.is_queryable {
+        let (service, namespace) = (names::common(&desired.name), &desired.namespace);
         args.push(format!("--query-listen=0.0.0.0:{QUERY_PORT}"));
         args.push(format!("--query-advertise=$(POD_NAME).{service}.{namespace}.svc:{QUERY_PORT}"));
     }

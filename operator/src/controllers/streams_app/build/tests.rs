@@ -7,8 +7,8 @@ use super::super::dereference::{Live, Topics};
 use super::super::validate::validate;
 use super::{Children, build};
 use crate::config::AppProblem;
-use crate::kubernetes::conditions::Verdict;
-use crate::reconciler::references::ClusterFound;
+use crate::kubernetes::conditions::Health;
+use crate::reconciler::references::ResolvedCluster;
 
 fn app(change: impl FnOnce(&mut serde_json::Value)) -> StreamsApp {
     let mut object = serde_json::json!({
@@ -27,7 +27,7 @@ fn app(change: impl FnOnce(&mut serde_json::Value)) -> StreamsApp {
 }
 
 fn live(topics: Topics) -> Live {
-    let cluster = ClusterFound {
+    let cluster = ResolvedCluster {
         remote: None,
         address: "demo-kafka.shop.svc:9092".into(),
         ready: true,
@@ -35,13 +35,13 @@ fn live(topics: Topics) -> Live {
         deleting: false,
         reason: String::new(),
         stalled: false,
-        copies: 1,
+        default_replicas: 1,
     };
     Live { cluster: Some(cluster), topics, ..Default::default() }
 }
 
 fn children(app: &StreamsApp) -> Children {
-    build(&validate(app, &live(Topics::There), "vltava:1", |_| Vec::new()).unwrap())
+    build(&validate(app, &live(Topics::Present), "vltava:1", |_| Vec::new()).unwrap())
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn workers_get_one_key_of_the_registrys_secret() {
 
 #[test]
 fn a_new_operator_gives_its_image_to_an_edited_app_only() {
-    let running = Live { set: Some(children(&app(|_| ())).set), ..live(Topics::There) };
+    let running = Live { set: Some(children(&app(|_| ())).set), ..live(Topics::Present) };
     let image = |app| validate(&app, &running, "vltava:2", |_| Vec::new()).unwrap().image.name;
     assert_eq!(image(app(|o| o["spec"]["replicas"] = 3.into())), "vltava:1");
     assert_eq!(image(app(|o| o["spec"]["sources"][0]["topic"] = "other".into())), "vltava:2");
@@ -89,18 +89,18 @@ fn an_edit_stops_all_workers_before_it_starts_any() {
         let metadata = |set: &&StatefulSet| set.spec.clone().unwrap().template.metadata.unwrap();
         let pods =
             pods_of.iter().map(|set| Pod { metadata: metadata(set), ..Pod::default() }).collect();
-        let live = Live { set: Some(set.clone()), pods, ..live(Topics::There) };
+        let live = Live { set: Some(set.clone()), pods, ..live(Topics::Present) };
         build(&validate(app, &live, "vltava:1", |_| Vec::new()).unwrap()).set
     };
     let replicas = |set: &StatefulSet| set.spec.as_ref().unwrap().replicas.unwrap();
     let old = children(&version("a", 2)).set;
     assert_eq!(replicas(&pass(&version("a", 3), &old, &[&old, &old])), 3);
-    for wanted in [1, 2] {
-        let edited = version("b", wanted);
+    for desired in [1, 2] {
+        let edited = version("b", desired);
         let stopped = pass(&edited, &old, &[&old, &old]);
         assert_eq!(replicas(&stopped), 0);
         assert_eq!(replicas(&pass(&edited, &stopped, &[&old])), 0);
-        assert_eq!(replicas(&pass(&edited, &stopped, &[])), wanted);
+        assert_eq!(replicas(&pass(&edited, &stopped, &[])), desired);
     }
     let lone = children(&version("a", 1)).set;
     assert_eq!(replicas(&pass(&version("b", 1), &lone, &[&lone])), 1);
@@ -120,15 +120,15 @@ fn scaling_restarts_no_worker_and_another_pipeline_does() {
 
 #[test]
 fn missing_topics_are_named() {
-    let refuse = |topics| match validate(&app(|_| ()), &live(topics), "vltava:1", |_| Vec::new()) {
-        Err(verdict) => verdict,
+    let reject = |topics| match validate(&app(|_| ()), &live(topics), "vltava:1", |_| Vec::new()) {
+        Err(health) => health,
         Ok(_) => panic!("not rejected"),
     };
-    let unknown = refuse(Topics::Missing { promised: vec![], unknown: vec!["lines".into()] });
-    assert!(matches!(unknown, Verdict::Stalled(Reason::TopicNotFound, _)));
+    let unknown = reject(Topics::Missing { declared: vec![], unknown: vec!["lines".into()] });
+    assert!(matches!(unknown, Health::Stalled(Reason::TopicNotFound, _)));
     assert!(unknown.message().contains("no topic lines"));
-    let promised = refuse(Topics::Missing { promised: vec!["lines".into()], unknown: vec![] });
-    assert!(matches!(promised, Verdict::Working(Reason::WaitingForTopic, _)));
+    let declared = reject(Topics::Missing { declared: vec!["lines".into()], unknown: vec![] });
+    assert!(matches!(declared, Health::Reconciling(Reason::WaitingForTopic, _)));
 }
 
 #[test]
@@ -139,9 +139,9 @@ fn an_application_that_does_not_compile_never_reaches_a_pod() {
             |path: &str| AppProblem { path: path.into(), message: format!("unknown name {text}") };
         vec![problem("pipelines[0].steps[0].groupBy.key"), problem("pipelines[0].to")]
     };
-    let verdict = validate(&app(|_| ()), &live(Topics::There), "vltava:1", check).unwrap_err();
+    let health = validate(&app(|_| ()), &live(Topics::Present), "vltava:1", check).unwrap_err();
     let text = "spec.pipelines[0].steps[0].groupBy.key: unknown name value (and 1 more)";
-    assert_eq!(verdict, Verdict::stalled(Reason::InvalidSpec, text));
+    assert_eq!(health, Health::stalled(Reason::InvalidSpec, text));
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn after(before: &StreamsApp, changed: &StreamsApp) -> StatefulSetSpec {
     let set = children(before).set;
     let metadata = set.spec.clone().unwrap().template.metadata.unwrap();
     let pods = vec![Pod { metadata, ..Pod::default() }; 2];
-    let live = Live { set: Some(set), pods, ..live(Topics::There) };
+    let live = Live { set: Some(set), pods, ..live(Topics::Present) };
     build(&validate(changed, &live, "vltava:1", |_| Vec::new()).unwrap()).set.spec.unwrap()
 }
 
@@ -196,7 +196,7 @@ fn an_image_with_its_own_topology_is_not_compiled_and_another_one_stops_all_work
         })
     };
     let reject_all = |_: &_| vec![AppProblem { path: "sources".into(), message: "none".into() }];
-    let built = build(&validate(&own("own:1"), &live(Topics::There), "v:1", reject_all).unwrap());
+    let built = build(&validate(&own("own:1"), &live(Topics::Present), "v:1", reject_all).unwrap());
     assert_eq!(built.shared.services.len(), 2);
     let worker = built.set.spec.unwrap().template.spec.unwrap().containers.remove(0);
     assert_eq!(worker.image.as_deref(), Some("own:1"));

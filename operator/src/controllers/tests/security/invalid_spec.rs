@@ -1,7 +1,7 @@
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 
 use super::*;
-use crate::pki::authority::{Authority, Facts, Requests, Subject};
+use crate::pki::authority::{Authority, CertificateInfo, Requests, Subject};
 
 #[tokio::test]
 async fn a_certificate_is_renewed_with_its_names_while_the_spec_is_invalid() {
@@ -9,8 +9,8 @@ async fn a_certificate_is_renewed_with_its_names_while_the_spec_is_invalid() {
             "brokers": [{"id": 0, "port": 30001}], "bootstrap": {"port": 30000}});
     let demo = Demo::new(json!({"listeners": [listener]})).await;
     demo.run(2).await;
-    let facts = || Facts::read(&demo.secret(KEYSTORE, "tls.crt")).unwrap();
-    let Facts { common_name, server_names, .. } = facts();
+    let info = || CertificateInfo::read(&demo.secret(KEYSTORE, "tls.crt")).unwrap();
+    let CertificateInfo { common_name, server_names, .. } = info();
     assert!(server_names.contains("a.example.com"));
 
     let then = Timestamp::now() - SignedDuration::from_hours(300 * 24);
@@ -23,17 +23,17 @@ async fn a_certificate_is_renewed_with_its_names_while_the_spec_is_invalid() {
     let old = authority.issue(&subject, then).unwrap();
     let pair = [("tls.crt", &*old.certificate_pem), ("tls.key", &*old.key_pem)];
     put_secret(&demo.api, demo.core("secrets/demo-broker-tls").unwrap()["metadata"].take(), &pair);
-    let end = facts().not_after;
+    let end = info().not_after;
 
     listener["advertisedHost"] = json!("A typo");
     change(&demo.api, "/spec", json!({"listeners": [listener]}));
     demo.api.writes();
     demo.pass().await;
-    let action = one::<Cluster>(&guard(&demo.api, "demo"), &demo.ctx).await.unwrap();
+    let action = reconcile_object::<Cluster>(&guard(&demo.api, "demo"), &demo.ctx).await.unwrap();
     assert_ne!(action, kube::runtime::controller::Action::await_change());
     let status = demo.pass().await;
     assert_eq!(status["conditions"][0]["reason"], "InvalidSpec");
-    assert!(facts().not_after > end && facts().server_names == server_names);
-    assert_eq!(status["security"]["authority"]["brokersNotAfter"], facts().not_after.to_string());
+    assert!(info().not_after > end && info().server_names == server_names);
+    assert_eq!(status["security"]["authority"]["brokersNotAfter"], info().not_after.to_string());
     assert_eq!(sets(&demo.api.writes()), [""; 0]);
 }

@@ -1,8 +1,8 @@
 use super::*;
-use crate::pki::authority::Facts;
+use crate::pki::authority::CertificateInfo;
 
 fn names(demo: &Demo) -> Vec<String> {
-    Facts::read(&demo.secret("demo-broker-tls", "tls.crt"))
+    CertificateInfo::read(&demo.secret("demo-broker-tls", "tls.crt"))
         .unwrap()
         .server_names
         .into_iter()
@@ -101,9 +101,9 @@ async fn routes_host_names_with_supported_api_version() {
     let routes = ["v1", "v1alpha3", "v1alpha2"].map(|version| {
         format!("/apis/gateway.networking.k8s.io/{version}/namespaces/shop/tlsroutes/demo-gate-0")
     });
-    demo.api.refuse(&routes);
+    demo.api.reject(&routes);
     assert!(message(&demo.run(1).await).contains("install the Gateway API"));
-    demo.api.refuse(&routes[..2]);
+    demo.api.reject(&routes[..2]);
     demo.run(1).await;
     assert_eq!(
         demo.api.get(&routes[2]).unwrap()["spec"]["hostnames"],
@@ -113,7 +113,7 @@ async fn routes_host_names_with_supported_api_version() {
 
 #[tokio::test]
 async fn rejects_invalid_listener_with_field_path() {
-    for (listener, why) in [
+    for (listener, cause) in [
         (json!({"name": "scram", "type": "internal", "port": 9100}), "the name is taken"),
         (json!({"name": "a", "type": "internal", "port": 9644}), "port 9644 is taken"),
         (json!({"name": "a", "type": "ingress", "port": 9100}), "a unique host name"),
@@ -128,7 +128,7 @@ async fn rejects_invalid_listener_with_field_path() {
     ] {
         let status = Demo::new(json!({"listeners": [listener]})).await.pass().await;
         assert!(
-            message(&status).starts_with("spec.listeners[0]") && message(&status).contains(why),
+            message(&status).starts_with("spec.listeners[0]") && message(&status).contains(cause),
             "{status}"
         );
     }

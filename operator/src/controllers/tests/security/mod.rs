@@ -35,7 +35,7 @@ impl Demo {
     }
 
     async fn pass(&self) -> Value {
-        one::<Cluster>(&guard(&self.api, "demo"), &self.ctx).await.unwrap();
+        reconcile_object::<Cluster>(&guard(&self.api, "demo"), &self.ctx).await.unwrap();
         self.api.get(&path::<Cluster>("demo")).unwrap()["status"].take()
     }
 

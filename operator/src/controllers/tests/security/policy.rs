@@ -6,11 +6,11 @@ use super::*;
 async fn disabling_security_waits_for_restricted_policy() {
     let demo = Demo::new(json!({})).await;
     demo.run(2).await;
-    demo.api.refuse(&[POLICY.to_owned()]);
+    demo.api.reject(&[POLICY.to_owned()]);
     change(&demo.api, "/spec", json!({"security": {"mode": "optional"}}));
     assert!(message(&demo.run(3).await).contains("NetworkPolicy demo-broker"));
     assert!(demo.is_open(9644) && demo.stage() == "required");
-    demo.api.refuse(&[]);
+    demo.api.reject(&[]);
     demo.run(1).await;
     assert_eq!(demo.stage(), "required,optional");
     assert!(!demo.is_open(9092) && !demo.is_open(9644) && demo.is_open(9093));

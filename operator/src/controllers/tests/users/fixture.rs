@@ -11,14 +11,14 @@ use crate::pki::authority::{Subject, secret_text};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-pub(super) struct Rig {
+pub(super) struct Fixture {
     pub(super) api: FakeApi,
     ctx: Context,
     pub(super) operator: Client,
     _broker: TestBroker,
 }
 
-impl Rig {
+impl Fixture {
     pub(super) async fn start() -> Self {
         let (api, ctx) = FakeApi::start().await;
         let authority = put_authority(&api);
@@ -80,7 +80,7 @@ impl Rig {
         let began = std::time::Instant::now();
         loop {
             let seen = serde_json::from_value(self.api.get(path).unwrap()).unwrap();
-            one::<User>(&seen, self.ctx()).await.unwrap();
+            reconcile_object::<User>(&seen, self.ctx()).await.unwrap();
             let user = self.api.get(path).unwrap();
             if holds(&user) {
                 return user;

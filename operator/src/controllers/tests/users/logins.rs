@@ -4,7 +4,7 @@ use ::security::Principal;
 use ::security::acl::{Acl, AclFilter, Operation, ResourceType};
 use ::security::sasl::scram::Hash;
 
-use super::fixture::{Rig, is_ready, sees};
+use super::fixture::{Fixture, is_ready, sees};
 use super::*;
 use crate::pki::authority::secret_text;
 
@@ -14,11 +14,11 @@ fn has_no_finalizer(user: &Value) -> bool {
 
 #[tokio::test]
 async fn permissions_match_spec_until_deletion() {
-    let rig = Rig::start().await;
-    let (admin, alice) = (rig.admin(), Principal::user("alice"));
+    let fixture = Fixture::start().await;
+    let (admin, alice) = (fixture.admin(), Principal::user("alice"));
     let spec = json!({"authentication": {"type": "scram-sha-512"}, "reads": ["a-*"], "quotas": {"producerByteRate": 5000}});
-    put_user(&rig.api, spec);
-    let secret = rig.edit(|_| {}).await;
+    put_user(&fixture.api, spec);
+    let secret = fixture.edit(|_| {}).await;
     assert_eq!([sees(&secret, "a-1").await, sees(&secret, "b").await], [Some(true), Some(false)]);
 
     let drift = Acl::allow(&alice, Operation::Read, ResourceType::Topic, "b");
@@ -28,18 +28,18 @@ async fn permissions_match_spec_until_deletion() {
         .set_user_quotas("alice", &[("consumer_byte_rate".into(), Some(1.0))].into())
         .await
         .unwrap();
-    assert_eq!(rig.edit(|_| {}).await, secret);
+    assert_eq!(fixture.edit(|_| {}).await, secret);
     assert_eq!([sees(&secret, "a-1").await, sees(&secret, "b").await], [Some(true), Some(false)]);
     let quotas = Vec::from_iter(admin.user_quotas("alice").await.unwrap());
     assert_eq!(quotas, [("producer_byte_rate".to_owned(), 5000.0)]);
 
     let path = path::<User>("alice");
-    let mut user = rig.api.get(&path).unwrap();
-    let said = format!("{user} {:?}", rig.api.notes());
-    assert!(!said.contains(secret_text(&secret, "password").unwrap()));
+    let mut user = fixture.api.get(&path).unwrap();
+    let reported = format!("{user} {:?}", fixture.api.notes());
+    assert!(!reported.contains(secret_text(&secret, "password").unwrap()));
     user["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
-    rig.api.put(&path, user);
-    rig.until(&path, has_no_finalizer).await;
+    fixture.api.put(&path, user);
+    fixture.until(&path, has_no_finalizer).await;
     assert_eq!(sees(&secret, "a-1").await, None);
     assert!(admin.describe_acls(&AclFilter::of_principal(&alice)).await.unwrap().is_empty());
     assert!(admin.user_quotas("alice").await.unwrap().is_empty());
@@ -47,79 +47,83 @@ async fn permissions_match_spec_until_deletion() {
 
 #[tokio::test]
 async fn both_passwords_work_during_the_overlap_and_one_after_it() {
-    let rig = Rig::start().await;
-    put_user(&rig.api, json!({"authentication": {"type": "scram-sha-256"}, "writes": ["a"]}));
-    let first = rig.edit(|_| {}).await;
+    let fixture = Fixture::start().await;
+    put_user(&fixture.api, json!({"authentication": {"type": "scram-sha-256"}, "writes": ["a"]}));
+    let first = fixture.edit(|_| {}).await;
     let second =
-        rig.edit(|u| u["metadata"]["annotations"] = json!({"vltava.dev/rotate": "1"})).await;
+        fixture.edit(|u| u["metadata"]["annotations"] = json!({"vltava.dev/rotate": "1"})).await;
     assert_ne!(secret_text(&first, "password"), secret_text(&second, "password"));
-    assert_eq!(rig.edit(|_| {}).await, second, "each value rotates once");
+    assert_eq!(fixture.edit(|_| {}).await, second, "each value rotates once");
     assert_eq!([sees(&first, "a").await, sees(&second, "a").await], [Some(true); 2]);
 
     let mut old = second.clone();
     old.annotations_mut().insert("vltava.dev/issued-at".into(), "2020-01-01T00:00:00Z".into());
     old.annotations_mut()
         .insert("vltava.dev/previous-valid-until".into(), "2020-01-02T00:00:00Z".into());
-    rig.api.put(&format!("{SECRETS}/alice"), json!(old));
-    rig.edit(|_| {}).await;
+    fixture.api.put(&format!("{SECRETS}/alice"), json!(old));
+    fixture.edit(|_| {}).await;
     assert_eq!([sees(&first, "a").await, sees(&second, "a").await], [None, Some(true)]);
-    let third = rig.edit(|user| user["spec"]["rotation"] = json!({"maxAgeDays": 30})).await;
+    let third = fixture.edit(|user| user["spec"]["rotation"] = json!({"maxAgeDays": 30})).await;
     assert_ne!(secret_text(&second, "password"), secret_text(&third, "password"));
 
     let own = r#"a "b\ =;c"#;
     let data = json!({"password": k8s_openapi::ByteString(own.into())});
     let metadata = json!({"name": "own", "labels": {"vltava.dev/password-source": "true"}});
-    rig.api.put(&format!("{SECRETS}/own"), json!({"metadata": metadata, "data": data}));
-    let given = rig.edit(|u| u["spec"]["authentication"]["passwordSecret"] = json!("own")).await;
-    assert_eq!(secret_text(&given, "password"), Some(own));
-    let all = [sees(&second, "a").await, sees(&third, "a").await, sees(&given, "a").await];
+    fixture.api.put(&format!("{SECRETS}/own"), json!({"metadata": metadata, "data": data}));
+    let provided =
+        fixture.edit(|u| u["spec"]["authentication"]["passwordSecret"] = json!("own")).await;
+    assert_eq!(secret_text(&provided, "password"), Some(own));
+    let all = [sees(&second, "a").await, sees(&third, "a").await, sees(&provided, "a").await];
     assert_eq!(all, [None, Some(true), Some(true)]);
 }
 
 #[tokio::test]
 async fn cross_namespace_certificate_follows_ca_and_grant() {
-    let rig = Rig::start().await;
+    let fixture = Fixture::start().await;
     let grant = |namespaces: Value| {
-        let mut cluster = rig.api.get(&path::<Cluster>("main")).unwrap();
+        let mut cluster = fixture.api.get(&path::<Cluster>("main")).unwrap();
         cluster["spec"] = json!({"security": {"userNamespaces": namespaces}});
-        rig.api.put(&path::<Cluster>("main"), cluster);
+        fixture.api.put(&path::<Cluster>("main"), cluster);
     };
     grant(json!(["apps"]));
     let spec = json!({"clusterRef": {"name": "main", "namespace": "shop"}, "authentication": {"type": "tls"}, "reads": ["a"]});
     let (mut user, path) =
         (object("User", "bob", spec), path::<User>("bob").replace("/shop/", "/apps/"));
     user["metadata"]["namespace"] = json!("apps");
-    rig.api.put(&path, user);
-    assert_eq!(rig.until(&path, is_ready).await["status"]["principal"], "User:apps/bob");
-    let stored = || rig.api.get("/api/v1/namespaces/apps/secrets/bob");
+    fixture.api.put(&path, user);
+    assert_eq!(fixture.until(&path, is_ready).await["status"]["principal"], "User:apps/bob");
+    let stored = || fixture.api.get("/api/v1/namespaces/apps/secrets/bob");
     let secret: Secret = serde_json::from_value(stored().unwrap()).unwrap();
     assert_eq!([sees(&secret, "a").await, sees(&secret, "b").await], [Some(true), Some(false)]);
 
-    let authority = put_authority(&rig.api);
-    rig.until(&path, is_ready).await;
+    let authority = put_authority(&fixture.api);
+    fixture.until(&path, is_ready).await;
     let renewed: Secret = serde_json::from_value(stored().unwrap()).unwrap();
     assert_eq!(secret_text(&renewed, "ca.crt"), Some(authority.trusted_pem()));
     assert!(authority.signer().has_signed(secret_text(&renewed, "tls.crt").unwrap()));
 
     grant(json!([]));
-    rig.until(&path, has_no_finalizer).await;
+    fixture.until(&path, has_no_finalizer).await;
     assert_eq!((sees(&secret, "a").await, stored()), (Some(false), None));
 }
 
 #[tokio::test]
 async fn revokes_acl_even_if_secret_is_foreign() {
-    let rig = Rig::start().await;
-    put_user(&rig.api, json!({"authentication": {"type": "scram-sha-512"}, "reads": ["a", "b"]}));
-    let secret = rig.edit(|_| {}).await;
-    rig.api.put(&format!("{SECRETS}/alice"), json!({"metadata": {"name": "alice"}}));
+    let fixture = Fixture::start().await;
+    put_user(
+        &fixture.api,
+        json!({"authentication": {"type": "scram-sha-512"}, "reads": ["a", "b"]}),
+    );
+    let secret = fixture.edit(|_| {}).await;
+    fixture.api.put(&format!("{SECRETS}/alice"), json!({"metadata": {"name": "alice"}}));
     let path = path::<User>("alice");
-    let mut user = rig.api.get(&path).unwrap();
+    let mut user = fixture.api.get(&path).unwrap();
     user["spec"]["reads"] = json!(["a"]);
-    rig.api.put(&path, user);
+    fixture.api.put(&path, user);
     // The broker may apply the change a little after the controller has confirmed it.
     let mut sees_b = Some(true);
     for _ in 0..50 {
-        rig.until(&path, |user| condition(user, "Ready").1 == "Conflict").await;
+        fixture.until(&path, |user| condition(user, "Ready").1 == "Conflict").await;
         sees_b = sees(&secret, "b").await;
         if sees_b != Some(true) {
             break;

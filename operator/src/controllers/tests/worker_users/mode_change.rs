@@ -4,8 +4,8 @@ use crds::streams_app::resource::StreamsApp;
 
 use super::*;
 
-fn is_rejected(object: &Value, why: &str) -> bool {
-    condition(object, "Stalled").1 == "InvalidSpec" && object["status"].to_string().contains(why)
+fn is_rejected(object: &Value, cause: &str) -> bool {
+    condition(object, "Stalled").1 == "InvalidSpec" && object["status"].to_string().contains(cause)
 }
 
 #[tokio::test]
@@ -47,7 +47,7 @@ async fn app_with_built_in_topology_waits_for_topic_access() {
 
 /// Starts workers on an `optional` cluster and applies a rejected edit before it becomes
 /// `required`.
-async fn requires_logins_when_held_back<K: Reconciled>(set: &str, mut spec: Value) {
+async fn requires_logins_when_held_back<K: Reconcile>(set: &str, mut spec: Value) {
     let (api, ctx) = FakeApi::start().await;
     put_cluster(&api, "optional");
     spec["clusterRef"] = json!({"name": "main"});

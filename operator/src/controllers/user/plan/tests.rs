@@ -10,14 +10,17 @@ const HASH: Hash = Hash::Sha512;
 fn creates_acls_missing_on_any_broker_before_deleting() {
     let alice = Principal::user("alice");
     let acl = |topic| Acl::allow(&alice, Operation::Read, ResourceType::Topic, topic);
-    let wanted = Account { acls: [acl("new")].into(), ..Account::default() };
-    let seen = Seen { acls: vec![[acl("new")].into(), [acl("old")].into()], ..Seen::default() };
-    let changes = plan(&wanted, &seen);
+    let desired = PrincipalState { acls: [acl("new")].into(), ..PrincipalState::default() };
+    let observed =
+        Observed { acls: vec![[acl("new")].into(), [acl("old")].into()], ..Observed::default() };
+    let changes = plan(&desired, &observed);
     let [Change::CreateAcls(created), Change::DeleteAcls(deleted)] = changes.as_slice() else {
         panic!("other changes");
     };
     assert_eq!((created, deleted), (&vec![acl("new")], &vec![acl("old")]));
-    assert!(plan(&wanted, &Seen { acls: vec![wanted.acls.clone(); 2], ..seen }).is_empty());
+    assert!(
+        plan(&desired, &Observed { acls: vec![desired.acls.clone(); 2], ..observed }).is_empty()
+    );
 }
 
 #[test]
@@ -25,25 +28,27 @@ fn rejection_withdraws_permissions_and_keeps_deny_rules_until_they_are_replaced(
     let alice = Principal::user("alice");
     let allow = |topic| Acl::allow(&alice, Operation::Read, ResourceType::Topic, topic);
     let deny = |topic| Acl { permission: Permission::Deny, ..allow(topic) };
-    let wanted = Account { acls: [allow("new"), deny("new")].into(), ..Account::default() };
-    let seen = Seen { acls: vec![[allow("old"), deny("old")].into()], ..Seen::default() };
+    let desired =
+        PrincipalState { acls: [allow("new"), deny("new")].into(), ..PrincipalState::default() };
+    let observed =
+        Observed { acls: vec![[allow("old"), deny("old")].into()], ..Observed::default() };
     let deleted = |rejected| {
         let acls = |change| if let Change::DeleteAcls(acls) = change { acls } else { Vec::new() };
-        Vec::from_iter(restrictions(&wanted, &seen, rejected).into_iter().flat_map(acls))
+        Vec::from_iter(restrictions(&desired, &observed, rejected).into_iter().flat_map(acls))
     };
-    let changes = plan(&wanted, &seen);
+    let changes = plan(&desired, &observed);
     assert_eq!(deleted(&changes[0]), [allow("old")]);
     assert_eq!(deleted(&changes[1]), [allow("old"), deny("old")]);
 }
 
 /// Runs a reconcile that is interrupted after `steps` changes. Returns whether it was a no-op.
 fn pass(password: &Password, brokers: &mut BTreeMap<Slot, String>, steps: usize) -> bool {
-    let seen = Seen {
+    let observed = Observed {
         credentials: brokers.keys().map(|slot| (*slot, HASH)).collect(),
         accepts_password: brokers.values().any(|known| known == password.newest()),
-        ..Seen::default()
+        ..Observed::default()
     };
-    let changes = passwords(Some((HASH, password)), &seen);
+    let changes = passwords(Some((HASH, password)), &observed);
     for change in changes.iter().take(steps) {
         match change {
             Change::SetPassword(slot, _, text) => brokers.insert(*slot, (*text).to_owned()),

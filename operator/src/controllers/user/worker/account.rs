@@ -10,13 +10,13 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
 
-use super::{Found, Login};
-use crate::controllers::user::Rights;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::{self, Verdict};
+use super::{Login, WorkerAuth};
+use crate::controllers::user::Permissions;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::{self, Health};
 use crate::kubernetes::inherit;
 use crate::kubernetes::ownership::Owner;
-use crate::reconciler::Reconciled as _;
+use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
 use crate::workload::config_hash_of;
 
@@ -34,7 +34,7 @@ impl Step<'_> {
     }
 
     /// Returns whether a pod has an outdated configuration and may need different permissions.
-    fn has_earlier_pods(&self) -> bool {
+    fn has_outdated_pods(&self) -> bool {
         self.pods.iter().any(|pod| config_hash_of(&pod.metadata) != template_hash(self.next))
     }
 
@@ -50,24 +50,25 @@ fn template_hash(set: &StatefulSet) -> Option<&str> {
     config_hash_of(set.spec.as_ref()?.template.metadata.as_ref()?)
 }
 
-pub(crate) fn rights_of(user: &User) -> Rights {
-    Rights::of_entries(&user.spec.acls)
+pub(crate) fn permissions_of(user: &User) -> Permissions {
+    Permissions::of_entries(&user.spec.acls)
 }
 
 /// Returns whether the permissions have propagated to all brokers.
-pub(crate) fn has_rights(user: &User, rights: &Rights) -> bool {
+pub(crate) fn has_permissions(user: &User, permissions: &Permissions) -> bool {
     let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
-    conditions::is_ready(conditions, user.metadata.generation) && rights_of(user).contains(rights)
+    conditions::is_ready(conditions, user.metadata.generation)
+        && permissions_of(user).contains(permissions)
 }
 
 /// Grants the permissions if the next template authenticates, and deletes the User once no pod
 /// does. `Err` is the reason the template must wait.
 pub(crate) async fn apply(
     ctx: &Context,
-    found: &Found,
+    found: &WorkerAuth,
     step: Step<'_>,
-    mut rights: Rights,
-) -> Result<Result<(), Verdict>, ApiFailure> {
+    mut permissions: Permissions,
+) -> Result<Result<(), Health>, KubeError> {
     let (Some(login), Some(cluster)) = (Login::of(step.next), &found.cluster) else {
         let is_used =
             step.set.and_then(Login::of).is_some() || step.pods.iter().any(Login::is_used_by);
@@ -77,14 +78,14 @@ pub(crate) async fn apply(
         }
         return Ok(Ok(()));
     };
-    if let Some(verdict) = found.user.as_ref().and_then(|user| refusal(user, step)) {
-        return Ok(Err(verdict));
+    if let Some(health) = found.user.as_ref().and_then(|user| rejection(user, step)) {
+        return Ok(Err(health));
     }
-    if let Some(user) = found.user.as_ref().filter(|_| step.has_earlier_pods()) {
-        rights.add(&rights_of(user));
+    if let Some(user) = found.user.as_ref().filter(|_| step.has_outdated_pods()) {
+        permissions.add(&permissions_of(user));
     }
     let mut spec = UserSpec::new(&cluster.name_any(), AuthenticationType::Tls);
-    spec.acls = rights.entries();
+    spec.acls = permissions.entries();
     let Some(user) = &found.user else {
         let metadata =
             ObjectMeta { name: Some(login.user), annotations: None, ..step.next.metadata.clone() };
@@ -100,30 +101,30 @@ pub(crate) async fn apply(
     if is_changed || metadata != user.metadata {
         api::replace(&ctx.client, User::MANAGER, &User { metadata, spec, ..user.clone() }).await?;
     }
-    let verdict = unready(user);
-    let is_ready = !is_changed && has_rights(user, &rights);
-    let waits = !is_ready && step.needs_ready_user();
-    Ok(if waits { Err(verdict) } else { Ok(()) })
+    let health = unready(user);
+    let is_ready = !is_changed && has_permissions(user, &permissions);
+    let waiting = !is_ready && step.needs_ready_user();
+    Ok(if waiting { Err(health) } else { Ok(()) })
 }
 
-fn refusal(user: &User, step: Step<'_>) -> Option<Verdict> {
+fn rejection(user: &User, step: Step<'_>) -> Option<Health> {
     let name = user.name_any();
     if api::is_deleted(user) {
         let text = format!("waiting for the earlier User {name} to be deleted");
-        return Some(Verdict::working(Reason::Applying, text));
+        return Some(Health::reconciling(Reason::Applying, text));
     }
-    step.owner().check(user).err().map(|conflict| conflict.verdict())
+    step.owner().check(user).err().map(|conflict| conflict.health())
 }
 
 /// Surfaces the generated User's status on its owner, where administrators look for it.
-fn unready(user: &User) -> Verdict {
+fn unready(user: &User) -> Health {
     let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
     let ready = conditions.iter().find(|c| c.type_ == "Ready" && c.status == "False");
-    let why = ready.map(|ready| format!(": {}", ready.message)).unwrap_or_default();
-    let text = format!("waiting for User {}{why}", user.name_any());
+    let cause = ready.map(|ready| format!(": {}", ready.message)).unwrap_or_default();
+    let text = format!("waiting for User {}{cause}", user.name_any());
     if conditions::is_stalled(conditions) {
-        Verdict::stalled(Reason::Conflict, text)
+        Health::stalled(Reason::Conflict, text)
     } else {
-        Verdict::working(Reason::Applying, text)
+        Health::reconciling(Reason::Applying, text)
     }
 }

@@ -27,8 +27,8 @@ impl Kind {
             "Cluster" => Self::RestProxy,
             _ => return None,
         };
-        let is_at_home = Some(cluster_namespace(user)) == user.namespace();
-        (is_at_home && kind.user_name(owner) == user.name_any()).then_some((kind, owner))
+        let is_local = Some(cluster_namespace(user)) == user.namespace();
+        (is_local && kind.user_name(owner) == user.name_any()).then_some((kind, owner))
     }
 
     /// Returns the User's name, which matches the StatefulSet's.

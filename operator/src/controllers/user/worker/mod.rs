@@ -1,7 +1,7 @@
 //! The User that workers of a secured cluster authenticate as. It shares their name and owner, and
 //! uses a certificate.
 //!
-//! [`Found`] decides whether they authenticate, [`Login`] configures their pods, and [`apply`]
+//! [`WorkerAuth`] decides whether they authenticate, [`Login`] configures their pods, and [`apply`]
 //! reconciles the User.
 
 mod account;
@@ -17,16 +17,16 @@ use serde_json::json;
 
 use self::pods::file_flag;
 use super::validate::{MTLS_LISTENER, security_of, stays_open};
-use crate::kubernetes::api::{self, ApiFailure};
+use crate::kubernetes::api::{self, KubeError};
 use crate::reconciler::context::Context;
 
-pub(crate) use self::account::{Step, apply, has_rights, rights_of};
+pub(crate) use self::account::{Step, apply, has_permissions, permissions_of};
 pub(crate) use self::kind::Kind;
-pub(super) use self::pods::is_still_needed;
-pub(crate) use self::pods::{Login, VOLUME, public_url, too_old};
+pub(super) use self::pods::is_in_use;
+pub(crate) use self::pods::{Login, VOLUME, public_url, unsupported_image};
 
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct WorkerAuth {
     /// Name of the User and of its Secret.
     name: String,
     cluster: Option<Cluster>,
@@ -34,14 +34,14 @@ pub(crate) struct Found {
     pub(crate) user: Option<User>,
 }
 
-impl Found {
+impl WorkerAuth {
     pub(crate) async fn read(
         ctx: &Context,
         kind: Kind,
         namespace: &str,
         owner: &str,
         cluster: &str,
-    ) -> Result<Self, ApiFailure> {
+    ) -> Result<Self, KubeError> {
         let name = kind.user_name(owner);
         let (cluster, user) = tokio::try_join!(
             api::get(&ctx.client, namespace, cluster),
@@ -71,7 +71,7 @@ impl Found {
     }
 
     /// Returns a client with the operator's certificate if any worker may require it.
-    pub(crate) async fn https(&self, ctx: &Context) -> Result<Option<reqwest::Client>, ApiFailure> {
+    pub(crate) async fn https(&self, ctx: &Context) -> Result<Option<reqwest::Client>, KubeError> {
         match (&self.cluster, self.user.as_ref().and_then(Kind::of_user)) {
             (Some(cluster), Some(_)) => ctx.https(cluster).await,
             _ => Ok(None),
@@ -80,11 +80,11 @@ impl Found {
 
     /// Restarts workers that accept unauthenticated REST requests once the cluster requires
     /// authentication. The rest of the template is unchanged.
-    pub(crate) async fn require_logins(
+    pub(crate) async fn require_authentication(
         &self,
         ctx: &Context,
         set: Option<&StatefulSet>,
-    ) -> Result<(), ApiFailure> {
+    ) -> Result<(), KubeError> {
         let is_required = self.login(set).is_some_and(|login| !login.is_optional);
         let is_behind = |set: &&StatefulSet| Login::of(set).is_some_and(|login| login.is_optional);
         let Some(set) = set.filter(is_behind).filter(|_| is_required) else { return Ok(()) };
@@ -99,6 +99,6 @@ impl Found {
             "metadata": {"resourceVersion": set.resource_version()},
             "spec": {"template": {"spec": {"containers": containers}}},
         });
-        api::merge(&ctx.client, set, "require logins of", patch).await
+        api::merge_patch(&ctx.client, set, "require logins of", patch).await
     }
 }

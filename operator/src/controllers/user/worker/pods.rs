@@ -8,8 +8,8 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::Kind;
-use crate::kubernetes::api::{self, ApiFailure};
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::conditions::Health;
 use crate::reconciler::context::Context;
 use crate::workload::PodPlan;
 use crate::workload::credentials::{
@@ -24,7 +24,7 @@ const BOOTSTRAP_FLAG: &str = "--bootstrap";
 /// Exit code for an unknown flag.
 const USAGE_EXIT_CODE: i32 = 2;
 /// How long a deleted User keeps its permissions for terminating pods, whose grace period is 30 s.
-const LONGEST_STOP: SignedDuration = SignedDuration::from_secs(45);
+const MAX_TERMINATION: SignedDuration = SignedDuration::from_secs(45);
 
 /// Identity and address with which workers authenticate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ impl Login {
     pub(crate) fn add_to(&self, pod: &mut PodPlan<'_>) {
         mount_credentials(pod, (VOLUME, &self.user), file(self.is_optional), &self.bootstrap);
         pod.extra_labels.insert(USER_LABEL.to_owned(), self.user.clone());
-        pod.last_words = true;
+        pod.logs_on_error = true;
     }
 }
 
@@ -77,27 +77,28 @@ fn flag<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {
 }
 
 /// Reports a worker that exited because its image does not support authentication.
-pub(crate) fn too_old(pods: &[Pod]) -> Option<Verdict> {
+pub(crate) fn unsupported_image(pods: &[Pod]) -> Option<Health> {
     let statuses = pods.iter().filter_map(|pod| pod.status.as_ref()?.container_statuses.as_ref());
     let worker = statuses.flatten().filter(|status| !status.ready).find(|status| {
         let states = [&status.state, &status.last_state];
         states.into_iter().filter_map(|state| state.as_ref()?.terminated.as_ref()).any(|end| {
-            let said = end.message.as_deref().unwrap_or_default();
+            let message = end.message.as_deref().unwrap_or_default();
             end.exit_code == USAGE_EXIT_CODE
-                && said.contains(&format!("unexpected argument '{CONFIG_FLAG}"))
+                && message.contains(&format!("unexpected argument '{CONFIG_FLAG}"))
         })
     })?;
     let text = format!(
         "workers of image {} cannot log in to a protected cluster: set spec.image to a newer image",
         worker.image
     );
-    Some(Verdict::stalled(Reason::Unsupported, text))
+    Some(Health::stalled(Reason::Unsupported, text))
 }
 
 /// Whether pods still log in as a User that is being deleted with their object.
-pub(crate) async fn is_still_needed(user: &User, ctx: &Context) -> Result<bool, ApiFailure> {
+pub(crate) async fn is_in_use(user: &User, ctx: &Context) -> Result<bool, KubeError> {
     let deleted = user.metadata.deletion_timestamp.as_ref();
-    let is_recent = deleted.is_some_and(|at| Timestamp::now().duration_since(at.0) < LONGEST_STOP);
+    let is_recent =
+        deleted.is_some_and(|at| Timestamp::now().duration_since(at.0) < MAX_TERMINATION);
     if !is_recent || Kind::of_user(user).is_none() {
         return Ok(false);
     }

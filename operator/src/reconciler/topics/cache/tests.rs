@@ -16,7 +16,7 @@ fn object(name: &str, kafka_name: &str) -> Guarded<Topic> {
 }
 
 fn names(cache: &TopicCache, topic: &str) -> Vec<String> {
-    cache.standing_for("shop", "demo", topic).iter().map(|object| object.name_any()).collect()
+    cache.objects_for_topic("shop", "demo", topic).iter().map(|object| object.name_any()).collect()
 }
 
 #[test]
@@ -28,8 +28,8 @@ fn index_tracks_creates_updates_and_deletes() {
     assert_eq!(names(&cache, "lines"), ["lines", "copy"]);
     assert_eq!(names(&cache, "Words"), ["words"]);
     assert!(names(&cache, "words").is_empty());
-    assert!(cache.standing_for("shop", "other", "lines").is_empty());
-    assert!(cache.standing_for("other", "demo", "lines").is_empty());
+    assert!(cache.objects_for_topic("shop", "other", "lines").is_empty());
+    assert!(cache.objects_for_topic("other", "demo", "lines").is_empty());
     writer.apply(&Event::Apply(object("copy", "lines")));
     assert_eq!(names(&cache, "lines"), ["lines", "copy"]);
     writer.apply(&Event::Apply(object("copy", "Words")));

@@ -30,12 +30,12 @@ fn read<K: serde::de::DeserializeOwned>(value: &Value) -> K {
 }
 
 /// State observed at the start of a reconcile.
-struct Seen {
+struct Observed {
     set: Option<StatefulSet>,
     claims: Vec<PersistentVolumeClaim>,
 }
 
-impl Seen {
+impl Observed {
     fn new(set: Option<Value>, claims: &[Value]) -> Self {
         Self { set: set.as_ref().map(read), claims: claims.iter().map(read).collect() }
     }
@@ -67,10 +67,10 @@ impl Seen {
         new.metadata.uid = None;
         let existing = Existing { set: self.set.as_ref(), claims: &self.claims };
         api.writes();
-        let (_, refused) = apply(ctx, "test", existing, &claims, &new).await.unwrap();
+        let (_, rejected) = apply(ctx, "test", existing, &claims, &new).await.unwrap();
         let writes = api.writes().into_iter();
         let deleted = writes.filter_map(|w| Some(w.strip_prefix("DELETE ")?.to_owned()));
-        (deleted.collect(), refused.is_some())
+        (deleted.collect(), rejected.is_some())
     }
 }
 
@@ -80,12 +80,12 @@ async fn keeps_concurrently_bound_claim() {
     let pending = claim(0, "fats", "1Gi", "Pending");
     let mut bound = claim(0, "fats", "1Gi", "Bound");
     bound["metadata"]["resourceVersion"] = json!("2");
-    let seen = Seen::new(Some(set("fats", "1Gi")), std::slice::from_ref(&pending));
+    let seen = Observed::new(Some(set("fats", "1Gi")), std::slice::from_ref(&pending));
     seen.put(&api);
     api.put(&path(0), bound.clone());
     assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![SET.to_owned()], false));
     assert_eq!(api.get(&path(0)).unwrap()["metadata"]["uid"], "u-0", "it goes with no StatefulSet");
-    let seen = Seen::new(None, &[pending]);
+    let seen = Observed::new(None, &[pending]);
     assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![], true));
     assert_eq!(api.get(&path(0)).unwrap()["metadata"]["uid"], "u-0");
 }
@@ -95,18 +95,18 @@ async fn keeps_concurrently_bound_claim() {
 async fn every_step_is_idempotent() {
     let (api, ctx) = FakeApi::start().await;
     let pending = claim(0, "fats", "1Gi", "Pending");
-    let seen = Seen::new(Some(set("fats", "1Gi")), std::slice::from_ref(&pending));
+    let seen = Observed::new(Some(set("fats", "1Gi")), std::slice::from_ref(&pending));
     seen.put(&api);
     for _ in 0..2 {
         assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![SET.to_owned()], false));
         assert!(api.get(SET).is_none() && api.get(&path(0)).is_some());
     }
-    let mut going = set("fats", "1Gi");
-    going["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
-    let seen = Seen::new(Some(going), std::slice::from_ref(&pending));
+    let mut terminating = set("fats", "1Gi");
+    terminating["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+    let seen = Observed::new(Some(terminating), std::slice::from_ref(&pending));
     assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![], false));
     assert_eq!(api.get(SET), None, "the next one is not made of the old one");
-    let seen = Seen::new(None, &[pending]);
+    let seen = Observed::new(None, &[pending]);
     assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![path(0)], false));
     let made = api.get(SET).unwrap();
     assert_eq!(made["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"], "fast");
@@ -119,12 +119,12 @@ async fn recreates_one_claim_while_others_are_bound() {
     let claims = [claim(0, "fast", "1Gi", "Bound"), claim(1, "fats", "1Gi", "Pending")];
     let (api, ctx) = FakeApi::start().await;
     // The API server normalizes quantities.
-    let seen = Seen::new(Some(set("fast", "1024Mi")), &claims);
+    let seen = Observed::new(Some(set("fast", "1024Mi")), &claims);
     seen.put(&api);
     assert_eq!(seen.apply(&api, &ctx, "fast", "1Gi").await, (vec![path(1)], false));
     // This StatefulSet has a different claim size, and its pods are kept.
     let (api, ctx) = FakeApi::start().await;
-    let seen = Seen::new(Some(set("fast", "1Gi")), &claims);
+    let seen = Observed::new(Some(set("fast", "1Gi")), &claims);
     seen.put(&api);
     assert_eq!(seen.apply(&api, &ctx, "fast", "2Gi").await, (vec![], true));
 }

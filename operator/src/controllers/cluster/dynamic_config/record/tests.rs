@@ -34,7 +34,7 @@ impl Running {
                     None => self.defaults.remove(&key),
                 };
             }
-            self.record = plan.then;
+            self.record = plan.next_record;
         }
         let before = std::mem::replace(&mut self.hashed, self.record.hashed(&config));
         before != self.hashed
@@ -79,8 +79,8 @@ fn preserves_externally_set_defaults() {
     let theirs = map(&[(TIME, "7"), (SIZE, "9")]);
     cluster.defaults = theirs.clone();
     cluster.edit(&[(TIME, "1")]);
-    let remark = cluster.record.plan(&theirs, true).verdict().unwrap();
-    assert!(remark.message().ends_with("overrides spec.config: log.roll.ms"));
+    let warning = cluster.record.plan(&theirs, true).health().unwrap();
+    assert!(warning.message().ends_with("overrides spec.config: log.roll.ms"));
     cluster.edit(&[]);
     assert_eq!(cluster.defaults, theirs);
 }

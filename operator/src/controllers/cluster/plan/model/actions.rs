@@ -9,8 +9,10 @@
 use std::collections::BTreeMap;
 
 use super::super::{Action, Request};
-use super::{Claim, Pod, World};
-use crate::clients::safety::{Copies, Done, MovesAnswer, Obstacle, Order, SafetyFailure};
+use super::{Claim, Model, Pod};
+use crate::clients::safety::{
+    Command, CommandResult, MovesResponse, Obstacle, ReplicaCounts, SafetyError,
+};
 
 /// Number of reconciles that a pod takes to start.
 pub(super) const START: u8 = 2;
@@ -19,49 +21,56 @@ pub(super) fn sum(ids: &[i32], of: &BTreeMap<i32, u64>) -> u64 {
     ids.iter().filter_map(|id| of.get(id)).sum()
 }
 
-impl World {
+impl Model {
     fn start(&mut self, id: i32) {
-        assert!(!self.ending.contains_key(&id), "{id} is made while its predecessor ends");
+        assert!(!self.terminating.contains_key(&id), "{id} is made while its predecessor ends");
         let crashing = self.bad.contains(&self.version);
         let claim = self.volumes.entry(id).or_default();
-        let holds = !claim.lost && !claim.deleted;
+        let holds_volume = !claim.lost && !claim.deleted;
         self.load.entry(id).or_default();
-        let joins = self.names_others_to(id);
-        let nodes = self.wanted().into_iter().chain(self.ids());
+        let joins = self.has_other_voters_for(id);
+        let nodes = self.desired().into_iter().chain(self.ids());
         let addresses = nodes.filter(|id| self.is_controller(*id)).collect();
         self.pods.insert(
             id,
             Pod {
                 version: self.version,
                 addresses,
-                in_turn: true,
+                is_rolling: true,
                 outdated: false,
                 starting: START,
                 crashing,
                 recovering: false,
                 evicted: false,
-                holds,
+                holds_volume,
                 joins,
-                given_up: false,
+                accepts_data_loss: false,
             },
         );
     }
 
     /// Executes an action, or only its first half.
-    pub(super) fn perform(&mut self, action: &Action, half: bool) -> Result<Done, SafetyFailure> {
+    pub(super) fn execute(
+        &mut self,
+        action: &Action,
+        half: bool,
+    ) -> Result<CommandResult, SafetyError> {
         match action {
-            Action::Intend(_) => {}
+            Action::RecordIntent(_) => {}
             Action::Create(ids) => {
                 let ids = if half { &ids[..1] } else { ids };
                 ids.iter().for_each(|id| self.start(*id));
             }
-            Action::Replace(ids) => {
+            Action::Restart(ids) => {
                 let others = self.down().into_iter().filter(|other| !ids.contains(other)).count();
-                let works = ids.iter().any(|id| !self.down().contains(id));
-                assert!(!works || others == 0, "{ids:?} are restarted while another is down");
+                let is_running = ids.iter().any(|id| !self.down().contains(id));
+                assert!(!is_running || others == 0, "{ids:?} are restarted while another is down");
                 let zone = |id: &i32| self.zones.get(id);
                 let one_zone = ids.iter().all(|id| zone(id).is_some() && zone(id) == zone(&ids[0]));
-                assert!(ids.len() <= self.together && (ids.len() == 1 || one_zone), "{ids:?}");
+                assert!(
+                    ids.len() <= self.max_unavailable && (ids.len() == 1 || one_zone),
+                    "{ids:?}"
+                );
                 assert!(ids.len() == 1 || self.majority_without(ids), "{ids:?} take the quorum");
                 assert!(
                     ids.len() == 1 || !ids.contains(&self.leader),
@@ -72,74 +81,78 @@ impl World {
                 self.log.push(format!("restart {}", names.join("+")));
                 ids.iter().for_each(|id| self.start(*id));
             }
-            Action::Order(order) => return self.order(order),
-            Action::Retire(id) => {
+            Action::Command(command) => return self.execute_command(command),
+            Action::Decommission(id) => {
                 assert!(!self.voters.contains(id), "{id} still votes");
-                self.order(&Order::Unregister(*id))?;
+                self.execute_command(&Command::Unregister(*id))?;
                 if half {
-                    return Ok(Done::Done);
+                    return Ok(CommandResult::Done);
                 }
                 self.pods.remove(id).expect("it is there");
                 self.behind.remove(id);
-                self.ending.insert(*id, START);
+                self.terminating.insert(*id, START);
                 self.log.push(format!("remove {id}"));
             }
-            Action::Empty { id, claim_uid, anew } => {
-                self.founded &= !anew;
-                if *anew && self.volumes[id].gone {
-                    self.start_over(*id);
+            Action::DeleteVolume { id, claim_uid, rebootstrap } => {
+                self.bootstrapped &= !rebootstrap;
+                if *rebootstrap && self.volumes[id].gone {
+                    self.rebootstrap(*id);
                 } else {
                     self.empty(*id, claim_uid, half);
                 }
             }
-            Action::Forget { id, delete_volume } => {
-                assert!(!self.pods.contains_key(id) && !self.ending.contains_key(id));
-                self.order(&Order::Unregister(*id))?;
+            Action::CleanUp { id, delete_volume } => {
+                assert!(!self.pods.contains_key(id) && !self.terminating.contains_key(id));
+                self.execute_command(&Command::Unregister(*id))?;
                 if *delete_volume && !half {
                     self.volumes.remove(id);
                 }
             }
         }
-        Ok(Done::Done)
+        Ok(CommandResult::Done)
     }
 
-    pub(super) fn order(&mut self, order: &Order) -> Result<Done, SafetyFailure> {
-        if self.silent {
-            return Err(SafetyFailure::Unknown("no answer".into()));
+    pub(super) fn execute_command(
+        &mut self,
+        command: &Command,
+    ) -> Result<CommandResult, SafetyError> {
+        if self.unresponsive {
+            return Err(SafetyError::Unknown("no answer".into()));
         }
-        match order {
-            Order::Evacuate(ids) => {
+        match command {
+            Command::Evacuate(ids) => {
                 let others: Vec<i32> =
                     self.registered_brokers().into_iter().filter(|id| !ids.contains(id)).collect();
-                return Ok(Done::Moves(self.shift(ids, &others)));
+                return Ok(CommandResult::Moves(self.shift(ids, &others)));
             }
-            Order::Spread => {
+            Command::Spread => {
                 let all = self.registered_brokers();
-                return Ok(Done::Moves(self.shift(&all, &all)));
+                return Ok(CommandResult::Moves(self.shift(&all, &all)));
             }
             // These are issued for evictions and before moves, not by the plan.
-            Order::Drain(_) | Order::Limit(_) => {}
-            Order::RaiseFeatures if self.rejects_features => {
-                return Err(SafetyFailure::Refused("a broker does not support it".into()));
+            Command::Drain(_) | Command::SetThrottle(_) => {}
+            Command::RaiseFeatures if self.rejects_features => {
+                return Err(SafetyError::Rejected("a broker does not support it".into()));
             }
-            Order::RaiseFeatures => {
+            Command::RaiseFeatures => {
                 let version = self.pods[&self.leader].version;
                 assert!(!self.keep_features, "features are to stay as they are");
                 assert!(self.pods.values().all(|pod| pod.version == version), "not all can");
                 self.features = version;
             }
-            Order::Resize { topic, replicas } => {
-                let there = self.registered_brokers().len();
+            Command::Resize { topic, replicas } => {
+                let existing = self.registered_brokers().len();
                 let copies = usize::try_from(*replicas).unwrap();
                 if self.blocked.as_ref() == Some(topic) {
-                    return Err(SafetyFailure::Refused(format!("{topic} needs two copies")));
+                    return Err(SafetyError::Rejected(format!("{topic} needs two copies")));
                 }
-                if copies > there {
-                    return Err(SafetyFailure::Refused(format!("there are {there} brokers")));
+                if copies > existing {
+                    return Err(SafetyError::Rejected(format!("there are {existing} brokers")));
                 }
                 self.log.push(format!("{topic}: {copies}"));
-                self.own_topics.insert(topic.clone(), Copies { fewest: copies, most: copies });
-                return Ok(Done::Moves(MovesAnswer {
+                self.internal_topics
+                    .insert(topic.clone(), ReplicaCounts { min: copies, most: copies });
+                return Ok(CommandResult::Moves(MovesResponse {
                     planned: 1,
                     moving: 1,
                     left: 1,
@@ -147,11 +160,11 @@ impl World {
                     blocked: Vec::new(),
                 }));
             }
-            Order::StopMoves(ids) => self.log.push(format!("stop {ids:?}")),
-            Order::AddVoter { .. } if self.no_votes => {
-                return Err(SafetyFailure::Refused("it has not caught up".into()));
+            Command::CancelMoves(ids) => self.log.push(format!("stop {ids:?}")),
+            Command::AddVoter { .. } if self.no_votes => {
+                return Err(SafetyError::Rejected("it has not caught up".into()));
             }
-            Order::AddVoter { id, directory_id } => {
+            Command::AddVoter { id, directory_id } => {
                 let generation = self.volumes[id].generation;
                 assert_eq!(*directory_id, format!("disk-{id}-{generation}"), "it is no more");
                 assert!(self.pods.contains_key(id), "a broker that is not there votes");
@@ -159,7 +172,7 @@ impl World {
                 assert!(!self.is_controller(*id) || self.is_reachable(*id), "{id} has no address");
                 self.voters.insert(*id);
             }
-            Order::RemoveVoter { id, .. } => {
+            Command::RemoveVoter { id, .. } => {
                 let had_majority = self.majority_without(&self.down());
                 self.voters.remove(id);
                 self.lost.remove(id);
@@ -171,14 +184,14 @@ impl World {
                     self.leader = *fit.expect("no voter can lead");
                 }
             }
-            Order::Unregister(id) => {
+            Command::Unregister(id) => {
                 if self.load.get(id).is_some_and(|load| *load > 0) {
-                    return Err(SafetyFailure::Refused("replicas are left".into()));
+                    return Err(SafetyError::Rejected("replicas are left".into()));
                 }
                 self.registered.remove(id);
             }
         }
-        Ok(Done::Done)
+        Ok(CommandResult::Done)
     }
 
     /// Replicas of a broker that others can copy.
@@ -188,9 +201,9 @@ impl World {
     }
 
     /// Moves at most two replicas from one set of brokers to the emptiest other.
-    pub(super) fn shift(&mut self, from: &[i32], to: &[i32]) -> MovesAnswer {
+    pub(super) fn shift(&mut self, from: &[i32], to: &[i32]) -> MovesResponse {
         let (from, out_of_reach): (Vec<i32>, Vec<i32>) =
-            from.iter().partition(|id| !self.is_out_of_reach(**id));
+            from.iter().partition(|id| !self.is_unreachable(**id));
         let from = from.as_slice();
         // These moves never finish.
         let mut moving = sum(&out_of_reach, &self.load);
@@ -219,7 +232,7 @@ impl World {
             topic: Some(topic.clone()),
             message: "it needs more brokers".into(),
         });
-        MovesAnswer {
+        MovesResponse {
             planned: moving,
             moving,
             left,
@@ -229,29 +242,29 @@ impl World {
     }
 
     /// Bootstraps again after the only volume is lost and a user has accepted the loss.
-    pub(super) fn start_over(&mut self, id: i32) {
+    pub(super) fn rebootstrap(&mut self, id: i32) {
         let pod = self.pods.get_mut(&id).expect("it has a pod");
-        assert!(std::mem::take(&mut pod.given_up), "that was not requested");
+        assert!(std::mem::take(&mut pod.accepts_data_loss), "that was not requested");
         self.load.insert(id, 0);
     }
 
     /// Deletes a volume and its data.
     pub(super) fn empty(&mut self, id: i32, claim_uid: &str, half: bool) {
         let others = self.down().into_iter().filter(|other| *other != id).count();
-        let works = !self.down().contains(&id);
-        let alone = self.has_alone(id);
+        let is_running = !self.down().contains(&id);
+        let alone = self.has_unreplicated_data(id);
         let only = self.pods.len() == 1;
         let claim = self.volumes.get_mut(&id).expect("it has a volume");
         assert_eq!(claim_uid, format!("{id}-{}", claim.generation), "it is another volume");
-        assert!(!works || others == 0, "{id} is emptied while another is down");
-        assert!(!alone || claim.request == Some(Request::Anyway), "{id} is the only one");
+        assert!(!is_running || others == 0, "{id} is emptied while another is down");
+        assert!(!alone || claim.request == Some(Request::Force), "{id} is the only one");
         assert!(only || !self.voters.contains(&id), "{id} is emptied while it votes");
         assert!(only || self.pods[&id].joins, "{id} would found another cluster");
         claim.deleted = true;
         self.log.push(format!("empty {id}"));
         if !half {
             let pod = self.pods.get_mut(&id).expect("it has a pod");
-            (pod.holds, pod.crashing, pod.starting) = (false, false, START);
+            (pod.holds_volume, pod.crashing, pod.starting) = (false, false, START);
         }
     }
 
@@ -259,10 +272,10 @@ impl World {
     pub(super) fn collect_claims(&mut self) {
         for (id, pod) in &self.pods {
             let Some(claim) = self.volumes.get_mut(id) else { continue };
-            claim.gone |= claim.deleted && !pod.holds;
+            claim.gone |= claim.deleted && !pod.holds_volume;
         }
-        let is_there = |id: &i32| self.pods.contains_key(id) || self.ending.contains_key(id);
-        for (_, claim) in self.volumes.iter_mut().filter(|(id, _)| !is_there(id)) {
+        let exists = |id: &i32| self.pods.contains_key(id) || self.terminating.contains_key(id);
+        for (_, claim) in self.volumes.iter_mut().filter(|(id, _)| !exists(id)) {
             // A removed broker's claim is not missed. A new broker with its ID gets an empty one.
             if claim.deleted {
                 *claim = Claim { generation: claim.generation + 1, ..Claim::default() };
@@ -270,7 +283,7 @@ impl World {
         }
     }
 
-    pub(super) fn make_claims(&mut self) {
+    pub(super) fn create_claims(&mut self) {
         if self.no_claims {
             return;
         }
@@ -280,7 +293,7 @@ impl World {
             if claim.gone {
                 let generation = claim.generation + 1;
                 *claim = Claim { generation, ..Claim::default() };
-                (pod.holds, pod.starting) = (true, START);
+                (pod.holds_volume, pod.starting) = (true, START);
                 self.registered.remove(id);
                 if self.sole.remove(id) {
                     self.unelectable.insert(*id, 1);

@@ -11,14 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use crds::Scaling;
 
 use super::assign_ids;
-use crate::clients::safety::Copies;
+use crate::clients::safety::ReplicaCounts;
 use crate::cluster_info::identity::voter_count;
-use crate::kubernetes::conditions::Verdict;
+use crate::kubernetes::conditions::Health;
 
 pub(super) use objects::{Claim, Kill, Pod};
 
 #[derive(Clone, Debug)]
-pub(super) struct World {
+pub(super) struct Model {
     pub(super) replicas: i32,
     /// Names and sizes of additional pools. Names that start with `controllers` have that role.
     pub(super) pools: Vec<(&'static str, i32)>,
@@ -30,22 +30,22 @@ pub(super) struct World {
     pub(super) bad: BTreeSet<u32>,
     pub(super) pods: BTreeMap<i32, Pod>,
     /// Terminating pods and their remaining reconciles.
-    pub(super) ending: BTreeMap<i32, u8>,
+    pub(super) terminating: BTreeMap<i32, u8>,
     /// Replicas by broker.
     pub(super) load: BTreeMap<i32, u64>,
     pub(super) registered: BTreeSet<i32>,
     /// Brokers that are ready but still fenced.
     pub(super) fenced: BTreeSet<i32>,
     pub(super) voters: BTreeSet<i32>,
-    pub(super) first_voters: usize,
+    pub(super) initial_voters: usize,
     /// Whether the bootstrap has been recorded.
-    pub(super) founded: bool,
+    pub(super) bootstrapped: bool,
     /// Voters whose registered directory was lost.
     pub(super) lost: BTreeSet<i32>,
     pub(super) leader: i32,
     pub(super) volumes: BTreeMap<i32, Claim>,
     /// Replication of the existing internal topics.
-    pub(super) own_topics: BTreeMap<String, Copies>,
+    pub(super) internal_topics: BTreeMap<String, ReplicaCounts>,
     /// The broker version whose feature levels are finalized.
     pub(super) features: u32,
     /// Whether feature levels are pinned.
@@ -63,13 +63,13 @@ pub(super) struct World {
     /// Whether those are reported as lagging, as in older releases.
     pub(super) counts_all_as_behind: bool,
     /// Whether a new topic's only replica lands on a removed but still running broker.
-    pub(super) makes_topic: bool,
+    pub(super) creates_topic: bool,
     /// Number of topics created that way.
-    pub(super) made_topics: u64,
+    pub(super) created_topics: u64,
     /// Whether all StatefulSets are restarted externally in the next reconcile.
     pub(super) restarts_sets: bool,
     /// Maximum number of brokers in one zone that restart together.
-    pub(super) together: usize,
+    pub(super) max_unavailable: usize,
     pub(super) zones: BTreeMap<i32, &'static str>,
     /// Pairs of brokers that must not stop together.
     pub(super) pairs: Vec<[i32; 2]>,
@@ -83,9 +83,9 @@ pub(super) struct World {
     /// Healthy brokers whose pods are not ready.
     pub(super) unready: BTreeSet<i32>,
     /// Healthy brokers whose nodes have stopped reporting.
-    pub(super) unheard: BTreeSet<i32>,
+    pub(super) node_unreachable: BTreeSet<i32>,
     /// Whether the brokers are unresponsive.
-    pub(super) silent: bool,
+    pub(super) unresponsive: bool,
     /// Whether the brokers report no active controller.
     pub(super) leaderless: bool,
     /// A topic that cannot move.
@@ -95,16 +95,16 @@ pub(super) struct World {
     pub(super) known: BTreeSet<i32>,
     /// Brokers restarted or removed, in order.
     pub(super) log: Vec<String>,
-    pub(super) verdict: Option<Verdict>,
+    pub(super) health: Option<Health>,
     /// The note that the last settled reconcile added to `Ready`.
-    pub(super) shortcomings: Option<String>,
+    pub(super) warnings: Option<String>,
 }
 
-impl World {
+impl Model {
     /// Creates a running cluster with three replicas per broker.
     pub(super) fn of(brokers: i32) -> Self {
         let ids: Vec<i32> = (0..brokers).collect();
-        let mut world = Self {
+        let mut model = Self {
             replicas: brokers,
             pools: Vec::new(),
             owners: BTreeMap::new(),
@@ -112,17 +112,17 @@ impl World {
             version: 1,
             bad: BTreeSet::new(),
             pods: BTreeMap::new(),
-            ending: BTreeMap::new(),
+            terminating: BTreeMap::new(),
             load: ids.iter().map(|id| (*id, 3)).collect(),
             registered: BTreeSet::new(),
             fenced: BTreeSet::new(),
             voters: ids.iter().copied().take(voter_count(ids.len())).collect(),
-            first_voters: voter_count(ids.len()),
-            founded: false,
+            initial_voters: voter_count(ids.len()),
+            bootstrapped: false,
             lost: BTreeSet::new(),
             leader: 0,
             volumes: BTreeMap::new(),
-            own_topics: BTreeMap::new(),
+            internal_topics: BTreeMap::new(),
             features: 1,
             keep_features: false,
             rejects_features: false,
@@ -132,32 +132,32 @@ impl World {
             behind: BTreeMap::new(),
             unelectable: BTreeMap::new(),
             counts_all_as_behind: false,
-            makes_topic: false,
-            made_topics: 0,
+            creates_topic: false,
+            created_topics: 0,
             restarts_sets: false,
-            together: 1,
+            max_unavailable: 1,
             zones: BTreeMap::new(),
             pairs: Vec::new(),
             old_release: false,
             no_claims: false,
             no_votes: false,
             unready: BTreeSet::new(),
-            unheard: BTreeSet::new(),
-            silent: false,
+            node_unreachable: BTreeSet::new(),
+            unresponsive: false,
             leaderless: false,
             blocked: None,
             scaling: Scaling::default(),
             known: BTreeSet::new(),
             log: Vec::new(),
-            verdict: None,
-            shortcomings: None,
+            health: None,
+            warnings: None,
         };
-        world.run_passes();
-        world.log.clear();
-        world
+        model.run_passes();
+        model.log.clear();
+        model
     }
 
-    pub(super) fn wanted(&self) -> Vec<i32> {
+    pub(super) fn desired(&self) -> Vec<i32> {
         self.assign().0
     }
 
@@ -173,8 +173,8 @@ impl World {
         self.owners.get(&id).is_some_and(|pool| pool.starts_with("controllers"))
     }
 
-    fn wanted_controllers(&self) -> Vec<i32> {
-        self.wanted().into_iter().filter(|id| self.is_controller(*id)).collect()
+    fn desired_controllers(&self) -> Vec<i32> {
+        self.desired().into_iter().filter(|id| self.is_controller(*id)).collect()
     }
 
     fn is_reachable(&self, controller: i32) -> bool {

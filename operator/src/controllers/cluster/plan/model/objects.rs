@@ -20,7 +20,7 @@ pub(crate) struct Pod {
     /// The dedicated controllers whose addresses it has.
     pub(crate) addresses: Vec<i32>,
     /// Whether Kubernetes replaces the pod as soon as its template changes.
-    pub(crate) in_turn: bool,
+    pub(crate) is_rolling: bool,
     /// Whether the pod differs from its template.
     pub(crate) outdated: bool,
     /// Passes until it is ready.
@@ -30,11 +30,11 @@ pub(crate) struct Pod {
     pub(crate) recovering: bool,
     pub(crate) evicted: bool,
     /// Whether the pod is scheduled and therefore holds its volume.
-    pub(crate) holds: bool,
+    pub(crate) holds_volume: bool,
     /// Whether it joins the cluster if it begins with an empty volume.
     pub(crate) joins: bool,
     /// Whether a user has accepted the loss of its data.
-    pub(crate) given_up: bool,
+    pub(crate) accepts_data_loss: bool,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -4,35 +4,35 @@
 //!
 //! The model's fault tolerance checks.
 
-use super::super::{Seen, Situation, Volume};
+use super::super::{ClusterState, NodeState, Volume};
 use super::actions::sum;
-use super::{Claim, Pod, World};
+use super::{Claim, Model, Pod};
 use crate::clients::safety::{
-    Answer, FeatureAnswer, FeaturesAnswer, Obstacle, Question, QuorumAnswer, QuorumMember,
-    ReplicasAnswer, RestartAnswer, SafetyFailure,
+    FeatureLevel, FeaturesResponse, Obstacle, Query, QuorumMember, QuorumResponse,
+    ReplicasResponse, Response, RestartResponse, SafetyError,
 };
-use crate::cluster_info::defaults::OwnTopic;
+use crate::cluster_info::defaults::InternalTopic;
 use crate::workload::PodState;
 
-impl World {
-    pub(super) fn situation(&self) -> Situation {
-        let controllers = self.wanted_controllers();
-        let seen = |(id, pod): (&i32, &Pod)| Seen {
+impl Model {
+    pub(super) fn observed(&self) -> ClusterState {
+        let controllers = self.desired_controllers();
+        let seen = |(id, pod): (&i32, &Pod)| NodeState {
             id: *id,
             current: pod.version == self.version
                 && !pod.outdated
                 && controllers.iter().all(|id| pod.addresses.contains(id)),
             rolled_out: true,
-            keeps_pod: !pod.in_turn,
+            keeps_pod: !pod.is_rolling,
             starting: pod.recovering,
             evicted: pod.evicted,
-            runs: pod.recovering || self.unready.contains(id) || self.unheard.contains(id),
-            unheard: self.unheard.contains(id),
-            holds: pod.holds,
-            ending: false,
-            given_up: pod.given_up,
+            runs: pod.recovering || self.unready.contains(id) || self.node_unreachable.contains(id),
+            node_unreachable: self.node_unreachable.contains(id),
+            holds_volume: pod.holds_volume,
+            terminating: false,
+            accepts_data_loss: pod.accepts_data_loss,
             joins: pod.joins,
-            can_join: self.names_others_to(*id),
+            can_join: self.has_other_voters_for(*id),
             withheld: self.is_withheld(*id),
             zone: self.zones.get(id).map(|zone| (*zone).to_owned()),
             volume: self.volumes.get(id).filter(|claim| !claim.gone).map(|claim| Volume {
@@ -45,19 +45,19 @@ impl World {
             pod: Some(if pod.crashing {
                 PodState::Failing("has crashed".into())
             } else if pod.starting > 0
-                || !pod.holds
+                || !pod.holds_volume
                 || pod.recovering
                 || self.unready.contains(id)
-                || self.unheard.contains(id)
+                || self.node_unreachable.contains(id)
             {
                 PodState::Waiting("is starting".into())
             } else {
                 PodState::Ready
             }),
         };
-        Situation {
+        ClusterState {
             name: "demo".into(),
-            wanted: self.wanted(),
+            desired: self.desired(),
             controllers: self.owners.keys().copied().filter(|id| self.is_controller(*id)).collect(),
             reachable_controllers: controllers
                 .iter()
@@ -65,76 +65,78 @@ impl World {
                 .filter(|id| self.is_reachable(*id))
                 .collect(),
             brokers: self.pods.iter().map(seen).collect(),
-            lingering: self.ending.keys().copied().collect(),
+            terminating_ids: self.terminating.keys().copied().collect(),
             claims: self.volumes.iter().filter(|(_, c)| !c.gone).map(|(id, _)| *id).collect(),
             scaling: self.scaling.clone(),
-            founded: self.founded,
-            first_voters: self.first_voters,
+            bootstrapped: self.bootstrapped,
+            initial_voters: self.initial_voters,
             voters: self.voters.iter().copied().collect(),
-            own_topics: crds::topic::CLUSTER_TOPICS
-                .map(|(name, _)| OwnTopic { name, copies: 3 })
+            internal_topics: crds::topic::CLUSTER_TOPICS
+                .map(|(name, _)| InternalTopic { name, replicas: 3 })
                 .into(),
             delete_volumes: self.delete_volumes,
             replace_lost: self.replace_lost,
             keep_features: self.keep_features,
-            together: self.together,
+            max_unavailable: self.max_unavailable,
             bandwidth: None,
         }
     }
 
     /// Mirrors `identity`: whether a broker's StatefulSet lists another voter.
-    pub(super) fn names_others_to(&self, id: i32) -> bool {
+    pub(super) fn has_other_voters_for(&self, id: i32) -> bool {
         let others = self.voters.iter().filter(|voter| **voter != 0).count();
         let changes = others + usize::from(!self.voters.contains(&0));
-        id != 0 || self.first_voters > 1 || (others > 0 && changes >= 2)
+        id != 0 || self.initial_voters > 1 || (others > 0 && changes >= 2)
     }
 
     /// Mirrors `joining`: whether a missing claim must not be recreated yet.
     pub(super) fn is_withheld(&self, id: i32) -> bool {
         let gone = self.volumes.get(&id).is_some_and(|claim| claim.gone);
         let unseen = self.scaling.replacing.as_ref().is_none_or(|replacing| replacing.id != id);
-        gone && self.founded && (!self.pods[&id].joins || unseen)
+        gone && self.bootstrapped && (!self.pods[&id].joins || unseen)
     }
 
-    pub(super) fn answer(&self, question: &Question) -> Result<Answer, SafetyFailure> {
-        if self.silent {
-            return Err(SafetyFailure::Unknown("no answer".into()));
+    pub(super) fn respond(&self, query: &Query) -> Result<Response, SafetyError> {
+        if self.unresponsive {
+            return Err(SafetyError::Unknown("no answer".into()));
         }
         if self.leaderless {
-            return Err(SafetyFailure::Leaderless("the metadata quorum has no leader".into()));
+            return Err(SafetyError::Leaderless("the metadata quorum has no leader".into()));
         }
-        Ok(match question {
-            Question::Restart(ids) => {
+        Ok(match query {
+            Query::Restart(ids) => {
                 let reasons = self.obstacles(ids);
-                Answer::Restart(RestartAnswer {
+                Response::Restart(RestartResponse {
                     safe: reasons.is_empty(),
                     reasons,
                     controller: Some(self.leader),
                     ..Default::default()
                 })
             }
-            Question::Replicas(ids) => Answer::Replicas(self.replicas_on(ids)),
-            Question::Quorum => Answer::Quorum(self.quorum()),
-            Question::Proposal | Question::Bandwidth => panic!("only a Rebalance asks for it"),
-            Question::Registered => {
+            Query::Replicas(ids) => Response::Replicas(self.replicas_on(ids)),
+            Query::Quorum => Response::Quorum(self.quorum()),
+            Query::Proposal | Query::Bandwidth => panic!("only a Rebalance asks for it"),
+            Query::Registered => {
                 let brokers = self.registered_brokers().into_iter();
-                Answer::Registered(brokers.filter(|id| !self.fenced.contains(id)).collect())
+                Response::Registered(brokers.filter(|id| !self.fenced.contains(id)).collect())
             }
-            Question::Copies(topic) => Answer::Copies(self.own_topics.get(topic).copied()),
-            Question::Features if self.old_release => {
-                return Err(SafetyFailure::Unknown("404 Not Found".into()));
+            Query::ReplicaCounts(topic) => {
+                Response::ReplicaCounts(self.internal_topics.get(topic).copied())
             }
-            Question::Features => Answer::Features(self.features()),
-            Question::Recovery(id) => {
-                Answer::Recovery(self.pods.get(id).is_some_and(|pod| pod.recovering))
+            Query::Features if self.old_release => {
+                return Err(SafetyError::Unknown("404 Not Found".into()));
+            }
+            Query::Features => Response::Features(self.features()),
+            Query::Recovery(id) => {
+                Response::Recovery(self.pods.get(id).is_some_and(|pod| pod.recovering))
             }
         })
     }
 
-    fn replicas_on(&self, ids: &[i32]) -> ReplicasAnswer {
+    fn replicas_on(&self, ids: &[i32]) -> ReplicasResponse {
         let left = sum(ids, &self.load);
         let unelectable = sum(ids, &self.unelectable);
-        ReplicasAnswer {
+        ReplicasResponse {
             replicas: left,
             // These stay in progress until an election.
             moving: unelectable,
@@ -146,23 +148,23 @@ impl World {
             unelectable: (!self.old_release && !self.counts_all_as_behind).then_some(unelectable),
             unelectable_topics: vec!["orders".into()],
             sole: (!self.old_release)
-                .then(|| ids.iter().filter(|id| self.has_alone(**id)).count() as u64),
+                .then(|| ids.iter().filter(|id| self.has_unreplicated_data(**id)).count() as u64),
             sole_topics: vec!["orders".into()],
             topics: self.blocked.iter().cloned().collect(),
-            ..ReplicasAnswer::default()
+            ..ReplicasResponse::default()
         }
     }
 
-    fn features(&self) -> FeaturesAnswer {
-        let feature = FeatureAnswer {
+    fn features(&self) -> FeaturesResponse {
+        let feature = FeatureLevel {
             name: "transaction.version".into(),
             level: i16::try_from(self.features).unwrap(),
             highest: i16::try_from(self.pods[&self.leader].version).unwrap(),
         };
-        FeaturesAnswer { features: vec![feature] }
+        FeaturesResponse { features: vec![feature] }
     }
 
-    fn quorum(&self) -> QuorumAnswer {
+    fn quorum(&self) -> QuorumResponse {
         // Former directories are listed first, for a few minutes.
         let gone = |(id, claim): (&i32, &Claim)| {
             let former = |generation| QuorumMember {
@@ -186,7 +188,7 @@ impl World {
         let voter = |id| disk(if self.lost.contains(id) { "old" } else { "disk" }, id);
         let votes = |id: &&i32| self.voters.contains(id) && !self.lost.contains(id);
         let observers = self.registered.iter().filter(|id| !votes(id));
-        QuorumAnswer {
+        QuorumResponse {
             high_watermark: 1_000,
             leader: Some(self.leader),
             voters: self.voters.iter().map(voter).collect(),
@@ -196,7 +198,7 @@ impl World {
 
     pub(crate) fn down(&self) -> Vec<i32> {
         let down = |(_, pod): &(&i32, &Pod)| {
-            pod.starting > 0 || pod.crashing || pod.recovering || !pod.holds
+            pod.starting > 0 || pod.crashing || pod.recovering || !pod.holds_volume
         };
         self.pods.iter().filter(down).map(|(id, _)| *id).collect()
     }
@@ -214,7 +216,7 @@ impl World {
             && self.behind.iter().all(|(id, left)| *left == 0 || ids.contains(id));
         let has_pair = self.pairs.iter().any(|pair| pair.iter().all(|id| ids.contains(id)));
         // Replication is blocked if the only copy is on a removed broker.
-        let can_copy = !self.sole.iter().any(|id| self.is_out_of_reach(*id));
+        let can_copy = !self.sole.iter().any(|id| self.is_unreachable(*id));
         let kinds = [
             ("partition", others_work && !has_pair && can_copy),
             ("quorum", self.majority_without(ids)),
@@ -228,7 +230,7 @@ impl World {
     }
 
     /// Returns whether a broker has data that no other healthy broker has.
-    pub(super) fn has_alone(&self, id: i32) -> bool {
+    pub(super) fn has_unreplicated_data(&self, id: i32) -> bool {
         if self.is_controller(id) {
             return false;
         }
@@ -243,18 +245,18 @@ impl World {
 
     fn has_volume(&self, id: i32) -> bool {
         let (claim, pod) = (&self.volumes[&id], &self.pods[&id]);
-        !claim.lost && (!claim.deleted || pod.holds)
+        !claim.lost && (!claim.deleted || pod.holds_volume)
     }
 
     /// Returns whether the data and quorum survive the loss of a broker's disk.
     pub(crate) fn can_lose(&self, id: i32) -> bool {
         let is_gone = |other: &i32| *other == id || !self.has_volume(*other);
         let gone: Vec<i32> = self.pods.keys().copied().filter(is_gone).collect();
-        !self.has_alone(id) && self.majority_without(&gone)
+        !self.has_unreplicated_data(id) && self.majority_without(&gone)
     }
 
     /// Returns whether a broker is gone, so that its unreplicated data cannot be copied.
-    pub(super) fn is_out_of_reach(&self, id: i32) -> bool {
+    pub(super) fn is_unreachable(&self, id: i32) -> bool {
         self.sole.contains(&id) && !self.pods.contains_key(&id)
     }
 }

@@ -5,22 +5,22 @@
 use crds::Scaling;
 use k8s_openapi::jiff::Timestamp;
 
-use super::super::{Answers, Situation, Step, next, outcome, spared};
+use super::super::{ClusterState, Responses, Step, next, optional_failure, outcome};
 use super::actions::START;
-use super::{Kill, World};
+use super::{Kill, Model};
 
 /// Maximum number of reconciles for any change to converge.
 const MAX_PASSES: usize = 400;
 
-impl World {
+impl Model {
     /// A broker that has been removed works until its pod ends: it registers again, and may get new
     /// partitions.
-    fn run_on(&mut self) {
-        self.registered.extend(self.ending.keys());
-        let broker = self.ending.keys().copied().find(|id| !self.is_controller(*id));
-        if let Some(id) = broker.filter(|_| self.makes_topic) {
-            self.makes_topic = false;
-            self.made_topics += 1;
+    fn tick(&mut self) {
+        self.registered.extend(self.terminating.keys());
+        let broker = self.terminating.keys().copied().find(|id| !self.is_controller(*id));
+        if let Some(id) = broker.filter(|_| self.creates_topic) {
+            self.creates_topic = false;
+            self.created_topics += 1;
             self.sole.insert(id);
             *self.load.entry(id).or_default() += 1;
         }
@@ -29,14 +29,14 @@ impl World {
     /// Runs one reconcile and one tick of the environment. Returns whether the cluster has settled.
     pub(crate) fn pass(&mut self, kill: Option<Kill>) -> bool {
         let is_done = self.reconcile(kill);
-        self.run_on();
-        self.ending.retain(|_, passes| {
+        self.tick();
+        self.terminating.retain(|_, passes| {
             *passes -= 1;
             *passes > 0
         });
         for (id, pod) in &mut self.pods {
             pod.starting = pod.starting.saturating_sub(1);
-            if pod.starting == 0 && !pod.crashing && !pod.recovering && pod.holds {
+            if pod.starting == 0 && !pod.crashing && !pod.recovering && pod.holds_volume {
                 self.registered.insert(*id);
                 let left = self.behind.entry(*id).or_default();
                 *left = left.saturating_sub(1);
@@ -48,35 +48,36 @@ impl World {
 
     fn reconcile(&mut self, kill: Option<Kill>) -> bool {
         self.owners = self.assign().1;
-        let situation = self.situation();
+        let observed = self.observed();
         self.restart_sets();
-        self.end_turns(&situation);
-        self.make_claims();
-        let mut answers = Answers::default();
-        let gives_up = self.pods.len() == 1 && self.scaling.replacing.is_some();
-        self.founded |= !self.silent && !gives_up && self.registered.contains(&self.leader);
-        let (action, said, result) = loop {
-            match next(&situation, &answers) {
-                Step::Ask(question) => {
-                    let answer = self.answer(&question);
-                    answers.learn(question, answer);
+        self.restore_on_delete(&observed);
+        self.create_claims();
+        let mut responses = Responses::default();
+        let forces = self.pods.len() == 1 && self.scaling.replacing.is_some();
+        self.bootstrapped |=
+            !self.unresponsive && !forces && self.registered.contains(&self.leader);
+        let (action, progress, result) = loop {
+            match next(&observed, &responses) {
+                Step::Query(query) => {
+                    let response = self.respond(&query);
+                    responses.insert(query, response);
                 }
-                Step::Do(_, _) if kill == Some(Kill::Before) => return false,
-                Step::Do(action, said) => {
-                    let result = self.perform(&action, kill == Some(Kill::Within));
-                    match spared(&action, &result) {
-                        Some(failure) => answers.learn_spared(&action, failure),
-                        None => break (action, said, result),
+                Step::Execute(_, _) if kill == Some(Kill::Before) => return false,
+                Step::Execute(action, progress) => {
+                    let result = self.execute(&action, kill == Some(Kill::Within));
+                    match optional_failure(&action, &result) {
+                        Some(failure) => responses.record_failure(&action, failure),
+                        None => break (action, progress, result),
                     }
                 }
-                Step::Wait(verdict) => {
-                    self.verdict = Some(verdict);
+                Step::Wait(health) => {
+                    self.health = Some(health);
                     return false;
                 }
-                Step::Settled => {
+                Step::Converged => {
                     assert!(self.volumes.values().all(|claim| !claim.deleted), "ready too early");
-                    self.write(&situation, Scaling::default());
-                    (self.verdict, self.shortcomings) = (None, answers.shortcomings());
+                    self.write(&observed, Scaling::default());
+                    (self.health, self.warnings) = (None, responses.warnings());
                     return true;
                 }
             }
@@ -84,17 +85,18 @@ impl World {
         if kill.is_some() {
             return false;
         }
-        let (scaling, verdict) = outcome(&situation, &action, said, &result, Timestamp::UNIX_EPOCH);
-        self.check_filled(&scaling);
-        self.write(&situation, scaling);
-        self.verdict = Some(verdict);
+        let (scaling, health) =
+            outcome(&observed, &action, progress, &result, Timestamp::UNIX_EPOCH);
+        self.check_in_sync(&scaling);
+        self.write(&observed, scaling);
+        self.health = Some(health);
         false
     }
 
     /// Checks that a replacement ends only after the broker has caught up.
-    fn check_filled(&self, next: &Scaling) {
+    fn check_in_sync(&self, next: &Scaling) {
         let over = self.scaling.replacing.as_ref().filter(|_| next.replacing.is_none());
-        let Some(id) = over.map(|replacing| replacing.id).filter(|id| self.wanted().contains(id))
+        let Some(id) = over.map(|replacing| replacing.id).filter(|id| self.desired().contains(id))
         else {
             return;
         };
@@ -104,10 +106,10 @@ impl World {
         assert!(!is_new || is_filled, "the volume of {id} is not filled");
     }
 
-    fn write(&mut self, situation: &Situation, scaling: Scaling) {
+    fn write(&mut self, observed: &ClusterState, scaling: Scaling) {
         self.scaling = scaling;
-        let there = situation.brokers.iter().map(|b| b.id);
-        self.known = situation.wanted.iter().copied().chain(there).collect();
+        let existing = observed.brokers.iter().map(|b| b.id);
+        self.known = observed.desired.iter().copied().chain(existing).collect();
     }
 
     /// Reconciles until settled and returns the number of passes.
@@ -121,7 +123,7 @@ impl World {
                 return pass + 1;
             }
         }
-        panic!("it never ends: {:?} {:?}", self.verdict, self);
+        panic!("it never ends: {:?} {:?}", self.health, self);
     }
 
     /// Kubernetes replaces only the pods under `RollingUpdate`. The others wait for their turn.
@@ -132,21 +134,21 @@ impl World {
         let was_down = self.down().len();
         for pod in self.pods.values_mut() {
             pod.outdated = true;
-            if pod.in_turn {
+            if pod.is_rolling {
                 pod.starting = START;
             }
         }
-        assert!(self.down().len() <= self.together.max(was_down), "{:?} stop", self.down());
+        assert!(self.down().len() <= self.max_unavailable.max(was_down), "{:?} stop", self.down());
     }
 
     /// The operator switches ready brokers back to `OnDelete`.
-    pub(super) fn end_turns(&mut self, situation: &Situation) {
-        for seen in situation.brokers.iter().filter(|broker| broker.is_ready()) {
+    pub(super) fn restore_on_delete(&mut self, observed: &ClusterState) {
+        for seen in observed.brokers.iter().filter(|broker| broker.is_ready()) {
             let Some(pod) = self.pods.get_mut(&seen.id) else { continue };
-            pod.in_turn = false;
+            pod.is_rolling = false;
         }
         // Kubernetes records a completed rollout only under `RollingUpdate`.
-        for pod in self.pods.values_mut().filter(|pod| pod.in_turn) {
+        for pod in self.pods.values_mut().filter(|pod| pod.is_rolling) {
             pod.outdated = false;
         }
     }

@@ -2,30 +2,30 @@
 
 use crds::Reason;
 
-use super::super::model::World;
-use crate::clients::safety::Copies;
-use crate::kubernetes::conditions::Verdict;
+use super::super::model::Model;
+use crate::clients::safety::ReplicaCounts;
+use crate::kubernetes::conditions::Health;
 
 const OFFSETS: &str = "__consumer_offsets";
 const TRANSACTIONS: &str = "__transaction_state";
 
 /// Creates a cluster with these topics replicated on every broker.
-fn with(brokers: i32, topics: &[&str]) -> World {
-    let mut world = World::of(brokers);
+fn with(brokers: i32, topics: &[&str]) -> Model {
+    let mut model = Model::of(brokers);
     let copies = brokers.unsigned_abs() as usize;
-    let all = Copies { fewest: copies, most: copies };
-    world.own_topics = topics.iter().map(|topic| ((*topic).to_owned(), all)).collect();
-    world
+    let all = ReplicaCounts { min: copies, most: copies };
+    model.internal_topics = topics.iter().map(|topic| ((*topic).to_owned(), all)).collect();
+    model
 }
 
 /// Returns the message of a stalled removal.
-fn stalled(mut world: World) -> (World, String) {
+fn stalled(mut model: Model) -> (Model, String) {
     for _ in 0..20 {
-        world.pass(None);
+        model.pass(None);
     }
-    let verdict = world.verdict.clone().unwrap();
-    assert!(matches!(verdict, Verdict::Stalled(Reason::ScaleDownBlocked, _)), "{verdict:?}");
-    (world, verdict.message().to_owned())
+    let health = model.health.clone().unwrap();
+    assert!(matches!(health, Health::Stalled(Reason::ScaleDownBlocked, _)), "{health:?}");
+    (model, health.message().to_owned())
 }
 
 #[test]
@@ -38,32 +38,33 @@ fn raises_replication_before_restarts() {
             &["__consumer_offsets: 3", "__transaction_state: 3", "restart 0"],
         ),
     ] {
-        let mut world = with(1, topics);
-        (world.replicas, world.version) = (3, 2);
-        world.run_passes();
-        assert_eq!(world.log, log);
+        let mut model = with(1, topics);
+        (model.replicas, model.version) = (3, 2);
+        model.run_passes();
+        assert_eq!(model.log, log);
     }
 }
 
 #[test]
 fn replication_failure_blocks_neither_other_topic_nor_restart() {
-    let mut world = with(1, &[OFFSETS, TRANSACTIONS]);
-    world.blocked = Some(OFFSETS.to_owned());
-    (world.replicas, world.version) = (3, 2);
-    world.run_passes();
-    assert_eq!(world.log, ["__transaction_state: 3", "restart 0"]);
+    let mut model = with(1, &[OFFSETS, TRANSACTIONS]);
+    model.blocked = Some(OFFSETS.to_owned());
+    (model.replicas, model.version) = (3, 2);
+    model.run_passes();
+    assert_eq!(model.log, ["__transaction_state: 3", "restart 0"]);
 }
 
 #[test]
 fn ready_cluster_reports_under_replicated_topic() {
-    let mut world = with(1, &[OFFSETS]);
-    (world.replicas, world.blocked) = (3, Some(OFFSETS.to_owned()));
-    world.run_passes();
-    let said = "topic __consumer_offsets has fewer replicas than it should; see the operator's log";
-    assert_eq!(world.shortcomings.as_deref(), Some(said), "nothing of the brokers' text");
-    world.blocked = None;
-    world.run_passes();
-    assert_eq!((world.own_topics[OFFSETS].fewest, world.shortcomings), (3, None));
+    let mut model = with(1, &[OFFSETS]);
+    (model.replicas, model.blocked) = (3, Some(OFFSETS.to_owned()));
+    model.run_passes();
+    let progress =
+        "topic __consumer_offsets has fewer replicas than it should; see the operator's log";
+    assert_eq!(model.warnings.as_deref(), Some(progress), "nothing of the brokers' text");
+    model.blocked = None;
+    model.run_passes();
+    assert_eq!((model.internal_topics[OFFSETS].min, model.warnings), (3, None));
 }
 
 #[test]
@@ -76,21 +77,21 @@ fn caps_replication_at_remaining_brokers() {
             &["__consumer_offsets: 2", "__transaction_state: 2", "remove 2"],
         ),
     ] {
-        let mut world = with(3, topics);
-        world.replicas = 2;
-        world.run_passes();
-        assert_eq!(world.log, log);
-        assert_eq!(world.ids(), [0, 1]);
+        let mut model = with(3, topics);
+        model.replicas = 2;
+        model.run_passes();
+        assert_eq!(model.log, log);
+        assert_eq!(model.ids(), [0, 1]);
     }
 }
 
 #[test]
 fn reports_unshrinkable_topic_after_other_has_moved() {
     for (topic, other) in [(OFFSETS, TRANSACTIONS), (TRANSACTIONS, OFFSETS)] {
-        let mut world = with(3, &[topic, other]);
-        (world.replicas, world.blocked) = (1, Some(topic.to_owned()));
-        let (world, message) = stalled(world);
+        let mut model = with(3, &[topic, other]);
+        (model.replicas, model.blocked) = (1, Some(topic.to_owned()));
+        let (model, message) = stalled(model);
         assert!(message.ends_with(&format!("{topic} needs two copies")), "{message}");
-        assert_eq!(world.own_topics[other].most, 1, "{other} waits for nothing");
+        assert_eq!(model.internal_topics[other].most, 1, "{other} waits for nothing");
     }
 }

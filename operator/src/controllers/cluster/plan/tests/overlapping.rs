@@ -4,7 +4,7 @@ use crds::Scaling;
 use fastrand::Rng;
 
 use super::super::Request;
-use super::super::model::{Claim, Kill, World};
+use super::super::model::{Claim, Kill, Model};
 use super::KILLS;
 use crate::cluster_info::identity::voter_count;
 
@@ -29,15 +29,15 @@ enum Event {
     /// A voter returns with an empty disk.
     Wipe(usize),
     /// A new topic's only replica lands on the next removed broker before it stops.
-    MakeTopic,
+    CreateTopic,
     /// The operator reconciles, optionally crashing.
-    Pass(Option<Kill>),
+    StepResult(Option<Kill>),
 }
 
 #[test]
 fn converges_under_random_events() {
     for seed in 0..SEEDS {
-        let (brokers, events) = story(seed);
+        let (brokers, events) = scenario(seed);
         let result = std::panic::catch_unwind(|| run(brokers, &events));
         assert!(result.is_ok(), "seed {seed}: {brokers} brokers, {events:?}");
     }
@@ -46,11 +46,11 @@ fn converges_under_random_events() {
 #[test]
 fn converges_when_pools_change_during_random_events() {
     for seed in 0..SEEDS {
-        let (brokers, mut events) = story(seed);
+        let (brokers, mut events) = scenario(seed);
         let mut random = Rng::with_seed(seed);
         for _ in 0..2 {
             let pools = Event::Pools(3 * random.i32(0..2), 3 * random.i32(0..2));
-            let passes = std::iter::repeat_n(Event::Pass(None), random.usize(0..20));
+            let passes = std::iter::repeat_n(Event::StepResult(None), random.usize(0..20));
             let at = random.usize(..=events.len());
             events.splice(at..at, std::iter::once(pools).chain(passes));
         }
@@ -59,14 +59,14 @@ fn converges_when_pools_change_during_random_events() {
     }
 }
 
-fn story(seed: u64) -> (i32, Vec<Event>) {
+fn scenario(seed: u64) -> (i32, Vec<Event>) {
     let mut random = Rng::with_seed(seed);
     let brokers = random.i32(3..=5);
     let mut events = Vec::new();
     for _ in 0..random.usize(1..=4) {
         events.push(event(&mut random));
         for _ in 0..random.usize(0..6) {
-            events.push(Event::Pass(random.choice(KILLS).filter(|_| random.bool())));
+            events.push(Event::StepResult(random.choice(KILLS).filter(|_| random.bool())));
         }
     }
     (brokers, events)
@@ -82,87 +82,87 @@ fn event(random: &mut Rng) -> Event {
         4 => Event::Lose(which),
         5 => Event::Delete(which, random.bool()),
         6 => Event::Crash(which),
-        7 => Event::MakeTopic,
+        7 => Event::CreateTopic,
         _ => Event::Wipe(which),
     }
 }
 
 fn run(brokers: i32, events: &[Event]) {
-    let mut world = World::of(brokers);
-    world.replace_lost = true;
+    let mut model = Model::of(brokers);
+    model.replace_lost = true;
     for event in events {
-        happen(&mut world, *event);
+        apply_event(&mut model, *event);
     }
     // An administrator fixes the crashing spec and resolves accidentally deleted volumes.
-    world.version += 1;
-    for claim in world.volumes.values_mut().filter(|claim| claim.deleted) {
-        claim.request = Some(Request::Safely);
+    model.version += 1;
+    for claim in model.volumes.values_mut().filter(|claim| claim.deleted) {
+        claim.request = Some(Request::Safe);
     }
     // They also add replicas to topics held by a single remaining broker.
-    let staying = world.wanted();
-    world.sole.retain(|id| !staying.contains(id));
-    world.run_passes();
-    check(&world, brokers);
+    let remaining = model.desired();
+    model.sole.retain(|id| !remaining.contains(id));
+    model.run_passes();
+    check(&model, brokers);
 }
 
 /// Checks that the cluster matches its spec and has lost nothing.
-fn check(world: &World, brokers: i32) {
-    let ids = world.ids();
-    let in_pools: i32 = world.pools.iter().map(|(_, replicas)| replicas).sum();
-    assert_eq!(ids.len(), usize::try_from(world.replicas + in_pools).unwrap());
-    assert!(!ids.iter().any(|id| world.remove.contains(id)), "{ids:?} are there");
-    assert_eq!(world.registered.iter().copied().collect::<Vec<_>>(), ids);
-    assert_eq!(world.scaling, Scaling::default());
-    let replicas = 3 * brokers as u64 + world.made_topics;
-    assert_eq!(ids.iter().map(|id| world.load[id]).sum::<u64>(), replicas);
-    assert!(ids.iter().all(|id| world.pods[id].version == world.version), "{:?}", world.pods);
+fn check(model: &Model, brokers: i32) {
+    let ids = model.ids();
+    let in_pools: i32 = model.pools.iter().map(|(_, replicas)| replicas).sum();
+    assert_eq!(ids.len(), usize::try_from(model.replicas + in_pools).unwrap());
+    assert!(!ids.iter().any(|id| model.remove.contains(id)), "{ids:?} are there");
+    assert_eq!(model.registered.iter().copied().collect::<Vec<_>>(), ids);
+    assert_eq!(model.scaling, Scaling::default());
+    let replicas = 3 * brokers as u64 + model.created_topics;
+    assert_eq!(ids.iter().map(|id| model.load[id]).sum::<u64>(), replicas);
+    assert!(ids.iter().all(|id| model.pods[id].version == model.version), "{:?}", model.pods);
     let is_whole = |claim: &Claim| !claim.lost && !claim.deleted && claim.request.is_none();
-    assert!(ids.iter().all(|id| is_whole(&world.volumes[id])), "{:?}", world.volumes);
-    let controllers: Vec<_> = ids.iter().copied().filter(|id| world.is_controller(*id)).collect();
+    assert!(ids.iter().all(|id| is_whole(&model.volumes[id])), "{:?}", model.volumes);
+    let controllers: Vec<_> = ids.iter().copied().filter(|id| model.is_controller(*id)).collect();
     if !controllers.is_empty() {
-        return assert_eq!(Vec::from_iter(world.voters.clone()), controllers);
+        return assert_eq!(Vec::from_iter(model.voters.clone()), controllers);
     }
     let voters = voter_count(ids.len()).min(voter_count(brokers as usize));
-    assert_eq!(world.voters.len(), voters, "{:?} vote", world.voters);
-    assert!(world.voters.iter().all(|id| ids.contains(id)), "{:?} vote", world.voters);
+    assert_eq!(model.voters.len(), voters, "{:?} vote", model.voters);
+    assert!(model.voters.iter().all(|id| ids.contains(id)), "{:?} vote", model.voters);
 }
 
-fn happen(world: &mut World, event: Event) {
-    let ids = world.ids();
+fn apply_event(model: &mut Model, event: Event) {
+    let ids = model.ids();
     let id = |which: usize| ids[which % ids.len()];
     match event {
         // Losing unreplicated data or the quorum's majority is unrecoverable.
         Event::Lose(which) | Event::Delete(which, _) | Event::Wipe(which)
-            if !world.can_lose(id(which)) => {}
-        Event::Pass(kill) => {
-            world.pass(kill);
+            if !model.can_lose(id(which)) => {}
+        Event::StepResult(kill) => {
+            model.pass(kill);
         }
         Event::Change(crashes) => {
-            world.version += 1;
-            world.bad.extend(crashes.then_some(world.version));
+            model.version += 1;
+            model.bad.extend(crashes.then_some(model.version));
         }
-        Event::Scale(replicas) => world.replicas = replicas,
+        Event::Scale(replicas) => model.replicas = replicas,
         Event::Pools(brokers, controllers) => {
-            world.replicas = 3 - brokers;
-            world.pools = vec![("fast", brokers), ("controllers", controllers)];
+            model.replicas = 3 - brokers;
+            model.pools = vec![("fast", brokers), ("controllers", controllers)];
         }
-        Event::Exchange(which) => world.remove = vec![id(which)],
+        Event::Exchange(which) => model.remove = vec![id(which)],
         Event::Replace(which) => {
-            world.volumes.get_mut(&id(which)).unwrap().request = Some(Request::Safely);
+            model.volumes.get_mut(&id(which)).unwrap().request = Some(Request::Safe);
         }
         Event::Lose(which) => {
-            world.volumes.get_mut(&id(which)).unwrap().lost = true;
-            world.pods.get_mut(&id(which)).unwrap().holds = false;
+            model.volumes.get_mut(&id(which)).unwrap().lost = true;
+            model.pods.get_mut(&id(which)).unwrap().holds_volume = false;
         }
         Event::Delete(which, with_pod) => {
-            world.volumes.get_mut(&id(which)).unwrap().deleted = true;
-            world.pods.get_mut(&id(which)).unwrap().holds &= !with_pod;
+            model.volumes.get_mut(&id(which)).unwrap().deleted = true;
+            model.pods.get_mut(&id(which)).unwrap().holds_volume &= !with_pod;
         }
-        Event::MakeTopic => world.makes_topic = true,
-        Event::Crash(which) => world.pods.get_mut(&id(which)).unwrap().crashing = true,
+        Event::CreateTopic => model.creates_topic = true,
+        Event::Crash(which) => model.pods.get_mut(&id(which)).unwrap().crashing = true,
         Event::Wipe(which) => {
-            if world.leader != id(which) && world.voters.contains(&id(which)) {
-                world.lost.insert(id(which));
+            if model.leader != id(which) && model.voters.contains(&id(which)) {
+                model.lost.insert(id(which));
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use super::super::Request;
 use super::*;
-use crate::clients::safety::Copies;
+use crate::clients::safety::ReplicaCounts;
 
 type Pools = &'static [(&'static str, i32)];
 
@@ -83,28 +83,28 @@ const EDITS: [Edit; 11] = [
 
 impl Edit {
     /// Returns the cluster right after the edit.
-    fn begin(&self) -> World {
-        let mut world = World::of(self.brokers);
-        world.pools = self.before.to_vec();
-        world.run_passes();
-        world.log.clear();
-        (world.replicas, world.pools) = (self.replicas, self.after.to_vec());
-        world
+    fn begin(&self) -> Model {
+        let mut model = Model::of(self.brokers);
+        model.pools = self.before.to_vec();
+        model.run_passes();
+        model.log.clear();
+        (model.replicas, model.pools) = (self.replicas, self.after.to_vec());
+        model
     }
 
-    fn check(&self, world: &World, what: &str) {
-        assert_eq!(world.ids(), self.nodes, "{self:?} {what}");
-        assert_eq!(Vec::from_iter(world.voters.clone()), self.voters, "{self:?} {what}");
-        self.check_data(world, what);
-        let restarts = world.log.iter().any(|entry| entry.starts_with("restart"));
+    fn check(&self, model: &Model, what: &str) {
+        assert_eq!(model.ids(), self.nodes, "{self:?} {what}");
+        assert_eq!(Vec::from_iter(model.voters.clone()), self.voters, "{self:?} {what}");
+        self.check_data(model, what);
+        let restarts = model.log.iter().any(|entry| entry.starts_with("restart"));
         let adds_controllers = self.after.iter().any(|(name, _)| name.starts_with("controllers"));
         assert!(!restarts || adds_controllers, "{self:?} {what}");
     }
 
-    fn check_data(&self, world: &World, what: &str) {
-        assert_eq!(world.scaling, Scaling::default(), "{self:?} {what}");
-        assert_eq!(Vec::from_iter(world.registered.clone()), world.ids(), "{self:?} {what}");
-        let replicas: u64 = world.registered_brokers().iter().map(|id| world.load[id]).sum();
+    fn check_data(&self, model: &Model, what: &str) {
+        assert_eq!(model.scaling, Scaling::default(), "{self:?} {what}");
+        assert_eq!(Vec::from_iter(model.registered.clone()), model.ids(), "{self:?} {what}");
+        let replicas: u64 = model.registered_brokers().iter().map(|id| model.load[id]).sum();
         assert_eq!(replicas, 3 * self.brokers as u64, "{self:?} {what}: replicas are lost");
     }
 }
@@ -113,18 +113,18 @@ impl Edit {
 fn moves_data_and_votes_despite_operator_crash_at_any_step() {
     for edit in EDITS {
         let start = edit.begin();
-        let mut world = start.clone();
-        let passes = world.run_passes();
-        edit.check(&world, "without a crash");
+        let mut model = start.clone();
+        let passes = model.run_passes();
+        edit.check(&model, "without a crash");
         for kill in KILLS {
             for at in 0..passes {
-                let mut world = start.clone();
-                world.run_passes_with(|pass| (pass == at).then_some(kill));
-                edit.check(&world, &format!("{kill:?} {at}"));
+                let mut model = start.clone();
+                model.run_passes_with(|pass| (pass == at).then_some(kill));
+                edit.check(&model, &format!("{kill:?} {at}"));
             }
-            let mut world = start.clone();
-            world.run_passes_with(|pass| (pass % 2 == 0).then_some(kill));
-            edit.check(&world, &format!("{kill:?} always"));
+            let mut model = start.clone();
+            model.run_passes_with(|pass| (pass % 2 == 0).then_some(kill));
+            edit.check(&model, &format!("{kill:?} always"));
         }
     }
 }
@@ -134,15 +134,15 @@ fn revert_at_any_step_restores_pools() {
     for edit in EDITS {
         let start = edit.begin();
         for at in 0..start.clone().run_passes() {
-            let mut world = start.clone();
+            let mut model = start.clone();
             for _ in 0..at {
-                world.pass(None);
+                model.pass(None);
             }
-            (world.replicas, world.pools) = (edit.brokers, edit.before.to_vec());
-            world.run_passes();
-            assert_eq!(world.ids(), start.ids(), "{edit:?} {at}");
-            assert_eq!(world.voters, start.voters, "{edit:?} {at}");
-            edit.check_data(&world, &format!("reverted at {at}"));
+            (model.replicas, model.pools) = (edit.brokers, edit.before.to_vec());
+            model.run_passes();
+            assert_eq!(model.ids(), start.ids(), "{edit:?} {at}");
+            assert_eq!(model.voters, start.voters, "{edit:?} {at}");
+            edit.check_data(&model, &format!("reverted at {at}"));
         }
     }
 }
@@ -150,9 +150,9 @@ fn revert_at_any_step_restores_pools() {
 #[test]
 fn quorum_never_shrinks_while_it_moves() {
     for edit in EDITS.iter().filter(|edit| edit.brokers == 3) {
-        let mut world = edit.begin();
-        while !world.pass(None) {
-            assert!(world.voters.len() >= 3, "{edit:?}: {:?}", world.voters);
+        let mut model = edit.begin();
+        while !model.pass(None) {
+            assert!(model.voters.len() >= 3, "{edit:?}: {:?}", model.voters);
         }
     }
 }
@@ -160,84 +160,84 @@ fn quorum_never_shrinks_while_it_moves() {
 #[test]
 fn replacing_all_controllers_never_leaves_one_broker_as_the_quorum() {
     let after = &[("controllers-2", 3)];
-    let mut world = Edit { brokers: 1, replicas: 1, after, ..REMOVE_CONTROLLERS }.begin();
-    assert!((0..40).all(|_| !world.pass(None) && world.voters.len() == 3), "{:?}", world.voters);
-    world.pools.extend(CONTROLLERS);
-    world.run_passes();
-    world.pools = after.to_vec();
-    world.run_passes();
-    assert_eq!(world.voters, [4, 5, 6].into());
+    let mut model = Edit { brokers: 1, replicas: 1, after, ..REMOVE_CONTROLLERS }.begin();
+    assert!((0..40).all(|_| !model.pass(None) && model.voters.len() == 3), "{:?}", model.voters);
+    model.pools.extend(CONTROLLERS);
+    model.run_passes();
+    model.pools = after.to_vec();
+    model.run_passes();
+    assert_eq!(model.voters, [4, 5, 6].into());
 }
 
 #[test]
 fn brokers_do_not_vote_while_controllers_are_added() {
     let before = &[("controllers", 1)];
-    let mut world = Edit { before, ..ADD_CONTROLLERS }.begin();
-    while !world.pass(None) {
-        assert!(world.voters.iter().all(|id| world.is_controller(*id)), "{:?}", world.voters);
+    let mut model = Edit { before, ..ADD_CONTROLLERS }.begin();
+    while !model.pass(None) {
+        assert!(model.voters.iter().all(|id| model.is_controller(*id)), "{:?}", model.voters);
     }
-    assert_eq!(world.voters, [3, 4, 5].into());
+    assert_eq!(model.voters, [3, 4, 5].into());
 }
 
 #[test]
 fn keeps_old_nodes_and_votes_while_new_pool_fails() {
     for edit in [MOVE, ADD_CONTROLLERS] {
-        let failures: [fn(&mut World); 2] =
-            [|world| world.no_votes = true, |world| world.bad = [world.version].into()];
+        let failures: [fn(&mut Model); 2] =
+            [|model| model.no_votes = true, |model| model.bad = [model.version].into()];
         for fail in failures {
-            let mut world = edit.begin();
-            fail(&mut world);
-            assert!((0..40).all(|_| !world.pass(None)), "{edit:?} is reported as ready");
-            assert_eq!(world.ids(), [0, 1, 2, 3, 4, 5]);
-            assert_eq!(world.voters, [0, 1, 2].into());
+            let mut model = edit.begin();
+            fail(&mut model);
+            assert!((0..40).all(|_| !model.pass(None)), "{edit:?} is reported as ready");
+            assert_eq!(model.ids(), [0, 1, 2, 3, 4, 5]);
+            assert_eq!(model.voters, [0, 1, 2].into());
         }
     }
 }
 
 #[test]
 fn removes_failed_voter_before_healthy_ones() {
-    let mut world = Edit { after: &[("fast", 1)], ..MOVE }.begin();
-    world.leader = 2;
-    world.pods.get_mut(&0).unwrap().crashing = true;
-    world.run_passes();
-    assert_eq!(world.voters, [3].into());
+    let mut model = Edit { after: &[("fast", 1)], ..MOVE }.begin();
+    model.leader = 2;
+    model.pods.get_mut(&0).unwrap().crashing = true;
+    model.run_passes();
+    assert_eq!(model.voters, [3].into());
 }
 
 #[test]
 fn controllers_do_not_count_as_replicas_or_cause_a_rebalance() {
-    let mut world = Edit { brokers: 2, replicas: 2, ..ADD_CONTROLLERS }.begin();
-    world.load.extend([(0, 6), (1, 0)]);
-    world.own_topics.insert("__consumer_offsets".into(), Copies { fewest: 1, most: 1 });
-    world.run_passes();
-    assert_eq!(world.log, ["__consumer_offsets: 2", "restart 1", "restart 0"]);
-    assert_eq!(world.load[&0], 6);
+    let mut model = Edit { brokers: 2, replicas: 2, ..ADD_CONTROLLERS }.begin();
+    model.load.extend([(0, 6), (1, 0)]);
+    model.internal_topics.insert("__consumer_offsets".into(), ReplicaCounts { min: 1, most: 1 });
+    model.run_passes();
+    assert_eq!(model.log, ["__consumer_offsets: 2", "restart 1", "restart 0"]);
+    assert_eq!(model.load[&0], 6);
 }
 
 #[test]
 fn rolls_controllers_with_the_active_one_last() {
-    let mut world = ADD_CONTROLLERS.begin();
-    world.run_passes();
-    assert_eq!(std::mem::take(&mut world.log), ["restart 1", "restart 2", "restart 0"]);
-    (world.version, world.leader) = (2, 4);
-    world.run_passes();
-    assert_eq!(world.log, [0, 1, 2, 3, 5, 4].map(|id| format!("restart {id}")));
-    assert_eq!(world.features, 2);
+    let mut model = ADD_CONTROLLERS.begin();
+    model.run_passes();
+    assert_eq!(std::mem::take(&mut model.log), ["restart 1", "restart 2", "restart 0"]);
+    (model.version, model.leader) = (2, 4);
+    model.run_passes();
+    assert_eq!(model.log, [0, 1, 2, 3, 5, 4].map(|id| format!("restart {id}")));
+    assert_eq!(model.features, 2);
 }
 
 #[test]
 fn controller_regains_its_vote_after_volume_replacement() {
-    let mut world = ADD_CONTROLLERS.begin();
-    world.run_passes();
-    world.volumes.get_mut(&4).unwrap().request = Some(Request::Safely);
-    while !world.pass(None) {
-        assert!(world.voters.iter().all(|id| world.is_controller(*id)), "{:?}", world.voters);
+    let mut model = ADD_CONTROLLERS.begin();
+    model.run_passes();
+    model.volumes.get_mut(&4).unwrap().request = Some(Request::Safe);
+    while !model.pass(None) {
+        assert!(model.voters.iter().all(|id| model.is_controller(*id)), "{:?}", model.voters);
     }
-    assert_eq!((world.volumes[&4].generation, world.voters), (1, [3, 4, 5].into()));
+    assert_eq!((model.volumes[&4].generation, model.voters), (1, [3, 4, 5].into()));
 }
 
 #[test]
 fn status_names_the_role_of_each_node() {
-    let mut world = Edit { after: &[("fast", 1), ("controllers", 3)], ..MOVE }.begin();
-    world.pass(None);
-    assert_eq!(world.verdict.unwrap().message(), "creating broker 3 and controllers 4, 5, 6");
+    let mut model = Edit { after: &[("fast", 1), ("controllers", 3)], ..MOVE }.begin();
+    model.pass(None);
+    assert_eq!(model.health.unwrap().message(), "creating broker 3 and controllers 4, 5, 6");
 }

@@ -1,47 +1,47 @@
 //! Batched rolling updates within a zone.
 
-use super::super::model::{Kill, World};
+use super::super::model::{Kill, Model};
 use super::KILLS;
 
 /// Creates outdated brokers spread round-robin over three zones, with five voters.
-fn zoned(brokers: i32, together: usize) -> World {
-    let mut world = World::of(brokers);
-    world.zones = (0..brokers).map(|id| (id, ["a", "b", "c"][id as usize % 3])).collect();
-    (world.version, world.leader, world.together) = (2, 1, together);
-    world
+fn zoned(brokers: i32, max_unavailable: usize) -> Model {
+    let mut model = Model::of(brokers);
+    model.zones = (0..brokers).map(|id| (id, ["a", "b", "c"][id as usize % 3])).collect();
+    (model.version, model.leader, model.max_unavailable) = (2, 1, max_unavailable);
+    model
 }
 
 #[test]
 fn one_goes_first_then_zone_by_zone_and_the_controller_last() {
-    let mut world = zoned(9, 5);
-    world.run_passes();
+    let mut model = zoned(9, 5);
+    model.run_passes();
     assert_eq!(
-        world.log,
+        model.log,
         ["restart 0", "restart 2+5+8", "restart 3+6", "restart 4+7", "restart 1"]
     );
 }
 
 #[test]
 fn batch_respects_max_unavailable() {
-    let mut world = zoned(9, 2);
-    world.run_passes();
-    let order =
+    let mut model = zoned(9, 2);
+    model.run_passes();
+    let command =
         ["restart 0", "restart 2+5", "restart 3+6", "restart 4+7", "restart 8", "restart 1"];
-    assert_eq!(world.log, order);
+    assert_eq!(model.log, command);
 }
 
 #[test]
 fn reports_pods_in_batch() {
-    let mut world = zoned(9, 5);
-    let mut said = Vec::new();
+    let mut model = zoned(9, 5);
+    let mut progress = Vec::new();
     for _ in 0..60 {
-        if world.pass(None) {
+        if model.pass(None) {
             break;
         }
-        said.push(world.verdict.as_ref().unwrap().message().to_owned());
+        progress.push(model.health.as_ref().unwrap().message().to_owned());
     }
     let text = "rolling pods 2 to 4 of 9, zone c: demo-2-0, demo-5-0, demo-8-0 restart together";
-    assert!(said.iter().any(|said| said == text), "{said:#?}");
+    assert!(progress.iter().any(|progress| progress == text), "{progress:#?}");
 }
 
 #[test]
@@ -56,11 +56,11 @@ fn batched_roll_resumes_after_operator_crash_at_any_step() {
                 |pass, at| pass % 5 != at % 5,
             ];
             for is_due in when {
-                let mut world = zoned(9, 3);
-                world.run_passes_with(|pass| is_due(pass, at).then_some(kill));
-                assert!(world.pods.values().all(|pod| pod.version == 2), "{kill:?} {at}");
-                assert_eq!(world.log[0], "restart 0", "{kill:?} {at}");
-                assert_eq!(world.log.last().unwrap(), "restart 1", "{kill:?} {at}");
+                let mut model = zoned(9, 3);
+                model.run_passes_with(|pass| is_due(pass, at).then_some(kill));
+                assert!(model.pods.values().all(|pod| pod.version == 2), "{kill:?} {at}");
+                assert_eq!(model.log[0], "restart 0", "{kill:?} {at}");
+                assert_eq!(model.log.last().unwrap(), "restart 1", "{kill:?} {at}");
             }
         }
     }
@@ -70,64 +70,64 @@ fn batched_roll_resumes_after_operator_crash_at_any_step() {
 fn restarts_singly_by_default_or_without_zones() {
     let mut without = zoned(9, 9);
     without.zones.clear();
-    for mut world in [zoned(9, 1), without] {
-        world.run_passes();
-        assert_eq!(world.log.len(), 9, "{:?}", world.log);
-        assert_eq!(world.log.last().unwrap(), "restart 1");
+    for mut model in [zoned(9, 1), without] {
+        model.run_passes();
+        assert_eq!(model.log.len(), 9, "{:?}", model.log);
+        assert_eq!(model.log.last().unwrap(), "restart 1");
     }
 }
 
 #[test]
 fn shrinks_unsafe_batch() {
-    let mut world = zoned(9, 9);
+    let mut model = zoned(9, 9);
     // A partition has replicas on 2 and 8, which share a zone.
-    world.pairs = vec![[2, 8]];
-    world.run_passes();
+    model.pairs = vec![[2, 8]];
+    model.run_passes();
     assert_eq!(
-        world.log,
+        model.log,
         ["restart 0", "restart 2+5", "restart 3+6", "restart 4+7", "restart 8", "restart 1"]
     );
 }
 
 #[test]
 fn never_more_voters_than_the_quorum_can_spare() {
-    let mut world = zoned(9, 9);
-    world.leader = 4;
+    let mut model = zoned(9, 9);
+    model.leader = 4;
     // One zone has three of the five voters, plus two observers.
-    world.zones = (0..9).map(|id| (id, if (3..7).contains(&id) { "b" } else { "a" })).collect();
-    world.run_passes();
-    let sets: Vec<Vec<i32>> = (world.log.iter())
+    model.zones = (0..9).map(|id| (id, if (3..7).contains(&id) { "b" } else { "a" })).collect();
+    model.run_passes();
+    let sets: Vec<Vec<i32>> = (model.log.iter())
         .map(|set| set["restart ".len()..].split('+').map(|id| id.parse().unwrap()).collect())
         .collect();
     assert!(sets.iter().any(|set| set.len() > 1), "{sets:?}");
     for set in sets {
-        assert!(set.iter().filter(|id| world.voters.contains(id)).count() <= 2, "{set:?}");
+        assert!(set.iter().filter(|id| model.voters.contains(id)).count() <= 2, "{set:?}");
     }
 }
 
 #[test]
 fn missing_response_counts_as_unsafe_for_batches() {
-    let mut world = zoned(9, 3);
+    let mut model = zoned(9, 3);
     for _ in 0..2 {
-        world.pass(None);
+        model.pass(None);
     }
-    assert!(world.down().is_empty() && world.log == ["restart 0"], "{:?}", world.log);
-    world.silent = true;
+    assert!(model.down().is_empty() && model.log == ["restart 0"], "{:?}", model.log);
+    model.unresponsive = true;
     for _ in 0..20 {
-        world.pass(None);
+        model.pass(None);
     }
-    assert_eq!(world.log, ["restart 0"]);
-    world.silent = false;
-    world.run_passes();
-    assert_eq!(world.log.len(), 5, "{:?}", world.log);
+    assert_eq!(model.log, ["restart 0"]);
+    model.unresponsive = false;
+    model.run_passes();
+    assert_eq!(model.log.len(), 5, "{:?}", model.log);
 }
 
 #[test]
 fn a_spec_that_crashes_costs_one_broker() {
-    let mut world = zoned(9, 9);
-    world.bad.insert(2);
+    let mut model = zoned(9, 9);
+    model.bad.insert(2);
     for _ in 0..20 {
-        world.pass(Some(Kill::After));
+        model.pass(Some(Kill::After));
     }
-    assert_eq!(world.log, ["restart 0"]);
+    assert_eq!(model.log, ["restart 0"]);
 }

@@ -29,28 +29,28 @@ const STRANGERS: [Caller; 4] =
     [("shop", ("app", "other")), ("other", BROKER.1), ("other", OPERATOR.1), ("other", WORKER.1)];
 
 /// Returns a cluster for every combination of stage and target mode.
-fn everywhere(network: &Value) -> Vec<Wanted> {
+fn everywhere(network: &Value) -> Vec<Desired> {
     let listener = json!({"name": "outside", "type": "internal", "port": OUTSIDE_PORT});
     let object = json!({
         "apiVersion": crds::API_VERSION, "kind": "Cluster", "metadata": {"name": "demo", "namespace": "shop"},
         "spec": {"security": {"networkPolicy": network}, "listeners": [listener]}});
     let object = serde_json::from_value(object).unwrap();
-    let mut wanted = validate(&object, &Live::default(), "vltava:1", "id").unwrap();
+    let mut desired = validate(&object, &Live::default(), "vltava:1", "id").unwrap();
     let mut all = Vec::new();
     for stage in MODES.into_iter().flat_map(|from| MODES.map(|to| Stage { from, to })) {
-        for goal in MODES {
-            (wanted.security.stage, wanted.security.goal) = (stage, goal);
-            all.push(wanted.clone());
+        for target in MODES {
+            (desired.security.stage, desired.security.target) = (stage, target);
+            all.push(desired.clone());
         }
     }
     all
 }
 
 /// Decides from the broker settings of the current and upcoming modes.
-fn may_be_anonymous(wanted: &Wanted, listener: &str) -> bool {
-    let (stage, goal) = (wanted.security.stage, wanted.security.goal);
-    [stage.from, stage.to, goal].into_iter().any(|mode| {
-        let mut security = wanted.security.clone();
+fn may_be_anonymous(desired: &Desired, listener: &str) -> bool {
+    let (stage, target) = (desired.security.stage, desired.security.target);
+    [stage.from, stage.to, target].into_iter().any(|mode| {
+        let mut security = desired.security.clone();
         security.stage = Stage::at(mode);
         let key = format!("listener.name.{listener}.ssl.allow.plaintext");
         match mode {
@@ -65,11 +65,11 @@ fn admits(policy: &NetworkPolicy, (namespace, pod): Caller, port: i32) -> bool {
         selector.match_labels.iter().flatten().all(|(key, value)| (&**key, &**value) == has)
     };
     let is_peer = |peer: &NetworkPolicyPeer| {
-        let is_there = match &peer.namespace_selector {
+        let exists = match &peer.namespace_selector {
             Some(selector) => selects(selector, ("kubernetes.io/metadata.name", namespace)),
             None => namespace == "shop",
         };
-        is_there && peer.pod_selector.iter().all(|selector| selects(selector, pod))
+        exists && peer.pod_selector.iter().all(|selector| selects(selector, pod))
     };
     policy.spec.iter().flat_map(|spec| spec.ingress.iter().flatten()).any(|rule| {
         let (ports, from) = (rule.ports.as_deref(), rule.from.as_deref());
@@ -87,11 +87,11 @@ fn anonymous_ports_admit_only_known_peers() {
     for (clients, scrapers) in [(false, false), (true, false), (false, true), (true, true)] {
         let network =
             json!({"clientsFrom": named(clients, CLIENT), "metricsFrom": named(scrapers, SCRAPER)});
-        for wanted in everywhere(&network) {
-            let policy = build(&wanted, OPERATOR.0);
+        for desired in everywhere(&network) {
+            let policy = build(&desired, OPERATOR.0);
             for (listener, port) in PORTS {
-                let place = (wanted.security.stage, wanted.security.goal, port, &network);
-                let is_anonymous = may_be_anonymous(&wanted, listener);
+                let place = (desired.security.stage, desired.security.target, port, &network);
+                let is_anonymous = may_be_anonymous(&desired, listener);
                 let (own, peer) = match port {
                     KAFKA_PORT if is_anonymous => {
                         (vec![BROKER, OPERATOR, WORKER], clients.then_some(CLIENT))
@@ -115,10 +115,10 @@ fn anonymous_ports_admit_only_known_peers() {
 
 #[test]
 fn policy_exists_from_required_until_disabled() {
-    for wanted in everywhere(&json!({})) {
-        let (stage, goal) = (wanted.security.stage, wanted.security.goal);
-        let expected = [!may_be_anonymous(&wanted, "internal"), stage != Stage::OPEN];
-        let has = [false, true].map(|exists| policy(&wanted, exists, OPERATOR.0).is_some());
-        assert_eq!(has, expected, "{stage:?} {goal:?}");
+    for desired in everywhere(&json!({})) {
+        let (stage, target) = (desired.security.stage, desired.security.target);
+        let expected = [!may_be_anonymous(&desired, "internal"), stage != Stage::OPEN];
+        let has = [false, true].map(|exists| policy(&desired, exists, OPERATOR.0).is_some());
+        assert_eq!(has, expected, "{stage:?} {target:?}");
     }
 }

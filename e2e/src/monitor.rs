@@ -27,8 +27,8 @@ struct Broker {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Sample {
     /// Whether the Cluster reports Ready for its latest generation.
-    claims: bool,
-    wanted: usize,
+    reports_ready: bool,
+    desired: usize,
     /// Keyed by pod name.
     brokers: BTreeMap<String, Broker>,
 }
@@ -53,14 +53,14 @@ impl Sample {
         let pools = pools.chain([&object["spec"]["brokers"]]);
         let nodes: u64 = pools.map(|pool| pool["replicas"].as_u64().unwrap_or(1)).sum();
         Ok(Self {
-            claims: is_ready(object).is_ok(),
-            wanted: usize::try_from(nodes)?,
+            reports_ready: is_ready(object).is_ok(),
+            desired: usize::try_from(nodes)?,
             brokers: items.iter().filter(is_broker).map(broker).collect(),
         })
     }
 
-    fn is_whole(&self) -> bool {
-        self.brokers.len() == self.wanted && self.brokers.values().all(|b| b.ready)
+    fn is_fully_ready(&self) -> bool {
+        self.brokers.len() == self.desired && self.brokers.values().all(|b| b.ready)
     }
 }
 
@@ -76,7 +76,7 @@ fn broker(pod: &Value) -> (String, Broker) {
 
 /// The accumulated observations.
 #[derive(Debug, Default)]
-pub struct Seen {
+pub struct Observations {
     samples: usize,
     /// The last sample. `None` after an API server failure.
     last: Option<Sample>,
@@ -88,11 +88,11 @@ pub struct Seen {
     /// Pods that have served.
     served: BTreeSet<String>,
     /// Distinct sets of those pods that were unavailable simultaneously.
-    away: BTreeSet<BTreeSet<String>>,
+    unavailable: BTreeSet<BTreeSet<String>>,
 }
 
-impl Seen {
-    fn look(&mut self, now: Duration, sample: Sample) {
+impl Observations {
+    fn record(&mut self, now: Duration, sample: Sample) {
         self.samples += 1;
         for (name, broker) in &sample.brokers {
             let restarts =
@@ -101,8 +101,8 @@ impl Seen {
         }
         let serves = |name: &&String| sample.brokers.get(*name).is_some_and(|b| b.serves);
         self.served.extend(sample.brokers.keys().filter(serves).cloned());
-        self.away.insert(self.served.iter().filter(|name| !serves(name)).cloned().collect());
-        if sample.claims && !sample.is_whole() {
+        self.unavailable.insert(self.served.iter().filter(|name| !serves(name)).cloned().collect());
+        if sample.reports_ready && !sample.is_fully_ready() {
             let since = *self.wrong_since.get_or_insert(now);
             let text = || format!("at {:.1} s: {sample:?}", now.as_secs_f64());
             if self.last.as_ref().is_some_and(|last| is_early(last, &sample)) {
@@ -116,14 +116,14 @@ impl Seen {
         self.last = Some(sample);
     }
 
-    fn look_away(&mut self) {
+    fn record_gap(&mut self) {
         self.last = None;
         self.wrong_since = None;
     }
 
     /// Fails if more than `brokers` previously ready brokers were unavailable simultaneously.
     pub fn at_most_offline(&self, brokers: usize) -> Result<()> {
-        let too_many = self.away.iter().find(|away| away.len() > brokers);
+        let too_many = self.unavailable.iter().find(|unavailable| unavailable.len() > brokers);
         ensure!(too_many.is_none(), "at the same time {too_many:?} were away");
         Ok(())
     }
@@ -131,22 +131,22 @@ impl Seen {
     /// Fails if previously ready brokers in two zones were unavailable simultaneously, or if no two
     /// in one zone ever were. `zones` is keyed by pod.
     pub fn one_zone_offline(&self, zones: &BTreeMap<String, String>) -> Result<()> {
-        for away in &self.away {
+        for unavailable in &self.unavailable {
             let zone = |pod: &String| zones.get(pod).with_context(|| format!("{pod} has no zone"));
-            let of: BTreeSet<&String> = away.iter().map(zone).collect::<Result<_>>()?;
-            ensure!(of.len() < 2, "at the same time {away:?} were away, of {zones:?}");
+            let of: BTreeSet<&String> = unavailable.iter().map(zone).collect::<Result<_>>()?;
+            ensure!(of.len() < 2, "at the same time {unavailable:?} were away, of {zones:?}");
         }
         ensure!(
-            self.away.iter().any(|away| away.len() > 1),
+            self.unavailable.iter().any(|unavailable| unavailable.len() > 1),
             "one after the other: {:?}",
-            self.away
+            self.unavailable
         );
         Ok(())
     }
 
     /// Fails if Ready was reported early, or a pod was replaced or restarted more often than `hurt`
     /// allows.
-    pub fn judge(&self, hurt: &BTreeMap<String, usize>) -> Result<()> {
+    pub fn check(&self, allowed_restarts: &BTreeMap<String, usize>) -> Result<()> {
         ensure!(self.samples > 0, "nothing was seen");
         ensure!(
             self.findings.is_empty(),
@@ -157,7 +157,7 @@ impl Seen {
         for (name, lives) in &self.pods {
             let restarts: u64 = lives.values().sum();
             let times = lives.len() - 1 + usize::try_from(restarts)?;
-            let allowed = hurt.get(name).copied().unwrap_or(0);
+            let allowed = allowed_restarts.get(name).copied().unwrap_or(0);
             ensure!(
                 times <= allowed,
                 "pod {name} was replaced {} times and restarted {restarts} times, {allowed} times for a reason",
@@ -172,30 +172,30 @@ impl Seen {
 /// just failed does not count.
 fn is_early(last: &Sample, now: &Sample) -> bool {
     let was_ready = |name: &String| last.brokers.get(name).is_some_and(|b| b.ready);
-    let missing = now.brokers.len() != now.wanted && last.brokers.len() != now.wanted;
+    let missing = now.brokers.len() != now.desired && last.brokers.len() != now.desired;
     let unready = now.brokers.iter().any(|(name, b)| !b.ready && !was_ready(name));
-    !last.claims && (missing || unready)
+    !last.reports_ready && (missing || unready)
 }
 
 /// A background thread that samples a Cluster.
 #[derive(Debug)]
-pub struct Witness {
+pub struct Monitor {
     stop: Arc<AtomicBool>,
-    thread: Option<JoinHandle<Seen>>,
+    thread: Option<JoinHandle<Observations>>,
 }
 
-impl Witness {
+impl Monitor {
     /// Starts observing a Cluster.
     pub fn start(namespace: &str, cluster: &str) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let (stopped, namespace, cluster) =
             (Arc::clone(&stop), namespace.to_owned(), cluster.to_owned());
         let thread = std::thread::spawn(move || {
-            let (begun, mut seen) = (Instant::now(), Seen::default());
+            let (begun, mut seen) = (Instant::now(), Observations::default());
             while !stopped.load(Ordering::Relaxed) {
                 match sample(&namespace, &cluster) {
-                    Ok(sample) => seen.look(begun.elapsed(), sample),
-                    Err(_) => seen.look_away(),
+                    Ok(sample) => seen.record(begun.elapsed(), sample),
+                    Err(_) => seen.record_gap(),
                 }
                 std::thread::sleep(INTERVAL);
             }
@@ -205,14 +205,14 @@ impl Witness {
     }
 
     /// Stops observing and returns the results.
-    pub fn finish(mut self) -> Result<Seen> {
+    pub fn finish(mut self) -> Result<Observations> {
         self.stop.store(true, Ordering::Relaxed);
         let thread = self.thread.take().context("it has ended")?;
         thread.join().map_err(|_| anyhow!("the witness panicked"))
     }
 }
 
-impl Drop for Witness {
+impl Drop for Monitor {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
     }
@@ -220,8 +220,8 @@ impl Drop for Witness {
 
 fn sample(namespace: &str, cluster: &str) -> Result<Sample> {
     let kinds = "clusters.vltava.dev,pods";
-    let wanted = ["--namespace", namespace, "get", kinds, "--output", "json"];
-    let text = kubectl::kubectl(wanted.iter().chain(&["--request-timeout=5s"]), "")?;
+    let desired = ["--namespace", namespace, "get", kinds, "--output", "json"];
+    let text = kubectl::kubectl(desired.iter().chain(&["--request-timeout=5s"]), "")?;
     Sample::read(&serde_json::from_str(&text)?, cluster)
 }
 
@@ -229,21 +229,25 @@ fn sample(namespace: &str, cluster: &str) -> Result<Sample> {
 mod tests {
     use super::*;
 
-    fn sample(claims: bool, ready: &[bool]) -> Sample {
+    fn sample(reports_ready: bool, ready: &[bool]) -> Sample {
         let broker = |(id, ready): (usize, &bool)| {
             let broker =
                 Broker { uid: format!("u{id}"), restarts: 0, ready: *ready, serves: *ready };
             (format!("c-{id}-0"), broker)
         };
-        Sample { claims, wanted: 2, brokers: ready.iter().enumerate().map(broker).collect() }
+        Sample {
+            reports_ready,
+            desired: 2,
+            brokers: ready.iter().enumerate().map(broker).collect(),
+        }
     }
 
     fn seen(samples: &[(u64, Sample)]) -> Result<()> {
-        let mut seen = Seen::default();
+        let mut seen = Observations::default();
         for (at, sample) in samples {
-            seen.look(Duration::from_secs(*at), sample.clone());
+            seen.record(Duration::from_secs(*at), sample.clone());
         }
-        seen.judge(&BTreeMap::new())
+        seen.check(&BTreeMap::new())
     }
 
     #[test]
@@ -266,21 +270,21 @@ mod tests {
 
     #[test]
     fn counts_unavailable_brokers_only_after_first_ready() {
-        let mut seen = Seen::default();
+        let mut seen = Observations::default();
         for ready in [[true, false], [true, true], [false, true], [true, false]] {
-            seen.look(Duration::ZERO, sample(false, &ready));
+            seen.record(Duration::ZERO, sample(false, &ready));
         }
         assert!(seen.at_most_offline(1).is_ok() && seen.at_most_offline(0).is_err());
-        seen.look(Duration::ZERO, sample(false, &[]));
+        seen.record(Duration::ZERO, sample(false, &[]));
         assert!(seen.at_most_offline(1).is_err());
     }
 
     #[test]
     fn allows_simultaneous_outages_only_within_one_zone() {
         let seen = |ready: &[[bool; 2]]| {
-            let mut seen = Seen::default();
+            let mut seen = Observations::default();
             for ready in ready {
-                seen.look(Duration::ZERO, sample(false, ready));
+                seen.record(Duration::ZERO, sample(false, ready));
             }
             seen
         };
@@ -299,10 +303,10 @@ mod tests {
         let mut again = sample(true, &[true, true]);
         again.brokers.get_mut("c-0-0").unwrap().uid = "other".to_owned();
         again.brokers.get_mut("c-0-0").unwrap().restarts = 1;
-        let mut seen = Seen::default();
-        seen.look(Duration::ZERO, sample(true, &[true, true]));
-        seen.look(Duration::from_secs(1), again);
-        assert!(seen.judge(&BTreeMap::from([("c-0-0".to_owned(), 1)])).is_err());
-        assert!(seen.judge(&BTreeMap::from([("c-0-0".to_owned(), 2)])).is_ok());
+        let mut seen = Observations::default();
+        seen.record(Duration::ZERO, sample(true, &[true, true]));
+        seen.record(Duration::from_secs(1), again);
+        assert!(seen.check(&BTreeMap::from([("c-0-0".to_owned(), 1)])).is_err());
+        assert!(seen.check(&BTreeMap::from([("c-0-0".to_owned(), 2)])).is_ok());
     }
 }

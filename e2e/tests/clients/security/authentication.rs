@@ -8,19 +8,19 @@ use e2e::process;
 use serde_json::{Value, json};
 
 use super::DRIVERS;
-use super::brokers::{ALLOWED_URLS, Make, with_both};
+use super::brokers::{ALLOWED_URLS, Vendor, with_both};
+use super::deployment::{Deployment, PASSWORD};
 use super::secrets;
-use super::site::{PASSWORD, Site};
 use crate::java::Java;
 
 const TRIES: usize = 4;
 
 #[derive(Debug, Clone, Copy)]
-enum End {
+enum Outcome {
     Served,
-    LoginRefused,
-    CertificateRefused,
-    NoRight,
+    LoginRejected,
+    CertificateRejected,
+    NotAuthorized,
 }
 
 /// Each client's error text for the three kinds of rejection.
@@ -41,33 +41,34 @@ const CLIENTS: [(&str, [&str; 3]); 4] = [
 #[test]
 fn authentication_matches_kafka_for_every_client() -> Result<()> {
     let (kafka, ours) = with_both(|make| {
-        let folder = tempfile::tempdir()?;
-        let site = Site::start(make, folder.path())?;
-        site.add_users()?;
-        let token = site.delegation_token()?;
+        let dir = tempfile::tempdir()?;
+        let deployment = Deployment::start(make, dir.path())?;
+        deployment.add_users()?;
+        let token = deployment.delegation_token()?;
         let mut reports = Vec::new();
-        for (client, refusals) in CLIENTS {
-            let mut attempts = attempts(&site, client, &token);
+        for (client, rejections) in CLIENTS {
+            let mut attempts = attempts(&deployment, client, &token);
             // librdkafka before 2.6.1 repeats its nonce in SCRAM's final message, which Kafka 4
             // rejects.
-            if (make, client) == (Make::Kafka, "kcat") {
+            if (make, client) == (Vendor::Kafka, "kcat") {
                 attempts.retain(|(attempt, _)| !attempt["name"].to_string().contains("SCRAM"));
             }
             reports.push(
-                check(&site, client, refusals, &attempts).with_context(|| format!("{make:?}"))?,
+                check(&deployment, client, rejections, &attempts)
+                    .with_context(|| format!("{make:?}"))?,
             );
         }
-        if make == Make::Vltava {
-            secrets::none_is_shown(&site, folder.path(), &token.1)?;
+        if make == Vendor::Vltava {
+            secrets::ensure_no_leak(&deployment, dir.path(), &token.1)?;
         }
         Ok(reports)
     })?;
     // The Java client reports the broker's message without ports or timestamps.
-    let refusals = |report: &str| -> Vec<String> {
+    let rejections = |report: &str| -> Vec<String> {
         report.lines().filter(|line| !line.contains("SslAuth")).map(str::to_owned).collect()
     };
     ensure!(
-        refusals(&kafka[0]) == refusals(&ours[0]),
+        rejections(&kafka[0]) == rejections(&ours[0]),
         "Kafka:\n{}\nVltava:\n{}",
         kafka[0],
         ours[0]
@@ -79,8 +80,12 @@ fn authentication_matches_kafka_for_every_client() -> Result<()> {
     Ok(())
 }
 
-fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<(Value, End)> {
-    let (at, ca) = (&site.broker.addresses, site.certificates.path("ca.crt"));
+fn attempts(
+    deployment: &Deployment,
+    client: &str,
+    (token, hmac): &(String, String),
+) -> Vec<(Value, Outcome)> {
+    let (at, ca) = (&deployment.broker.addresses, deployment.certificates.path("ca.crt"));
     let sasl = |mechanism: &str, user: &str, password: &str| {
         let name = format!(
             "{client} {mechanism} {user}{}",
@@ -92,34 +97,34 @@ fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<
         attempt[key] = json!(value);
         attempt
     };
-    let oauth = |user| with(sasl("OAUTHBEARER", user, PASSWORD), "provider", &site.token_url);
+    let oauth = |user| with(sasl("OAUTHBEARER", user, PASSWORD), "provider", &deployment.token_url);
     let certificate = |name: &str| {
-        let file = site.certificates.path(&format!("{name}.pem"));
+        let file = deployment.certificates.path(&format!("{name}.pem"));
         json!({"name": format!("{client} certificate {name}"), "broker": at[1], "ca": ca, "certificate": file})
     };
     let mut attempts = vec![
-        (certificate("alice"), End::Served),
-        (certificate("expired"), End::CertificateRefused),
-        (certificate("foreign"), End::CertificateRefused),
-        (sasl("SCRAM-SHA-512", "revoked", PASSWORD), End::LoginRefused),
-        (sasl("SCRAM-SHA-512", "nobody", PASSWORD), End::NoRight),
+        (certificate("alice"), Outcome::Served),
+        (certificate("expired"), Outcome::CertificateRejected),
+        (certificate("foreign"), Outcome::CertificateRejected),
+        (sasl("SCRAM-SHA-512", "revoked", PASSWORD), Outcome::LoginRejected),
+        (sasl("SCRAM-SHA-512", "nobody", PASSWORD), Outcome::NotAuthorized),
     ];
     for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] {
-        attempts.push((sasl(mechanism, "alice", PASSWORD), End::Served));
-        attempts.push((sasl(mechanism, "alice", "wrong"), End::LoginRefused));
+        attempts.push((sasl(mechanism, "alice", PASSWORD), Outcome::Served));
+        attempts.push((sasl(mechanism, "alice", "wrong"), Outcome::LoginRejected));
     }
     if client == "kcat" {
         // Debian's librdkafka cannot fetch tokens, so it creates unsigned ones.
-        attempts.push((with(sasl("OAUTHBEARER", "alice", ""), "broker", &at[2]), End::Served));
+        attempts.push((with(sasl("OAUTHBEARER", "alice", ""), "broker", &at[2]), Outcome::Served));
     } else {
-        attempts.push((oauth("alice"), End::Served));
-        attempts.push((oauth("forged"), End::LoginRefused));
+        attempts.push((oauth("alice"), Outcome::Served));
+        attempts.push((oauth("forged"), Outcome::LoginRejected));
     }
     if client == "java" {
-        attempts.push((oauth("stranger"), End::LoginRefused));
+        attempts.push((oauth("stranger"), Outcome::LoginRejected));
         // The other clients do not support delegation tokens.
         let delegated = with(sasl("SCRAM-SHA-512", token, hmac), "delegated", "true");
-        attempts.push((with(delegated, "name", "java delegation token"), End::Served));
+        attempts.push((with(delegated, "name", "java delegation token"), Outcome::Served));
     }
     attempts
 }
@@ -127,27 +132,27 @@ fn attempts(site: &Site, client: &str, (token, hmac): &(String, String)) -> Vec<
 /// Runs the attempts and returns their outcomes. Retries unexpected failures, since a client may
 /// report a closed connection instead of the rejection.
 fn check(
-    site: &Site,
+    deployment: &Deployment,
     client: &str,
-    refusals: [&str; 3],
-    attempts: &[(Value, End)],
+    rejections: [&str; 3],
+    attempts: &[(Value, Outcome)],
 ) -> Result<String> {
     let (mut left, mut ended, mut report) = (attempts.to_vec(), Vec::new(), String::new());
     for _ in 0..TRIES {
         let input = Value::from_iter(left.iter().map(|(attempt, _)| attempt.clone()));
-        report = process::run(&mut driver(site, client)?, &input.to_string())?;
+        report = process::run(&mut driver(deployment, client)?, &input.to_string())?;
         // Java's log lines are interleaved.
         let lines: Vec<&str> =
             report.lines().filter(|line| line.split(' ').next() == Some(client)).collect();
         ensure!(lines.len() == left.len(), "{report}");
         for ((attempt, end), line) in std::mem::take(&mut left).into_iter().zip(lines) {
             let is_served = line.ends_with("\tok");
-            ensure!(is_served == matches!(end, End::Served), "{line}: it should be {end:?}");
+            ensure!(is_served == matches!(end, Outcome::Served), "{line}: it should be {end:?}");
             let is_expected = match end {
-                End::Served => true,
-                End::LoginRefused => line.contains(refusals[0]),
-                End::CertificateRefused => line.contains(refusals[1]),
-                End::NoRight => line.contains(refusals[2]),
+                Outcome::Served => true,
+                Outcome::LoginRejected => line.contains(rejections[0]),
+                Outcome::CertificateRejected => line.contains(rejections[1]),
+                Outcome::NotAuthorized => line.contains(rejections[2]),
             };
             if is_expected { ended.push(line.to_owned()) } else { left.push((attempt, end)) }
         }
@@ -156,13 +161,13 @@ fn check(
             return Ok(ended.join("\n"));
         }
     }
-    bail!("{client} does not report {refusals:?}:\n{report}")
+    bail!("{client} does not report {rejections:?}:\n{report}")
 }
 
-fn driver(site: &Site, client: &str) -> Result<Command> {
+fn driver(deployment: &Deployment, client: &str) -> Result<Command> {
     if client == "java" {
         let mut command = Java::from_environment()?.program(&format!("{DRIVERS}/Logins.java"));
-        command.env("JAVA_TOOL_OPTIONS", format!("{ALLOWED_URLS}={}", site.token_url));
+        command.env("JAVA_TOOL_OPTIONS", format!("{ALLOWED_URLS}={}", deployment.token_url));
         return Ok(command);
     }
     let variable = if client == "librdkafka" { "LIBRDKAFKA_PYTHON" } else { "KAFKA_PYTHON" };

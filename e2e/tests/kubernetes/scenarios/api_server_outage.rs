@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use e2e::node::ApiAway;
+use e2e::node::ApiOutage;
 use e2e::scenario::Scenario;
 
 use crate::operator;
 
-const LASTS: Duration =
+const DURATION: Duration =
     Duration::from_secs(if cfg!(feature = "kubernetes-long") { 60 } else { 20 });
 
 #[test]
@@ -24,8 +24,8 @@ fn survives_api_server_outage_during_scaling_and_rolling_update() -> Result<()> 
         if cfg!(feature = "kubernetes-long") {
             scenario.step("3 to 5, in the middle of it without API server", || {
                 brokers.scale(5)?;
-                brokers.until_says("PodsNotReady", "3 of 5 brokers ready")?;
-                away()?;
+                brokers.wait_for_reason("PodsNotReady", "3 of 5 brokers ready")?;
+                with_outage()?;
                 brokers.wait_until_ready(5)
             })?;
             leaders.push(operator::leader()?);
@@ -33,11 +33,11 @@ fn survives_api_server_outage_during_scaling_and_rolling_update() -> Result<()> 
         scenario.step("a roll, in the middle of it without API server", || {
             let all = brokers.pods()?;
             for pod in &all {
-                scenario.hurts(&pod.name, 1);
+                scenario.allow_restarts(&pod.name, 1);
             }
             brokers.apply(all.len(), &[], &["num.partitions: '2'"])?;
-            brokers.until_says("PodsNotReady", "rolling, 1 of")?;
-            away()?;
+            brokers.wait_for_reason("PodsNotReady", "rolling, 1 of")?;
+            with_outage()?;
             brokers.wait_until_ready(all.len())
         })?;
         leaders.push(operator::leader()?);
@@ -54,8 +54,8 @@ fn survives_api_server_outage_during_scaling_and_rolling_update() -> Result<()> 
     })
 }
 
-fn away() -> Result<()> {
-    let away = ApiAway::begin()?;
-    std::thread::sleep(LASTS);
-    away.end()
+fn with_outage() -> Result<()> {
+    let with_outage = ApiOutage::begin()?;
+    std::thread::sleep(DURATION);
+    with_outage.end()
 }

@@ -37,18 +37,18 @@ fn api_server_rejects_unknown_field_and_wrong_type() -> Result<()> {
     operator::installed()?;
     Namespace::run("refused-fields", |namespace| {
         let apply = ["apply", "-f", "-"];
-        let message = namespace.refused(&apply, &topic("partitionz: 3"))?;
+        let message = namespace.rejected(&apply, &topic("partitionz: 3"))?;
         ensure!(message.contains("partitionz"), "{message}");
-        let message = namespace.refused(&apply, &topic("partitions: many"))?;
+        let message = namespace.rejected(&apply, &topic("partitions: many"))?;
         ensure!(message.contains("partitions"), "{message}");
-        let message = namespace.refused(&apply, &topic("partitions: 0"))?;
+        let message = namespace.rejected(&apply, &topic("partitions: 0"))?;
         ensure!(message.contains("partitions"), "{message}");
 
         let custom = include_str!("../../../examples/custom-app/app.yaml");
         namespace.kubectl(&["apply", "--dry-run=server", "-f", "-"], custom)?;
         let with_sources = format!("{custom}  sources: [{{name: in, topic: lines}}]\n");
         for app in [with_sources, custom.replace("  image: anagrams:1\n", "")] {
-            let message = namespace.refused(&apply, &app)?;
+            let message = namespace.rejected(&apply, &app)?;
             ensure!(message.contains("an application has pipelines, or else"), "{message}");
         }
         Ok(())
@@ -79,7 +79,7 @@ fn operator_stalls_only_the_invalid_object() -> Result<()> {
         })?;
 
         // Either the API server or the operator rejects the reduction, and the topic is unchanged.
-        match namespace.refused(&["apply", "-f", "-"], &topic("partitions: 1")) {
+        match namespace.rejected(&["apply", "-f", "-"], &topic("partitions: 1")) {
             Ok(message) => ensure!(message.contains("partitions"), "{message}"),
             Err(_) => {
                 let (reason, message) = namespace.wait_until_stalled("topic/lines")?;

@@ -4,19 +4,19 @@ use anyhow::{Result, ensure};
 use e2e::scenario::Scenario;
 
 /// Triggers a replacement and waits until the new volume has all of the broker's data.
-pub(super) fn emptied(
+pub(super) fn replace_volume(
     scenario: &Scenario<'_>,
     id: i32,
-    happens: impl FnOnce() -> Result<()>,
+    trigger: impl FnOnce() -> Result<()>,
 ) -> Result<()> {
     let (admin, claim) = (scenario.admin(), scenario.claim(id));
     let (uid, before) = (claim.uid()?, admin.placement()?);
-    let folder = admin.data_dir(id)?;
-    happens()?;
-    claim.until_other_than(&uid)?;
+    let dir = admin.data_dir(id)?;
+    trigger()?;
+    claim.wait_for_replacement(&uid)?;
     scenario.brokers.wait_until_ready(3)?;
     let now = admin.data_dir(id)?;
-    ensure!(folder != now, "broker {id} still has the data folder {folder}");
+    ensure!(dir != now, "broker {id} still has the data folder {dir}");
     ensure!(before == admin.placement()?, "replicas are elsewhere than before: {before:?}");
     let left = admin.get(&format!("/safety/replicas?brokers={id}"))?;
     let replicas = before.share(id);

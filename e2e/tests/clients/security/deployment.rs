@@ -9,7 +9,7 @@ use e2e::process;
 use e2e::vltava::{self, Server};
 
 use super::DRIVERS;
-use super::brokers::{Broker, Make, PLAIN_MODULE, Settings};
+use super::brokers::{Broker, PLAIN_MODULE, Settings, Vendor};
 use super::certificates::{Certificates, STORE_PASSWORD};
 use crate::java::Java;
 
@@ -17,7 +17,7 @@ pub(super) const ADMIN_PASSWORD: &str = "password-of-the-admin";
 pub(super) const PASSWORD: &str = "password-of-the-users";
 const MODULES: &str = "org.apache.kafka.common.security";
 
-pub(super) struct Site {
+pub(super) struct Deployment {
     pub(super) broker: Broker,
     pub(super) certificates: Certificates,
     pub(super) token_url: String,
@@ -26,17 +26,16 @@ pub(super) struct Site {
     _provider: Server,
 }
 
-impl Site {
+impl Deployment {
     /// The listeners are: SASL with signed tokens, certificates, SASL with unsigned tokens.
-    pub(super) fn start(make: Make, folder: &Path) -> Result<Self> {
-        let certificates = Certificates::make(folder)?;
+    pub(super) fn start(make: Vendor, dir: &Path) -> Result<Self> {
+        let certificates = Certificates::make(dir)?;
         let address = vltava::free_address()?;
         let mut provider = Command::new("python3");
         provider
             .arg(format!("{DRIVERS}/provider.py"))
             .args([address.port().to_string(), certificates.path("other.key")]);
-        let provider =
-            Server::start(provider, &folder.join("provider.log"))?.listens_on(address)?;
+        let provider = Server::start(provider, &dir.join("provider.log"))?.listens_on(address)?;
         let jwks = format!("http://{address}/jwks");
         let listeners =
             &[("LOGINS", "SASL_SSL"), ("CERTIFICATES", "SSL"), ("UNSIGNED", "SASL_SSL")];
@@ -46,7 +45,7 @@ impl Site {
             lines: lines(&certificates, &jwks),
             jwks: &jwks,
         };
-        let broker = Broker::start(make, folder, &settings)?;
+        let broker = Broker::start(make, dir, &settings)?;
         let admin = certificates.path("admin.properties");
         let login =
             format!("{PLAIN_MODULE} required username=admin password=\"{ADMIN_PASSWORD}\";");
@@ -74,14 +73,17 @@ impl Site {
         }
         configs("--alter --user revoked --delete-config SCRAM-SHA-512")?;
         configs("--alter --user alice --add-config producer_byte_rate=1000000")?;
-        let (users, rights) =
+        let (users, permissions) =
             (configs("--describe --user alice")?, self.tool(acls, "--list --topic orders")?);
         ensure!(
             users.contains("producer_byte_rate=1000000")
                 && users.contains("SCRAM-SHA-512=iterations"),
             "{users}"
         );
-        ensure!(rights.contains("principal=User:alice, host=*, operation=WRITE"), "{rights}");
+        ensure!(
+            permissions.contains("principal=User:alice, host=*, operation=WRITE"),
+            "{permissions}"
+        );
         Ok(())
     }
 

@@ -94,8 +94,8 @@ fn standalone_worker_resumes_from_offset_file_after_kill() -> Result<()> {
     quickstart.until_copied("foo\nbar\n")?;
 
     let second = process::run(&mut quickstart.command("connect-standalone", None)?, "");
-    let refusal = format!("{:#}", second.err().context("a second worker has run")?);
-    ensure!(refusal.contains("another worker uses the offsets"), "{refusal}");
+    let rejection = format!("{:#}", second.err().context("a second worker has run")?);
+    ensure!(rejection.contains("another worker uses the offsets"), "{rejection}");
 
     worker.kill()?;
     quickstart.append("test.txt", "Another line\n")?;
@@ -109,8 +109,11 @@ fn reports_connector_file_error_with_line_before_starting() -> Result<()> {
     let quickstart = Quickstart::start()?;
     quickstart.append("connect-file-sink.properties", "tasks.max=none\n")?;
     let ended = process::run(&mut quickstart.command("connect-standalone", None)?, "");
-    let refusal = format!("{:#}", ended.err().context("the worker has run")?);
-    ensure!(refusal.contains("connect-file-sink.properties:7: Invalid value none"), "{refusal}");
+    let rejection = format!("{:#}", ended.err().context("the worker has run")?);
+    ensure!(
+        rejection.contains("connect-file-sink.properties:7: Invalid value none"),
+        "{rejection}"
+    );
     Ok(())
 }
 

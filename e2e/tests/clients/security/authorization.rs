@@ -9,14 +9,14 @@ use anyhow::{Result, ensure};
 use e2e::process;
 
 use super::DRIVERS;
-use super::brokers::{Broker, Make, PLAIN_MODULE, Settings, with_both};
+use super::brokers::{Broker, PLAIN_MODULE, Settings, Vendor, with_both};
 use crate::java::Java;
 
 /// As in `matrix/Wire.java`.
 const PASSWORD: &str = "matrix-password";
 
 /// Response summaries, keyed by request and user.
-type Answers = BTreeMap<String, String>;
+type Responses = BTreeMap<String, String>;
 
 #[test]
 fn authorization_matches_kafka_for_every_api() -> Result<()> {
@@ -30,27 +30,32 @@ fn authorization_matches_kafka_for_every_api() -> Result<()> {
     };
     let users = process::run(&mut matrix(), "")?;
     let (kafka, ours) =
-        with_both(|make| answers(make, tempfile::tempdir()?.path(), &users, matrix()))?;
-    let asked: BTreeSet<&String> = kafka.keys().chain(ours.keys()).collect();
-    let differs = |asked: &&String| kafka.get(*asked) != ours.get(*asked);
-    let show = |asked: &String| {
-        format!("{asked}\n  Kafka  {:?}\n  Vltava {:?}", kafka.get(asked), ours.get(asked))
+        with_both(|make| responses(make, tempfile::tempdir()?.path(), &users, matrix()))?;
+    let requested: BTreeSet<&String> = kafka.keys().chain(ours.keys()).collect();
+    let differs = |requested: &&String| kafka.get(*requested) != ours.get(*requested);
+    let show = |requested: &String| {
+        format!(
+            "{requested}\n  Kafka  {:?}\n  Vltava {:?}",
+            kafka.get(requested),
+            ours.get(requested)
+        )
     };
-    let differences: Vec<String> = asked.iter().copied().filter(differs).map(show).collect();
+    let differences: Vec<String> = requested.iter().copied().filter(differs).map(show).collect();
     ensure!(
         differences.is_empty(),
         "{} of {} differ:\n{}",
         differences.len(),
-        asked.len(),
+        requested.len(),
         differences.join("\n")
     );
-    let refused = ours.values().filter(|answer| answer.contains("AUTHORIZATION_FAILED")).count();
-    ensure!(refused > 0 && refused < ours.len(), "{refused} of {} are rejected", ours.len());
-    eprintln!("{} responses match Kafka's, {refused} of them errors", ours.len());
+    let rejected =
+        ours.values().filter(|response| response.contains("AUTHORIZATION_FAILED")).count();
+    ensure!(rejected > 0 && rejected < ours.len(), "{rejected} of {} are rejected", ours.len());
+    eprintln!("{} responses match Kafka's, {rejected} of them errors", ours.len());
     Ok(())
 }
 
-fn answers(make: Make, folder: &Path, users: &str, mut matrix: Command) -> Result<Answers> {
+fn responses(make: Vendor, dir: &Path, users: &str, mut matrix: Command) -> Result<Responses> {
     let passwords: Vec<String> =
         users.lines().chain(["admin"]).map(|user| format!("user_{user}=\"{PASSWORD}\"")).collect();
     let lines = format!(
@@ -59,13 +64,16 @@ fn answers(make: Make, folder: &Path, users: &str, mut matrix: Command) -> Resul
     );
     let listeners = &[("CLIENTS", "SASL_PLAINTEXT")];
     let broker =
-        Broker::start(make, folder, &Settings { listeners, password: PASSWORD, lines, jwks: "" })?;
+        Broker::start(make, dir, &Settings { listeners, password: PASSWORD, lines, jwks: "" })?;
     let output = process::run(matrix.arg(&broker.addresses[0]), "")?;
     let (untried, tried): (Vec<_>, Vec<_>) = output
         .lines()
         .filter_map(|line| line.split_once('\t'))
         .partition(|line| line.0 == "no case");
     // Kafka has APIs that we do not offer.
-    ensure!(make == Make::Kafka || untried.is_empty(), "{untried:?}");
-    Ok(tried.into_iter().map(|(asked, answer)| (asked.to_owned(), answer.to_owned())).collect())
+    ensure!(make == Vendor::Kafka || untried.is_empty(), "{untried:?}");
+    Ok(tried
+        .into_iter()
+        .map(|(requested, response)| (requested.to_owned(), response.to_owned()))
+        .collect())
 }

@@ -12,10 +12,10 @@ fn five_to_three_and_back_to_five_half_way() -> Result<()> {
         let brokers = &scenario.brokers;
         brokers.scale(3)?;
         // With little data, one broker may already be removed before the revert.
-        scenario.hurts("change-of-mind-3-0", 1);
-        scenario.hurts("change-of-mind-4-0", 1);
-        let message =
-            scenario.step("half-way to 3", || brokers.until_says("ScalingDown", "removing"))?;
+        scenario.allow_restarts("change-of-mind-3-0", 1);
+        scenario.allow_restarts("change-of-mind-4-0", 1);
+        let message = scenario
+            .step("half-way to 3", || brokers.wait_for_reason("ScalingDown", "removing"))?;
         eprintln!("{message}");
         scenario.step("back to 5", || {
             brokers.scale(5)?;
