@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_reason_is_one_word_and_explained() {
+    fn reasons_are_single_words_and_documented() {
         for reason in Reason::ALL {
             let word = reason.as_str();
             assert!(word.chars().all(|c| c.is_ascii_alphabetic()), "{word}");

@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ready_means_the_newest_generation() {
+    fn ready_requires_latest_generation() {
         let object = |status: &str, observed: u64| {
             json!({
                 "kind": "Topic", "metadata": {"name": "lines", "generation": 2},

@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn the_fewest_copies_fill_shares_and_nothing_else() {
+    fn minimum_copies_only_balance_shares() {
         let five = placement(&["0,1,2"; 5]);
         assert_eq!(five.fewest_copies(&[0, 1, 2, 3, 4]), 6);
         assert_eq!(placement(&["0,1,2"; 6]).fewest_copies(&[0, 1, 2, 3, 4]), 6);

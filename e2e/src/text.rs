@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_line_of_a_word_counts() {
+    fn last_count_of_each_word_wins() {
         let counts = last_counts("a\t1\nb\t1\na\t2\n").unwrap();
         assert_eq!(counts, Counts::from([("a".to_owned(), 2), ("b".to_owned(), 1)]));
         assert!(last_counts("a\t1\nb").is_err());
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_names_words() {
+    fn difference_lists_words() {
         let expected: Counts = [("a".to_owned(), 1), ("b".to_owned(), 2)].into();
         let found: Counts = [("a".to_owned(), 1), ("c".to_owned(), 2)].into();
         let difference = difference(&expected, &found).unwrap();

@@ -14,7 +14,7 @@ fn schemas() -> Vec<(String, Value)> {
 }
 
 #[test]
-fn committed_files_are_fresh() {
+fn committed_crds_are_up_to_date() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut expected = BTreeSet::new();
     for (name, text) in crds::render::files().unwrap() {
@@ -32,7 +32,7 @@ fn committed_files_are_fresh() {
 }
 
 #[test]
-fn files_read_back_as_the_definitions() {
+fn committed_crds_round_trip() {
     for crd in crds::all() {
         let text = crds::render::yaml(&crd).unwrap();
         assert!(!text.contains(".0\n"), "{}: an API server writes 1.0 as 1", crd.spec.names.kind);
@@ -146,7 +146,7 @@ fn has_expected_printer_columns() {
 
 /// The API server prunes fields that are not in the schema.
 #[test]
-fn the_status_of_a_connector_has_every_field_of_its_details() {
+fn connector_status_includes_all_detail_fields() {
     let (_, schema) = schemas().into_iter().find(|(kind, _)| kind == "Connector").unwrap();
     let fields = &schema["properties"]["status"]["properties"];
     let details = crds::connector::details::ConnectorDetails::default();

@@ -63,7 +63,7 @@ fn exists(word: &str) -> bool {
 }
 
 #[test]
-fn every_metric_of_a_rule_or_dashboard_is_in_the_code() {
+fn rules_and_dashboards_use_existing_metrics() {
     for expression in expressions() {
         let words = expression.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let ours: Vec<_> =

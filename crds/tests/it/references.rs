@@ -28,7 +28,7 @@ fn references(kind: &str, path: &str, schema: &Value, found: &mut BTreeSet<Strin
 }
 
 #[test]
-fn kustomize_knows_every_reference() {
+fn kustomize_config_lists_every_reference() {
     let mut expected: BTreeSet<String> = UNTYPED.map(str::to_owned).into();
     for crd in crds::all() {
         let definition = serde_json::to_value(&crd).unwrap();

@@ -29,7 +29,7 @@ fn broken(object: &Value, old: Option<&Value>) -> Vec<String> {
 }
 
 #[test]
-fn a_step_has_exactly_one_operation() {
+fn step_has_exactly_one_operation() {
     let crd = crds::all().into_iter().find(|crd| crd.spec.names.kind == "StreamsApp").unwrap();
     let schema = serde_json::to_value(&crd.spec.versions[0].schema).unwrap();
     let pipeline =

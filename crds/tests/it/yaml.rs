@@ -30,7 +30,7 @@ spec:
 "#;
 
 #[test]
-fn a_streams_app_keeps_its_shape() {
+fn streams_app_round_trips() {
     let app: StreamsApp = serde_saphyr::from_str(WORD_COUNT).unwrap();
     assert_eq!(app.application_id(), "word-count");
     assert_eq!(app.spec.topics().collect::<Vec<_>>(), ["lines", "user-regions", "word-counts"]);
@@ -63,7 +63,7 @@ fn unknown_type_error_lists_valid_types() {
 }
 
 #[test]
-fn a_topic_takes_numbers_and_has_defaults() {
+fn topic_accepts_numeric_configs_and_has_defaults() {
     let topic: Topic = serde_saphyr::from_str(
         "{apiVersion: vltava.dev/v1alpha1, kind: Topic, metadata: {name: lines}, spec: {clusterRef: {name: demo}, config: {retention.ms: 60000, cleanup.policy: delete}}}",
     )
@@ -76,7 +76,7 @@ fn a_topic_takes_numbers_and_has_defaults() {
 
 #[test]
 #[allow(deprecated)]
-fn a_cluster_can_be_empty() {
+fn cluster_can_be_empty() {
     let cluster: crds::Cluster = serde_saphyr::from_str(
         "{apiVersion: vltava.dev/v1alpha1, kind: Cluster, metadata: {name: demo}, spec: {}}",
     )

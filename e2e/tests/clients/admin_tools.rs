@@ -48,7 +48,7 @@ impl Cluster {
 
 /// Runs the tools sequentially on one cluster, since each takes a second to start.
 #[test]
-fn kafkas_tools_administer_three_brokers() -> Result<()> {
+fn kafka_tools_administer_three_brokers() -> Result<()> {
     let cluster = Cluster::start()?;
     topics(&cluster).context("kafka-topics")?;
     quorum(&cluster).context("kafka-metadata-quorum")?;

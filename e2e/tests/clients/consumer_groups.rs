@@ -17,7 +17,7 @@ const PARTITIONS: usize = 3;
 const GROUP: &str = "team";
 
 #[test]
-fn members_share_a_topic_and_one_takes_over_from_another() -> Result<()> {
+fn members_share_topic_and_fail_over() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (server, broker) = vltava::broker(dir.path())?;
     share(dir.path(), broker).with_context(|| server.log())

@@ -34,7 +34,7 @@ fn records_of(server: &Server) -> Vec<Record> {
 }
 
 #[test]
-fn two_members_share_the_partitions_and_one_takes_over_when_the_other_dies() -> Result<()> {
+fn two_members_share_partitions_and_fail_over() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (_server, broker) = vltava::broker(dir.path())?;
     let bootstrap = broker.to_string();

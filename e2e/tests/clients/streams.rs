@@ -25,7 +25,7 @@ const LINES: usize = 50;
 const CLASSIC: &str = "consumer.session.timeout.ms=6000";
 
 #[test]
-fn words_are_counted_once_though_a_broker_and_an_instance_are_killed() -> Result<()> {
+fn counts_words_once_despite_broker_and_instance_kills() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (broker, address) = vltava::broker(dir.path())?;
     let app = App::start(dir.path(), address, CLASSIC)?;

@@ -18,7 +18,7 @@ const CLASS: &str = "TransactionsCommand";
 
 /// Runs the tools sequentially on one cluster, since each takes a second to start.
 #[test]
-fn kafkas_tools_find_and_end_transactions() -> Result<()> {
+fn kafka_tools_find_and_abort_transactions() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
     let tools = Tools::from_environment(cluster.address)?;
     let all = || -> Result<()> {

@@ -58,7 +58,7 @@ impl Example {
 }
 
 #[test]
-fn up_copies_every_row_though_it_is_killed_and_the_table_changes() -> Result<()> {
+fn up_copies_every_row_despite_kills_and_schema_change() -> Result<()> {
     let example = Example::set_up()?;
     let first_port = free_ports(2)?;
     let [broker, registry] = [0, 1].map(|n| SocketAddr::from(([127, 0, 0, 1], first_port + n)));
@@ -85,7 +85,7 @@ fn up_copies_every_row_though_it_is_killed_and_the_table_changes() -> Result<()>
 }
 
 #[test]
-fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Result<()> {
+fn delivers_every_row_despite_kills_and_schema_change() -> Result<()> {
     let example = Example::set_up()?;
     let insert = || example.databases.insert();
     let mut platform = Platform::start()?;

@@ -16,7 +16,7 @@ const HEAD: &str = "# Connectors and converters\n\n\
     last part. A converter's keys take the prefix `key.converter.` or `value.converter.`.\n";
 
 #[test]
-fn the_page_has_the_keys_of_every_connector_and_converter() -> Result<()> {
+fn reference_lists_keys_of_every_connector_and_converter() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (_broker, bootstrap) = vltava::broker(dir.path())?;
     let rest = vltava::free_address()?;

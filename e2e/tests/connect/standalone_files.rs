@@ -118,7 +118,7 @@ fn reports_connector_file_error_with_line_before_starting() -> Result<()> {
 }
 
 #[test]
-fn a_distributed_worker_starts_from_its_file() -> Result<()> {
+fn distributed_worker_starts_from_its_file() -> Result<()> {
     let quickstart = Quickstart::start()?;
     let worker = quickstart.worker("connect-distributed", Some("connect-distributed"))?;
     wait::until("the worker", DEADLINE, || get(quickstart.rest, "/connectors"))?;

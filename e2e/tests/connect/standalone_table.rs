@@ -16,7 +16,7 @@ const TABLE: &str = "CREATE TABLE items (id serial PRIMARY KEY, name text NOT NU
 const ROWS: [&str; 2] = ["0206746561", "04066a616d"];
 
 #[test]
-fn a_table_becomes_a_topic_in_avro_with_its_schema_in_the_registry() -> Result<()> {
+fn copies_table_to_avro_topic_and_registers_schema() -> Result<()> {
     let (dir, database) = (TempDir::new()?, Postgres::start()?);
     database.run("postgres", TABLE)?;
     let (_broker, broker) = vltava::broker(dir.path())?;

@@ -51,7 +51,7 @@ spec:
 ";
 
 #[test]
-fn three_workers_share_tasks_lose_a_pod_and_become_two() -> Result<()> {
+fn workers_share_tasks_survive_pod_loss_and_scale_down() -> Result<()> {
     operator::installed()?;
     Namespace::run("connect-workers", |namespace| {
         namespace.apply(OBJECTS)?;

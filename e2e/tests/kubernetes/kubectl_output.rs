@@ -27,7 +27,7 @@ fn explain_describes_every_field_of_every_spec() -> Result<()> {
 }
 
 #[test]
-fn one_table_shows_all_objects_and_whether_they_are_ready() -> Result<()> {
+fn get_lists_all_objects_with_readiness() -> Result<()> {
     operator::installed()?;
     Namespace::run("reads-well", |namespace| {
         namespace.apply(

@@ -15,7 +15,7 @@ fn values<'a>(yaml: &'a str, key: &str) -> BTreeSet<&'a str> {
 }
 
 #[test]
-fn a_prefix_renames_references_too() -> Result<()> {
+fn name_prefix_updates_references() -> Result<()> {
     let dir = tempfile::tempdir()?;
     for file in FILES {
         let example = repository("examples/wordcount").join(file);

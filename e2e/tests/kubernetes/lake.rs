@@ -18,7 +18,7 @@ const COMMANDS: [&str; 2] = [
 ];
 
 #[test]
-fn each_order_is_in_one_file_of_its_day_though_processes_are_killed() -> Result<()> {
+fn writes_each_order_once_to_its_daily_partition_despite_kills() -> Result<()> {
     operator::installed()?;
     let host = node::connect_pods_to_host()?;
     let lake = Lake::set_up(Postgres::start_also_on(host)?)?;

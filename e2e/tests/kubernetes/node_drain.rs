@@ -23,7 +23,7 @@ const CLUSTER: &str = "apiVersion: vltava.dev/v1alpha1\n\
     \x20 config: {broker.session.timeout.ms: '6000'}\n";
 
 #[test]
-fn a_node_is_drained_under_load_and_comes_back() -> Result<()> {
+fn drains_and_uncordons_node_under_load() -> Result<()> {
     operator::installed()?;
     Namespace::run("node-drain", |namespace| {
         namespace.apply(CLUSTER)?;

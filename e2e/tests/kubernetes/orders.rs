@@ -15,7 +15,7 @@ use crate::operator;
 const DEADLINE: Duration = Duration::from_secs(120);
 
 #[test]
-fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Result<()> {
+fn delivers_every_row_despite_kills_and_schema_change() -> Result<()> {
     operator::installed()?;
     let host = node::connect_pods_to_host()?;
     let server = Postgres::start_also_on(host)?;

@@ -13,7 +13,7 @@ const BOOK_BYTES: usize = 1 << 20;
 const COMPONENTS: [&str; 3] = ["broker", "connect", "streams"];
 
 #[test]
-fn the_word_count_example_counts_a_book_and_a_second_apply_restarts_nothing() -> Result<()> {
+fn word_count_example_runs_and_reapply_restarts_nothing() -> Result<()> {
     operator::installed()?;
     Namespace::run("pipeline", |namespace| {
         let example = repository("examples/wordcount");

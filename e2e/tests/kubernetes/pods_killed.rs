@@ -18,14 +18,14 @@ const COUNT_DEADLINE: Duration = Duration::from_secs(240);
 const FORCE_DELETE: &[&str] = &["--grace-period=0", "--force"];
 
 #[test]
-fn deleting_the_pods_one_by_one_while_data_flows_leaves_the_counts_right() -> Result<()> {
+fn counts_stay_exact_when_pods_are_deleted_under_load() -> Result<()> {
     remove_pods("pods-deleted", &[], |expected, _, found| text::difference(expected, found))
 }
 
 /// A killed Connect worker rereads uncommitted input (`offset.flush.interval.ms`), at most what
 /// existed at the time.
 #[test]
-fn killing_the_pods_one_by_one_while_data_flows_loses_nothing() -> Result<()> {
+fn loses_no_records_when_pods_are_killed_under_load() -> Result<()> {
     remove_pods("pods-killed", FORCE_DELETE, text::outside)
 }
 

@@ -20,7 +20,7 @@ spec:
 ";
 
 #[test]
-fn schemas_outlast_the_pods_of_two_instances() -> Result<()> {
+fn schemas_survive_deletion_of_all_pods() -> Result<()> {
     operator::installed()?;
     Namespace::run("schema-registry", |namespace| {
         let (_, rest) = MANUAL.split_once("```yaml\n").context("the manual has no object")?;

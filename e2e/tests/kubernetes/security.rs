@@ -31,7 +31,7 @@ spec:
 ";
 
 #[test]
-fn an_open_cluster_is_protected_and_its_credentials_are_replaced_under_load() -> Result<()> {
+fn secures_open_cluster_and_rotates_credentials_under_load() -> Result<()> {
     operator::installed()?;
     let mut scan = Scan::begin()?;
     Namespace::run("secured", |namespace| {

@@ -8,7 +8,7 @@ use e2e::scenario::Scenario;
 use crate::operator;
 
 #[test]
-fn a_cluster_grows_shrinks_rolls_and_loses_pods_under_load() -> Result<()> {
+fn survives_scaling_rolling_update_and_pod_loss_under_load() -> Result<()> {
     operator::installed()?;
     Scenario::run("trio", 3, |scenario| {
         let brokers = &scenario.brokers;

@@ -10,7 +10,7 @@ use crate::project::Project;
 const BOOK_BYTES: usize = 3 << 19; // 1.5 MB
 
 #[test]
-fn a_book_is_counted_as_unix_tools_count_it() -> Result<()> {
+fn book_counts_match_unix_tools() -> Result<()> {
     let project = Project::copy_of("wordcount")?;
     std::fs::write(project.path("lines.txt"), text::book(BOOK_BYTES, 1))?;
     let start = Instant::now();

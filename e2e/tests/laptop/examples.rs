@@ -95,7 +95,7 @@ fn daily_report_matches_sums_in_cents() -> Result<()> {
 }
 
 #[test]
-fn the_dashboard_shows_the_stores_and_follows_new_orders() -> Result<()> {
+fn dashboard_shows_stores_and_follows_new_orders() -> Result<()> {
     let project = Project::copy_of("dashboard")?;
     let server = project.start()?.says("/stores")?;
     let log = server.log();
@@ -120,7 +120,7 @@ fn embedded_tests_pass() -> Result<()> {
 }
 
 #[test]
-fn appended_lines_flow_through_and_ctrl_c_resumes_where_it_was() -> Result<()> {
+fn processes_appended_lines_and_resumes_after_ctrl_c() -> Result<()> {
     let project = Project::copy_of("wordcount")?;
     let server = project.start()?;
     project.wait_for_counts("counts.txt", &project.expected("lines.txt")?)?;

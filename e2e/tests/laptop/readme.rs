@@ -13,7 +13,7 @@ use crate::inputs;
 const PREFIX: &str = "$ cargo run -- ";
 
 #[test]
-fn the_commands_of_the_readme_work() -> Result<()> {
+fn readme_commands_work() -> Result<()> {
     let readme = fs::read_to_string(repository("README.md"))?;
     let commands: Vec<&str> = readme.lines().filter_map(|line| line.strip_prefix(PREFIX)).collect();
     ensure!(commands.len() >= 2, "the README has only {} commands to run", commands.len());
@@ -31,7 +31,7 @@ fn the_commands_of_the_readme_work() -> Result<()> {
 }
 
 #[test]
-fn the_yaml_is_an_excerpt_of_the_example() -> Result<()> {
+fn yaml_is_excerpt_of_example() -> Result<()> {
     let readme = fs::read_to_string(repository("README.md"))?;
     let yaml = readme.split("```").find_map(|block| block.strip_prefix("yaml\n"));
     let example = fs::read_to_string(repository("examples/wordcount/app.yaml"))?;

@@ -107,7 +107,7 @@ fn edit(api: &FakeApi, path: &str, change: impl FnOnce(&mut Value)) {
 }
 
 #[tokio::test]
-async fn a_status_is_written_when_it_changes_and_not_again() {
+async fn writes_status_only_when_changed() {
     let (api, ctx) = FakeApi::start().await;
     api.put(
         &path::<Topic>("lines"),
@@ -187,7 +187,7 @@ async fn undeserializable_object_keeps_its_status() {
 }
 
 #[tokio::test]
-async fn a_topic_with_deletion_policy_delete_waits_for_its_cleanup() {
+async fn topic_with_deletion_policy_delete_waits_for_its_cleanup() {
     let (api, ctx) = FakeApi::start().await;
     let spec = json!({"clusterRef": {"name": "demo"}, "deletionPolicy": "delete"});
     api.put(&path::<Topic>("lines"), object("Topic", "lines", spec));
@@ -364,7 +364,7 @@ fn claim(api: &FakeApi, annotation: &str, phase: &str) {
 }
 
 #[tokio::test]
-async fn a_lost_volume_is_named_and_kept_while_no_broker_answers() {
+async fn reports_and_keeps_lost_volume_while_brokers_are_unreachable() {
     let (api, ctx) = three_brokers(Some(1)).await;
     claim(&api, "no", "Lost");
     reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();

@@ -29,7 +29,7 @@ mod tests {
     use crate::kubernetes::api;
 
     #[tokio::test]
-    async fn unanswered_request_times_out() {
+    async fn request_without_response_times_out() {
         // A server that accepts connections but never responds.
         let silent = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = silent.local_addr().unwrap();

@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn verdicts_map_to_expected_kstatus() {
+    fn health_maps_to_expected_kstatus() {
         let say = |v: Health| kstatus(3, Some(3), &v.conditions(&[], Some(3), at(1)));
         assert_eq!(say(Health::ready("fine")), "Current");
         assert_eq!(say(Health::reconciling(Reason::PodsNotReady, "wait")), "InProgress");
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transition_time_moves_only_with_the_status() {
+    fn transition_time_changes_only_with_status() {
         let first = Health::reconciling(Reason::Applying, "a").conditions(&[], Some(1), at(1));
         let second =
             Health::reconciling(Reason::PodsNotReady, "b").conditions(&first, Some(1), at(2));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_one_line_of_bounded_length() {
+    fn message_is_one_line_of_bounded_length() {
         assert_eq!(shorten(" first\nsecond"), "first");
         assert_eq!(shorten(&"é".repeat(2000)).chars().count(), MAX_MESSAGE_CHARS);
     }

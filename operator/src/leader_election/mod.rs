@@ -194,7 +194,7 @@ mod tests {
 
     /// By the local clock, the leader's lease expired long ago.
     #[tokio::test]
-    async fn a_lease_that_seems_to_have_ended_is_left_to_its_holder() {
+    async fn lease_is_not_taken_based_on_its_timestamp() {
         let (api, ctx) = FakeApi::start().await;
         let renewed = "2020-01-01T00:00:00.000000Z";
         let spec =

@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_point_is_due_once_also_after_a_restart() {
+    fn each_point_triggers_once_across_restarts() {
         let dir = tempfile::tempdir().unwrap();
         assert!(is_due(dir.path(), "retire-within"));
         assert!(!is_due(dir.path(), "retire-within"));

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_young_object_waits_and_an_old_one_stalls() {
+    fn missing_reference_stalls_only_after_grace_period() {
         let at = |text: &str| {
             missing_reference(
                 &topic(),

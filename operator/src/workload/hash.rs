@@ -27,7 +27,7 @@ mod tests {
     use super::of;
 
     #[test]
-    fn is_the_same_in_every_release() {
+    fn hash_is_stable_across_releases() {
         assert_eq!(of(["a=1\n"]), "0a1b44085ac5afb0");
     }
 

@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ready_pod_that_is_being_deleted_is_not_ready() {
+    fn ready_pod_that_is_being_deleted_is_not_ready() {
         let mut pod = pod(serde_json::json!({"conditions": [{"type": "Ready", "status": "True"}]}));
         assert_eq!(pod_state(&pod), PodState::Ready);
         pod.metadata.deletion_timestamp =
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn an_image_that_cannot_be_pulled_fails() {
+    fn image_pull_error_is_failure() {
         let pod = pod(serde_json::json!({"containerStatuses": [{
             "name": "c", "image": "i", "imageID": "", "ready": false, "restartCount": 0,
             "state": {"waiting": {"reason": "ImagePullBackOff", "message": "no such image"}}}]}));

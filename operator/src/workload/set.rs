@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_is_rolled_out_only_when_everything_is_current() {
+    fn set_is_rolled_out_only_when_everything_is_current() {
         assert!(set_state(&set(rolled_out())).rolled_out);
         for (pointer, value) in [
             ("/status/observedGeneration", serde_json::json!(1)),
@@ -187,14 +187,14 @@ mod tests {
     }
 
     #[test]
-    fn a_new_set_is_not_settled() {
+    fn new_stateful_set_is_not_rolled_out() {
         let mut json = rolled_out();
         json.as_object_mut().unwrap().remove("status");
         assert_eq!(set_state(&set(json)), SetState::NEW);
     }
 
     #[test]
-    fn pods_that_keep_their_template_are_rolled_out_and_may_be_outdated() {
+    fn on_delete_pods_are_rolled_out_and_may_be_outdated() {
         let state = |observed: i64, newest: &str| {
             let mut json = rolled_out();
             json["spec"]["updateStrategy"] = serde_json::json!({"type": "OnDelete"});

@@ -25,7 +25,7 @@ const WORKERS: usize = 3;
 const PIPELINES: usize = 20;
 
 #[test]
-fn three_workers_lose_nothing_when_one_is_killed_paused_or_cut_off() -> Result<()> {
+fn three_workers_lose_no_records_when_one_is_killed_paused_or_partitioned() -> Result<()> {
     let minutes: u64 =
         std::env::var("VLTAVA_CONNECT_MINUTES").map_or(Ok(0), |text| text.parse())?;
     let is_long = minutes > 0;

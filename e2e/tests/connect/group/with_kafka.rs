@@ -7,7 +7,7 @@ use e2e::vltava::free_address;
 use super::{Group, Worker};
 
 #[test]
-fn connectors_move_from_kafkas_worker_to_ours_and_back() -> Result<()> {
+fn connectors_migrate_between_kafka_and_vltava_workers() -> Result<()> {
     let mut group = Group::start(1)?;
     let kafkas = group.kafka_worker()?;
     group.append(10)?;

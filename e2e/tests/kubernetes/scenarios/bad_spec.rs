@@ -10,7 +10,7 @@ use crate::operator;
 const OFTEN: usize = 1_000;
 
 #[test]
-fn a_roll_to_a_spec_that_crashes_is_corrected() -> Result<()> {
+fn recovers_from_rollout_of_crashing_spec() -> Result<()> {
     operator::installed()?;
     Scenario::run("bad-spec", 3, |scenario| {
         let brokers = &scenario.brokers;

@@ -21,7 +21,7 @@ const COPIES: &str = "apiVersion: vltava.dev/v1alpha1\n\
 const DELETE: &str = "persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}";
 
 #[test]
-fn one_broker_becomes_three_and_its_first_volume_is_replaced() -> Result<()> {
+fn scales_from_one_broker_and_replaces_first_volume() -> Result<()> {
     operator::installed()?;
     Scenario::run("grown", 1, |scenario| {
         let brokers = &scenario.brokers;

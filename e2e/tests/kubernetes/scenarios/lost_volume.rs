@@ -23,7 +23,7 @@ const STEPS: [&str; 9] = [
 const REPLACE: [&str; 1] = ["persistentVolumeClaimRetentionPolicy: {whenLost: Replace}"];
 
 #[test]
-fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
+fn volume_is_replaced_on_request_and_by_policy() -> Result<()> {
     operator::installed()?;
     Scenario::run("lost-volume", 3, |scenario| {
         scenario.at_most_offline(1);
@@ -45,7 +45,7 @@ fn a_volume_is_replaced_on_request_and_by_policy() -> Result<()> {
 }
 
 #[test]
-fn the_operator_dies_at_every_step_of_replacing_a_volume() -> Result<()> {
+fn volume_replacement_survives_operator_crash_at_every_step() -> Result<()> {
     operator::installed()?;
     Scenario::run("volume-operator", 3, |scenario| {
         scenario.at_most_offline(1);

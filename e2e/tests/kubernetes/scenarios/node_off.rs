@@ -13,7 +13,7 @@ use crate::operator;
 const DURATION: Duration = Duration::from_secs(60);
 
 #[test]
-fn a_node_is_switched_off_and_on_again() -> Result<()> {
+fn survives_node_power_loss() -> Result<()> {
     operator::installed()?;
     Scenario::run("node-off", 3, |scenario| {
         let brokers = &scenario.brokers;

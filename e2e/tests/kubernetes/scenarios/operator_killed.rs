@@ -25,7 +25,7 @@ const STEPS: [&str; 14] = [
 ];
 
 #[test]
-fn the_operator_dies_at_every_step_of_5_to_3() -> Result<()> {
+fn scale_down_survives_operator_crash_at_every_step() -> Result<()> {
     operator::installed()?;
     Scenario::run("operator-killed", 3, |scenario| {
         let brokers = &scenario.brokers;

@@ -11,7 +11,7 @@ const DURATION: Duration = Duration::from_secs(300);
 const EVERY: Duration = Duration::from_secs(20);
 
 #[test]
-fn a_pod_is_killed_every_20_s_for_5_minutes() -> Result<()> {
+fn survives_frequent_pod_kills() -> Result<()> {
     operator::installed()?;
     Scenario::run("pods-killed-often", 3, |scenario| {
         let brokers = &scenario.brokers;

@@ -20,7 +20,7 @@ const EMPTY: i32 = 3;
 const BROKERS: [i32; 4] = [0, 1, 2, 3];
 
 #[test]
-fn moves_are_proposed_approved_and_made() -> Result<()> {
+fn proposes_and_executes_approved_moves() -> Result<()> {
     operator::installed()?;
     Scenario::run("rebalanced", BROKERS.len(), |scenario| {
         scenario.step("an imbalance", || drain_broker(scenario))?;

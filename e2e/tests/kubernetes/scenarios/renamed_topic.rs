@@ -12,7 +12,7 @@ use crate::operator;
 const DEADLINE: Duration = Duration::from_secs(120);
 
 #[test]
-fn a_topic_keeps_its_records_under_another_object() -> Result<()> {
+fn renaming_topic_object_keeps_records() -> Result<()> {
     operator::installed()?;
     // The load writes to this topic throughout.
     Scenario::run("renamed", 3, |scenario| {

@@ -6,7 +6,7 @@ use e2e::scenario::Scenario;
 use crate::operator;
 
 #[test]
-fn five_to_three_and_back_to_five_half_way() -> Result<()> {
+fn reverts_scale_down_midway() -> Result<()> {
     operator::installed()?;
     Scenario::run("change-of-mind", 5, |scenario| {
         let brokers = &scenario.brokers;

@@ -14,7 +14,7 @@ const NAME: &str = "restarted";
 const DEADLINE: Duration = Duration::from_secs(400);
 
 #[test]
-fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
+fn rollout_restart_restarts_one_broker_at_a_time() -> Result<()> {
     operator::installed()?;
     Scenario::run(NAME, 3, |scenario| {
         let brokers = &scenario.brokers;

@@ -25,7 +25,7 @@ spec:
 ";
 
 #[test]
-fn the_dashboard_is_fed_through_the_query_service() -> Result<()> {
+fn dashboard_reads_from_query_service() -> Result<()> {
     operator::installed()?;
     Namespace::run("dashboard", |namespace| {
         let temporary = repository("examples/dashboard");

@@ -31,7 +31,7 @@ fn quorum(voters: &[i32], high_watermark: u64) -> QuorumResponse {
 }
 
 #[test]
-fn a_new_cluster_begins_with_an_odd_number_of_voters() {
+fn new_cluster_has_odd_voter_count() {
     for (desired, voters) in [
         (&[0][..], &[0][..]),
         (&[0, 1], &[0]),
@@ -71,7 +71,7 @@ fn persisted_identity_overrides_spec() {
 }
 
 #[test]
-fn cluster_without_remains_may_bootstrap_again() {
+fn cluster_without_leftover_objects_may_bootstrap_again() {
     let recorded = Recorded { bootstrapped: true, brokers: vec![0], ..Recorded::default() };
     let map = Identity { recorded, ..identity("abc", &[0]) }.config_map("demo", "shop");
     let recreated = identity("abc", &[0, 1, 2]);

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_zone_is_none() {
+    fn empty_zone_is_none() {
         let pod = |value: &str| -> Pod {
             let labels = json!({"topology.kubernetes.io/zone": value});
             serde_json::from_value(json!({"metadata": {"labels": labels}})).unwrap()

@@ -187,21 +187,21 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_is_ready_when_set_and_pod_are() {
+    fn broker_is_ready_when_stateful_set_and_pod_are_ready() {
         let status = observe(&desired(), &live("a"));
         assert_eq!((status.ready_replicas, status.replicas), (1, 1));
         assert_eq!(status.brokers[0].zone.as_deref(), Some("a"));
     }
 
     #[test]
-    fn a_pod_of_the_old_template_is_not_ready() {
+    fn outdated_pod_is_not_ready() {
         let status = observe(&desired(), &live("b"));
         assert_eq!(status.ready_replicas, 0);
         assert_eq!(status.brokers[0].waiting_for.as_deref(), Some("is about to be replaced"));
     }
 
     #[test]
-    fn a_broker_that_has_not_joined_is_not_ready() {
+    fn unregistered_broker_is_not_ready() {
         assert_eq!(ready(&desired(), &[1]).reason(), Reason::EndpointNotReady);
         assert_eq!(ready(&desired(), &[0]), Health::ready("1 broker serves"));
         let growing = Desired { complete: false, ..desired() };

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_version_is_read_off_the_metrics() {
+    fn parses_version_from_metrics() {
         let metrics =
             "# TYPE vltava_broker_build info\nvltava_broker_build_info{version=\"1.2.3\"} 1\n";
         assert_eq!(version_in(metrics), "1.2.3");

@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mark_is_valid_only_on_its_connector() {
+    fn marker_is_valid_only_on_its_connector() {
         let mut config = BTreeMap::new();
         assert!(!is_marked(&config, "shop", "demo", "in"));
         put(&mut config, "shop", "demo", "in");

@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sink_reads_what_it_names_and_no_more() {
+    fn sink_reads_only_configured_topics() {
         let letters = ("errors.deadletterqueue.topic.name", "bad");
         assert_eq!(topics(&[("topics", "a, b"), letters]), "a b bad");
         assert_eq!(topics(&[("topics", "*")]), "?");
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_writes_where_its_routers_may_send() {
+    fn source_writes_to_routed_topics() {
         assert_eq!(topics(&[("topic.prefix", "db-")]), "db-*");
         assert_eq!(topics(&[("table.whitelist", "public.orders,users")]), "orders users");
         assert_eq!(topics(&[("file", "in.txt")]), "?");

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connector_is_created_once_and_changed_only_when_it_differs() {
+    fn connector_is_created_once_and_changed_only_when_it_differs() {
         let desired = desired(ConnectorState::Running);
         assert_eq!(plan(&desired, &Live::default()), Some(Change::Create));
         let mut live = live("RUNNING");

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connector_is_ready_with_all_its_tasks() {
+    fn connector_is_ready_when_all_tasks_run() {
         let (health, status) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING", "worker_id": "w"}, "tasks": [{"id": 0, "state": "RUNNING", "worker_id": "w:1"}]}),
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn without_tasks_it_is_still_starting() {
+    fn connector_without_tasks_is_starting() {
         let (health, _) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": []}),
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_task_stalls_with_one_line_and_no_secret() {
+    fn failed_task_stalls_with_redacted_first_line() {
         let (health, status) = observe(
             ConnectorState::Running,
             serde_json::json!({"connector": {"state": "RUNNING"}, "tasks": [
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn every_secret_that_a_worker_hides_is_hidden_in_a_trace() {
+    fn redacts_all_worker_secrets_in_traces() {
         let config = [
             ("db.passwd", "hunter2"),
             ("db.url", "jdbc:x://db/shop?user=me&password=hunter3"),

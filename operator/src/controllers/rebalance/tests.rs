@@ -327,7 +327,7 @@ async fn throttle_can_be_set_and_changed_during_moves() {
 }
 
 #[tokio::test]
-async fn the_clusters_limit_is_set_and_stays() {
+async fn keeps_cluster_throttle() {
     let mut run = Run::of(1);
     run.limits = Limits { bandwidth: Some(9), own: false, first: None };
     run.approve(true);

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pod_on_a_lost_node_is_waited_for_only_briefly() {
+    fn wait_for_pod_on_lost_node_times_out() {
         let metadata = json!({
             "annotations": {"vltava.dev/config-hash": "old"},
             "deletionTimestamp": "1970-01-01T00:01:00Z",

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_of_the_operator_resets_nothing() {
+    fn operator_upgrade_triggers_no_reset() {
         let mut set = StatefulSet::default();
         assert!(matches!(request(&app("1", None), Some(&set)).0, Request::Skipped(_)));
         let (_, record) = request(&app("", None), Some(&set));

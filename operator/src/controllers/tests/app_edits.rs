@@ -129,7 +129,7 @@ async fn state_incompatible_edit_stops_nothing() {
 }
 
 #[tokio::test]
-async fn an_edit_that_does_not_fit_the_partitions_stops_nothing_unless_a_reset_makes_it_fit() {
+async fn partition_mismatch_blocks_edit_unless_reset_resolves_it() {
     let app = App::start().await;
     let mut cluster = app.api.get(&path::<Cluster>("main")).unwrap();
     cluster["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z");
@@ -180,7 +180,7 @@ async fn reset_waits_for_workers_runs_once_and_allows_any_edit() {
 }
 
 #[tokio::test]
-async fn a_reset_that_is_withdrawn_in_time_deletes_nothing() {
+async fn withdrawn_reset_deletes_nothing() {
     let app = App::start().await;
     app.change(|app| app["metadata"]["annotations"] = json!({"vltava.dev/reset": "monday"}));
     assert_eq!(app.pass().await.0, 0);

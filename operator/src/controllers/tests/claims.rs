@@ -13,7 +13,7 @@ async fn failed_resize_does_not_block_other_claims() {
 }
 
 #[tokio::test]
-async fn a_claim_that_was_never_made_is_not_a_lost_one() {
+async fn never_created_claim_is_not_lost() {
     let (api, ctx) = three_bootstrapped().await;
     message(&api, &ctx).await;
     api.reject(&[claim_of(3), claim_of(4)]);
@@ -74,7 +74,7 @@ async fn reports_workers_despite_rejected_volume_change() {
 }
 
 #[tokio::test]
-async fn a_cluster_and_a_connect_do_not_share_a_volume() {
+async fn cluster_and_connect_do_not_share_volume() {
     const CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/data-x-connect-0";
     let (api, ctx) = FakeApi::start().await;
     let cluster = path::<Cluster>("x-connect");

@@ -50,7 +50,7 @@ async fn only_own_components_are_admitted_while_a_pod_has_a_secret() {
 }
 
 #[tokio::test]
-async fn no_secret_is_mounted_if_the_policy_cannot_be_made() {
+async fn mounts_no_secret_if_policy_is_rejected() {
     let (api, ctx) = FakeApi::start().await;
     api.reject(&[POLICY.to_owned()]);
     pass(&api, &ctx, "").await;
@@ -62,7 +62,7 @@ async fn no_secret_is_mounted_if_the_policy_cannot_be_made() {
 }
 
 #[tokio::test]
-async fn a_deleted_policy_comes_back_while_the_spec_is_invalid() {
+async fn recreates_deleted_policy_while_spec_is_invalid() {
     let (api, ctx) = FakeApi::start().await;
     pass(&api, &ctx, "db").await;
     let before = api.get(POLICY).unwrap();

@@ -10,7 +10,7 @@ fn finalizers(api: &FakeApi, name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_connector_without_a_mark_keeps_its_configuration_and_its_object_has_a_finalizer() {
+async fn unmarked_connector_keeps_config_and_gets_finalizer() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     assert_eq!(finalizers(&api, "in"), Value::Null);
@@ -50,7 +50,7 @@ async fn keeps_user_created_connector_while_worker_rejects_config() {
 }
 
 #[tokio::test]
-async fn a_connector_whose_worker_hides_a_secret_is_ready_and_gets_the_next_secret() {
+async fn connector_with_redacted_secret_is_ready_and_gets_updates() {
     let (api, worker, ctx) = api_with_worker().await;
     let put = |password: &str| {
         let config = json!({"file": "a", "password": password});

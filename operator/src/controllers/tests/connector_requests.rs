@@ -22,7 +22,7 @@ async fn request(api: &FakeApi, ctx: &Context, state: &str, key: &str, value: &s
 }
 
 #[tokio::test]
-async fn offsets_are_shown_and_changed_once_while_the_connector_is_stopped() {
+async fn shows_and_alters_offsets_once_while_stopped() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     let object = request(&api, &ctx, "stopped", "reset-offsets", "1").await;
@@ -40,7 +40,7 @@ async fn offsets_are_shown_and_changed_once_while_the_connector_is_stopped() {
 }
 
 #[tokio::test]
-async fn a_request_that_cannot_be_recorded_is_not_sent() {
+async fn unrecorded_request_is_not_sent() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     api.reject(&[format!("{}/status", path::<Connector>("in"))]);
@@ -55,7 +55,7 @@ async fn a_request_that_cannot_be_recorded_is_not_sent() {
 }
 
 #[tokio::test]
-async fn a_failed_connector_is_restarted_only_if_its_annotation_allows_it() {
+async fn auto_restart_requires_annotation() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     worker.set_state("FAILED");
@@ -83,7 +83,7 @@ async fn skips_annotation_whose_record_was_pruned() {
 }
 
 #[tokio::test]
-async fn a_timeout_keeps_the_offsets_and_leaves_a_restart_sent_once_with_an_unknown_result() {
+async fn timeout_keeps_offsets_and_does_not_repeat_restart() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     let before = request(&api, &ctx, "stopped", "restart", "").await;

@@ -39,7 +39,7 @@ async fn running() -> (FakeApi, FakeWorker, Context) {
 }
 
 #[tokio::test]
-async fn a_connector_runs_on_a_connect_that_it_owns_and_then_nothing_is_written() {
+async fn creates_dedicated_connect_idempotently() {
     let (api, worker, ctx) = running().await;
     let owner = &api.get(&path::<Connect>(OWN)).unwrap()["metadata"]["ownerReferences"][0];
     assert_eq!((&owner["uid"], &owner["controller"]), (&json!("u-out"), &json!(true)));
@@ -51,7 +51,7 @@ async fn a_connector_runs_on_a_connect_that_it_owns_and_then_nothing_is_written(
 }
 
 #[tokio::test]
-async fn an_edit_reaches_the_connect_and_is_waited_for() {
+async fn propagates_edit_to_connect_and_waits() {
     let (api, _worker, ctx) = running().await;
     edit::<Connector>(&api, "out", |connector| {
         connector["spec"]["workers"] = json!({"clusterRef": {"name": "demo"}, "replicas": 2});
@@ -76,7 +76,7 @@ async fn foreign_connect_is_neither_changed_nor_used() {
 }
 
 #[tokio::test]
-async fn a_deletion_waits_for_no_worker_and_brings_no_connect_back() {
+async fn deletion_neither_waits_for_workers_nor_recreates_connect() {
     let (api, worker, ctx) = running().await;
     // On a shared Connect, a connector without the mark gives its object a finalizer.
     let mut unmarked = worker.get("out").unwrap();

@@ -76,7 +76,7 @@ async fn deletes_orphans_and_keeps_user_created_connectors() {
 }
 
 #[tokio::test]
-async fn connectors_of_other_connects_stay() {
+async fn keeps_connectors_of_other_connects() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     // Simulate a configuration copied from another namespace.
@@ -133,7 +133,7 @@ async fn deletes_connector_whose_object_moved_to_another_connect() {
 }
 
 #[tokio::test]
-async fn a_mark_that_only_a_lagging_worker_shows_deletes_nothing() {
+async fn stale_marker_on_lagging_worker_deletes_nothing() {
     let (api, worker, ctx) = api_with_worker().await;
     create(&api, &ctx, "in").await;
     let pods = "/api/v1/namespaces/shop/pods";

@@ -77,7 +77,7 @@ async fn reverting_manifest_restores_worker_image() {
 
 /// Objects from older operators do not record the origin of their image.
 #[tokio::test]
-async fn an_upgrade_of_the_operator_changes_no_image() {
+async fn operator_upgrade_changes_no_image() {
     let (api, ctx) = three_brokers(None).await;
     let set = |id: i32| format!("/apis/apps/v1/namespaces/shop/statefulsets/demo-{id}");
     for id in 0..3 {

@@ -10,7 +10,7 @@ fn generated(api: &FakeApi) -> Vec<(String, Value)> {
 }
 
 #[tokio::test]
-async fn every_object_follows_the_resource_without_restarts() {
+async fn children_inherit_metadata_without_restarts() {
     let (api, ctx) = FakeApi::start().await;
     let mut cluster = object("Cluster", "demo", json!({}));
     cluster["metadata"]["labels"] = json!({"team": "a", "unlisted": "x"});

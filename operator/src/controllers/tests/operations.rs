@@ -23,7 +23,7 @@ fn edit(api: &FakeApi, edit: impl FnOnce(&mut Value)) {
 }
 
 #[tokio::test]
-async fn settings_of_pods_reach_one_broker_at_a_time() {
+async fn pod_settings_roll_one_broker_at_a_time() {
     let (api, ctx) = three_brokers(Some(1)).await;
     let pod = json!({
         "labels": {"team": "a"}, "annotations": {"note": "b"}, "nodeSelector": {"pool": "kafka"}, "priorityClassName": "high",
@@ -62,7 +62,7 @@ async fn dynamic_config_is_announced_and_restarts_nothing() {
 }
 
 #[tokio::test]
-async fn brokers_move_to_the_operators_image_when_the_annotation_names_it() {
+async fn upgrade_annotation_moves_brokers_to_default_image() {
     let (api, ctx) = three_brokers(Some(1)).await;
     let config = OperatorConfig { image: "vltava:3".into(), ..ctx.config.clone() };
     let ctx = Context { config, ..ctx };

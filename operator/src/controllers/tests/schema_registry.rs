@@ -69,7 +69,7 @@ async fn instances_need_brokers_to_start_but_scale_without_restart() {
 }
 
 #[tokio::test]
-async fn it_is_stalled_if_any_instance_reports_that_the_topic_has_lost_records() {
+async fn stalls_if_any_instance_reports_lost_records() {
     let metrics = |uri: axum::http::Uri| async move {
         let is_lost = uri.host().unwrap().starts_with("x-registry-1.") && uri.path() == "/metrics";
         format!("schema_registry_topic_lost {}\n# EOF\n", u8::from(is_lost))

@@ -51,7 +51,7 @@ async fn recreates_unbound_claim_from_spec() {
 }
 
 #[tokio::test]
-async fn a_claim_with_a_volume_stays_in_its_storage_class() {
+async fn bound_claim_keeps_storage_class() {
     for (phase, volume) in [("Bound", Some("pv")), ("Pending", Some("restored")), ("Lost", None)] {
         let (api, ctx) = with_claim(phase, volume).await;
         change(&api, "/spec/brokers/storage/storageClassName", json!("fast"));

@@ -58,7 +58,7 @@ async fn late_pass(
 }
 
 #[tokio::test]
-async fn a_topic_that_another_object_names_outlives_either_of_them() {
+async fn shared_topic_survives_deletion_of_either_object() {
     for deleted in ["older", "newer"] {
         let (api, ctx) = api_with_cluster().await;
         create(&api, "older", 1);
@@ -69,7 +69,7 @@ async fn a_topic_that_another_object_names_outlives_either_of_them() {
 }
 
 #[tokio::test]
-async fn an_object_that_comes_a_moment_later_keeps_the_topic() {
+async fn object_created_within_grace_period_keeps_topic() {
     let (api, ctx) = api_with_cluster().await;
     create(&api, "before", 1);
     delete(&api, "before");
@@ -82,7 +82,7 @@ async fn an_object_that_comes_a_moment_later_keeps_the_topic() {
 }
 
 #[tokio::test]
-async fn of_two_objects_that_are_deleted_one_after_the_other_none_keeps_the_topic() {
+async fn deleting_both_objects_deletes_topic() {
     let (api, ctx) = api_with_cluster().await;
     for name in ["lines", "copy", "another"] {
         create(&api, name, 1);

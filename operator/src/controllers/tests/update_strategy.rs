@@ -20,7 +20,7 @@ fn restart(api: &FakeApi, id: i32) {
 
 /// Covers StatefulSets of older releases and of newly started brokers.
 #[tokio::test]
-async fn brokers_that_are_ready_restart_only_in_their_turn() {
+async fn ready_brokers_restart_only_when_operator_allows() {
     let (api, ctx) = three_brokers(Some(1)).await;
     for id in 0..3 {
         let path = SET.replace("demo-0", &format!("demo-{id}"));
@@ -57,7 +57,7 @@ async fn external_restart_waits_for_safety_check() {
 }
 
 #[tokio::test]
-async fn the_restart_of_a_stateful_set_replaces_its_pod_in_its_turn() {
+async fn external_restart_replaces_pod_when_operator_allows() {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     message(&api, &ctx).await;

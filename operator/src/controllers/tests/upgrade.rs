@@ -21,7 +21,7 @@ fn has_min_isr_two(api: &FakeApi) -> bool {
 }
 
 #[tokio::test]
-async fn a_cluster_that_lacks_a_stateful_set_does_not_grow() {
+async fn missing_stateful_set_is_not_scale_up() {
     let (api, ctx) = three_brokers(None).await;
     message(&api, &ctx).await;
     clear_recorded(&api);

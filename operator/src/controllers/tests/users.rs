@@ -83,7 +83,7 @@ async fn keeps_foreign_secret_and_deletes_user_without_cluster() {
 }
 
 #[tokio::test]
-async fn another_namespace_does_not_learn_whether_a_cluster_exists() {
+async fn hides_cluster_existence_from_other_namespaces() {
     let (api, ctx) = FakeApi::start().await;
     let spec = json!({"clusterRef": {"namespace": "kafka"}, "authentication": {"type": "tls"}});
     put_user(&api, spec);

@@ -131,7 +131,7 @@ async fn stays<K: Workers>() {
 }
 
 #[tokio::test]
-async fn a_claim_with_a_volume_stays_in_its_storage_class() {
+async fn bound_claim_keeps_storage_class() {
     stays::<Connect>().await;
     stays::<StreamsApp>().await;
 }

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_in_sec_1_is_read_on_both_curves() {
+    fn parses_sec1_keys_on_both_curves() {
         for curve in [&rcgen::PKCS_ECDSA_P256_SHA256, &rcgen::PKCS_ECDSA_P384_SHA384] {
             let key = KeyPair::generate_for(curve).unwrap();
             let info = key.serialize_der();

@@ -26,7 +26,7 @@ fn step(authority: &Authority, requests: &Requests, is_verified: bool, days: i64
 }
 
 #[test]
-fn a_certificate_stays_until_it_is_due_or_its_names_or_its_authority_change() {
+fn reissues_certificate_only_on_expiry_or_name_or_ca_change() {
     let authority = Authority::first(&requests(), day(0)).unwrap();
     let pem = authority.issue(&subject(), day(0)).unwrap().certificate_pem;
     assert!(authority.is_current(&pem, &subject(), day(240)));
@@ -41,7 +41,7 @@ fn a_certificate_stays_until_it_is_due_or_its_names_or_its_authority_change() {
 }
 
 #[test]
-fn a_renewal_keeps_the_key_and_happens_once() {
+fn renewal_keeps_key_and_happens_once() {
     let first = Authority::first(&requests(), day(0)).unwrap();
     let old = first.issue(&subject(), day(0)).unwrap().certificate_pem;
     assert_eq!(step(&first, &requests(), true, 2000), first);

@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_pending_claim_that_names_no_volume_has_none() {
+    fn only_pending_claim_without_source_has_no_volume() {
         let has = |spec: Value, status: Value| {
             let claim =
                 json!({"metadata": {"name": "data-demo-0"}, "spec": spec, "status": status});

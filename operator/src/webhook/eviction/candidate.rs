@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pod_is_a_broker_by_its_labels_alone() {
+    fn identifies_broker_pod_by_labels() {
         let found = candidate(&pod(1, json!({}))).unwrap();
         assert_eq!((found.cluster.as_str(), found.id, found.runs), ("demo", 1, true));
         let mut other = pod(1, json!({}));
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_waits_for_another_that_is_replaced_or_evicted() {
+    fn detects_concurrent_restart_or_eviction() {
         let now = at("2026-01-01T00:00:20Z");
         let one = candidate(&pod(1, json!({}))).unwrap();
         let say = |sets: &[StatefulSet], pods: &[Pod]| disruption(&one, sets, pods, now);

@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unsafe_broker_is_drained_and_stays() {
+    fn unsafe_eviction_moves_leaders_and_is_denied() {
         let state = EvictionState { restart: unsafe_now(), ..state() };
         assert_eq!(next(&state), Step::Drain);
         let text = denial(&EvictionState { drained: Some(Ok(())), ..state });
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dry_run_changes_nothing() {
+    fn dry_run_changes_nothing() {
         for restart in [safe(), unsafe_now()] {
             let state = EvictionState { dry_run: true, restart, ..state() };
             assert!(matches!(next(&state), Step::Decide(_)), "{:?}", next(&state));

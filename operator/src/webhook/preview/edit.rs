@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_names_its_fields() {
+    fn edit_lists_changed_fields() {
         let before = json!({"brokers": {"replicas": 3}, "config": {"a.b": "1", "c": "2"}});
         let after =
             json!({"brokers": {"replicas": 3, "removeIds": [1]}, "config": {"a.b": "3", "c": "2"}});

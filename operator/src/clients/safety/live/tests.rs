@@ -80,7 +80,7 @@ async fn unknown_path_does_not_reveal_release() {
 }
 
 #[tokio::test]
-async fn the_active_controller_is_found_and_asked() {
+async fn finds_and_queries_active_controller() {
     let elsewhere = (503, json!({"message": "not me", "controller": 2}));
     let (port, tried) = serve(vec![elsewhere, (200, json!({"safe": true}))]).await;
     let response = query(port, Query::Restart(vec![1, 2])).await.unwrap();

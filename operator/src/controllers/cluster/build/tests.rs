@@ -42,7 +42,7 @@ fn hash(set: &StatefulSet) -> String {
 }
 
 #[test]
-fn one_broker_is_one_set_with_its_own_volume() {
+fn each_broker_has_dedicated_stateful_set_and_volume() {
     let (children, sets) = (children(serde_json::json!({})), sets(serde_json::json!({})));
     assert_eq!(sets.len(), 1);
     let set = &sets[0];
@@ -85,7 +85,7 @@ fn only_volume_outlives_cluster() {
 }
 
 #[test]
-fn a_pod_meets_the_restricted_standard() {
+fn pod_meets_restricted_standard() {
     let sets = sets(serde_json::json!({}));
     let pod = sets[0].spec.as_ref().unwrap().template.spec.as_ref().unwrap();
     let security = pod.security_context.as_ref().unwrap();
@@ -186,7 +186,7 @@ fn three_brokers_bootstrap_with_replication_factor_three() {
 }
 
 #[test]
-fn brokers_are_spread_and_learn_their_zone() {
+fn brokers_are_spread_and_get_zone_label() {
     let set = sets(serde_json::json!({"brokers": {"replicas": 3}})).remove(0);
     let pod = set.spec.unwrap().template.spec.unwrap();
     let keys: Vec<_> =
@@ -263,7 +263,7 @@ fn scale_down_does_not_restart_brokers_with_lower_min_isr() {
 }
 
 #[test]
-fn a_broker_learns_that_its_cluster_exists_whenever_it_starts() {
+fn broker_reads_bootstrap_flag_at_every_start() {
     let set = sets(serde_json::json!({"brokers": {"replicas": 3}})).remove(0);
     let pod = set.spec.unwrap().template.spec.unwrap();
     let env = pod.containers[0].env.clone().unwrap();

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn an_estimate_is_no_faster_than_the_bandwidth() {
+    fn estimate_is_capped_by_bandwidth() {
         let allowed = Throughput { bandwidth: Some(1 << 20), receivers: 2 };
         let first = update(&Scaling::default(), &moves(100 << 20), at(100));
         assert_eq!(describe(&first, allowed, at(100)), "100.0 MiB left, about 50 s");

@@ -99,7 +99,7 @@ fn revert_at_any_step_restores_cluster() {
 }
 
 #[test]
-fn new_brokers_start_and_get_their_share_and_votes() {
+fn new_brokers_get_partitions_and_become_voters() {
     let mut model = Model::of(3);
     model.replicas = 5;
     let passes = model.clone().run_passes();
@@ -124,7 +124,7 @@ fn deletes_volumes_only_when_configured() {
 }
 
 #[test]
-fn a_topic_that_cannot_move_is_named_and_nothing_is_removed() {
+fn unmovable_topic_is_reported_and_blocks_removal() {
     let mut model = scaled(3, &[]);
     model.blocked = Some("orders".into());
     for _ in 0..20 {
@@ -141,7 +141,7 @@ fn a_topic_that_cannot_move_is_named_and_nothing_is_removed() {
 }
 
 #[test]
-fn a_roll_takes_one_broker_at_a_time_and_the_controller_last() {
+fn rolls_one_broker_at_a_time_and_controller_last() {
     let mut model = Model::of(3);
     model.leader = 1;
     model.version = 2;
@@ -202,7 +202,7 @@ fn roll_reports_progress_and_wait_reason() {
 }
 
 #[test]
-fn a_spec_that_crashes_stops_at_one_broker_and_can_be_corrected() {
+fn crashing_spec_stops_at_one_broker_and_can_be_corrected() {
     let mut model = Model::of(3);
     model.version = 2;
     model.bad.insert(2);
@@ -217,7 +217,7 @@ fn a_spec_that_crashes_stops_at_one_broker_and_can_be_corrected() {
 }
 
 #[test]
-fn a_cluster_that_never_came_up_can_be_corrected() {
+fn never_ready_cluster_can_be_corrected() {
     let mut model = Model::of(3);
     model.version = 2;
     model.pods.values_mut().for_each(|pod| pod.crashing = true);
@@ -262,7 +262,7 @@ fn failure_to_add_voter_blocks_only_removal() {
 }
 
 #[test]
-fn a_single_broker_restarts_without_asking() {
+fn single_broker_restarts_without_safety_check() {
     let mut model = Model::of(1);
     (model.version, model.unresponsive) = (2, true);
     model.run_passes();
@@ -318,7 +318,7 @@ fn spec_change_waits_for_unreachable_but_not_leaderless_brokers() {
 }
 
 #[test]
-fn a_broker_too_busy_for_its_probe_is_not_restarted_while_another_is_down() {
+fn broker_failing_its_probe_is_not_restarted_while_another_is_down() {
     let mut model = Model::of(5);
     model.version = 2;
     model.unready = [1, 2].into();
@@ -345,7 +345,7 @@ fn voter_with_empty_disk_is_added_again() {
 }
 
 #[test]
-fn a_dead_broker_can_be_replaced_by_another() {
+fn dead_broker_can_be_replaced_by_another() {
     let mut model = Model::of(3);
     model.pods.get_mut(&1).unwrap().crashing = true;
     model.remove = vec![1];

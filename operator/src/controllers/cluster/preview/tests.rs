@@ -48,7 +48,7 @@ async fn warnings_of(change: &Change, edited: &[&str]) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn an_edit_that_touches_no_broker_says_nothing() {
+async fn edit_without_broker_changes_has_no_warnings() {
     assert_eq!(warnings_of(&cluster_of_three(), &["spec.brokers.maxUnavailable"]).await, [""; 0]);
 }
 

@@ -37,7 +37,7 @@ fn children(spec: serde_json::Value, live: &Live) -> Result<Children, Health> {
 }
 
 #[test]
-fn workers_know_their_cluster_and_their_own_name() {
+fn workers_get_bootstrap_address_and_advertised_url() {
     let children = children(serde_json::json!({}), &live(true)).unwrap();
     let pod = children.set.spec.unwrap().template.spec.unwrap();
     let args = pod.containers[0].args.clone().unwrap();
@@ -59,7 +59,7 @@ fn spec_overrides_defaults() {
 }
 
 #[test]
-fn workers_start_with_a_ready_cluster_and_outlive_its_restart() {
+fn workers_require_ready_cluster_only_to_start() {
     let Err(health) = children(serde_json::json!({}), &live(false)) else {
         panic!("started without brokers")
     };
@@ -70,7 +70,7 @@ fn workers_start_with_a_ready_cluster_and_outlive_its_restart() {
 }
 
 #[test]
-fn a_volume_grows_though_its_template_stays() {
+fn expands_claim_without_changing_template() {
     let set = children(serde_json::json!({"storage": {"size": "1Gi"}}), &live(true)).unwrap().set;
     let running = Live { set: Some(set.clone()), ..live(true) };
     assert_eq!(
@@ -102,7 +102,7 @@ fn multiple_workers_get_volumes_anti_affinity_and_image_check() {
 }
 
 #[test]
-fn a_worker_of_the_first_release_keeps_its_template_until_it_restarts_anyway() {
+fn legacy_worker_keeps_template_until_next_restart() {
     let mut set = children(serde_json::json!({}), &live(true)).unwrap().set;
     let first = set.spec.as_mut().unwrap().template.spec.as_mut().unwrap();
     first.affinity = None;
@@ -122,7 +122,7 @@ fn a_worker_of_the_first_release_keeps_its_template_until_it_restarts_anyway() {
 }
 
 #[test]
-fn named_secrets_and_config_maps_are_mounted_where_the_provider_may_read() {
+fn mounts_secrets_and_config_maps_in_allowed_paths() {
     let mut object = connect(serde_json::json!({}));
     let names = [(SECRETS, "db"), (CONFIG_MAPS, "db")];
     object.metadata.annotations = Some(names.map(|(k, v)| (k.to_owned(), v.to_owned())).into());

@@ -10,22 +10,12 @@ fn annotations_with(key: &str, value: &str) -> Annotations {
 
 #[test]
 fn reset_waits_for_stop_and_is_sent_at_most_once() {
-    let (requested, mut details) =
-        (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
-    assert_eq!(
-        next(&requested, &mut details, ObservedState { matches_spec: false, ..STOPPED }),
-        None
-    );
-    assert_eq!(
-        next(&requested, &mut details, STOPPED),
-        Some((Kind::ResetOffsets, Call::ResetOffsets))
-    );
-    for (annotations, observed) in [
-        (&requested, STOPPED),
-        (&requested, RUNNING),
-        (&Annotations::new(), RUNNING),
-        (&requested, STOPPED),
-    ] {
+    let (asked, mut details) = (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
+    assert_eq!(next(&asked, &mut details, ObservedState { matches_spec: false, ..STOPPED }), None);
+    assert_eq!(next(&asked, &mut details, STOPPED), Some((Kind::ResetOffsets, Call::ResetOffsets)));
+    for (annotations, observed) in
+        [(&asked, STOPPED), (&asked, RUNNING), (&Annotations::new(), RUNNING), (&asked, STOPPED)]
+    {
         assert_eq!(next(annotations, &mut details, observed), None);
     }
     assert!(failure(&requested, &mut details).unwrap().message().contains("interrupted"));
@@ -34,17 +24,16 @@ fn reset_waits_for_stop_and_is_sent_at_most_once() {
 
 #[test]
 fn reset_of_running_connector_fails_permanently() {
-    let (requested, mut details) =
-        (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
-    assert_eq!(next(&requested, &mut details, RUNNING), None);
-    assert_eq!(next(&requested, &mut details, STOPPED), None);
-    assert!(failure(&requested, &mut details).unwrap().message().contains("spec.state is stopped"));
+    let (asked, mut details) = (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
+    assert_eq!(next(&asked, &mut details, RUNNING), None);
+    assert_eq!(next(&asked, &mut details, STOPPED), None);
+    assert!(failure(&asked, &mut details).unwrap().message().contains("spec.state is stopped"));
     assert_eq!(failure(&Annotations::new(), &mut details), None);
 }
 
 #[test]
 fn skips_requests_present_at_creation() {
-    let requested: Annotations =
+    let asked: Annotations =
         Kind::ALL.iter().flat_map(|kind| annotations_with(kind.annotation(), "{}")).collect();
     let mut details = ConnectorDetails::default();
     assert_eq!(next(&requested, &mut details, ObservedState { is_new: true, ..STOPPED }), None);
@@ -71,7 +60,7 @@ fn offsets_are_json_and_trailing_newline_is_ignored() {
 }
 
 #[test]
-fn a_revert_to_an_earlier_value_repeats_nothing() {
+fn reverted_annotation_is_not_repeated() {
     let mut details = ConnectorDetails::default();
     let values =
         || (0..=MAX_EARLIER).map(|value| annotations_with(RESET_OFFSETS, &value.to_string()));

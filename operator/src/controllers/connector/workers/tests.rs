@@ -19,7 +19,7 @@ fn made() -> Connect {
 }
 
 #[test]
-fn annotations_of_the_connector_give_its_workers_no_secrets() {
+fn connector_annotations_mount_no_secrets() {
     let mut object = with_workers("u", 1);
     object.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
     assert_eq!(next(&object, None), Some(made()));
@@ -27,7 +27,7 @@ fn annotations_of_the_connector_give_its_workers_no_secrets() {
 }
 
 #[test]
-fn a_change_keeps_what_others_have_set() {
+fn update_preserves_externally_set_fields() {
     let mut found = made();
     found.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
     found.spec.image = Some("mine:1".to_owned());
@@ -39,7 +39,7 @@ fn a_change_keeps_what_others_have_set() {
 }
 
 #[test]
-fn the_placement_of_a_connect_stays_unless_the_connector_has_one() {
+fn keeps_connect_placement_unless_overridden() {
     let mut found = made();
     found.spec.pod = serde_json::from_value(json!({"nodeSelector": {"pool": "a"}})).unwrap();
     assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
@@ -49,7 +49,7 @@ fn the_placement_of_a_connect_stays_unless_the_connector_has_one() {
 }
 
 #[test]
-fn a_connector_that_is_created_again_does_not_find_the_old_config() {
+fn recreated_connector_gets_new_config_topic() {
     let requeue = next(&with_workers("later", 1), None).unwrap();
     assert_eq!(made().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");
     assert_eq!(requeue.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");

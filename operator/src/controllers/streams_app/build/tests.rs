@@ -45,7 +45,7 @@ fn children(app: &StreamsApp) -> Children {
 }
 
 #[test]
-fn the_worker_reads_the_object_without_the_operators_fields() {
+fn app_file_omits_operator_fields() {
     let children = children(&app(|_| ()));
     let text = &children.shared.config.unwrap().data.unwrap()["app.yaml"];
     let object: serde_json::Value = serde_json::from_str(text).unwrap();
@@ -60,7 +60,7 @@ fn the_worker_reads_the_object_without_the_operators_fields() {
 }
 
 #[test]
-fn workers_get_one_key_of_the_registrys_secret() {
+fn workers_get_one_key_of_registry_secret() {
     let registry = serde_json::json!({"url": "http://r", "credentialsSecret": "login"});
     let set = children(&app(|o| o["spec"]["schemaRegistry"] = registry)).set;
     let env = set.spec.unwrap().template.spec.unwrap().containers.remove(0).env.unwrap();
@@ -70,7 +70,7 @@ fn workers_get_one_key_of_the_registrys_secret() {
 }
 
 #[test]
-fn a_new_operator_gives_its_image_to_an_edited_app_only() {
+fn only_edited_app_gets_new_default_image() {
     let running = Live { set: Some(children(&app(|_| ())).set), ..live(Topics::Present) };
     let image = |app| validate(&app, &running, "vltava:2", |_| Vec::new()).unwrap().image.name;
     assert_eq!(image(app(|o| o["spec"]["replicas"] = 3.into())), "vltava:1");
@@ -78,7 +78,7 @@ fn a_new_operator_gives_its_image_to_an_edited_app_only() {
 }
 
 #[test]
-fn an_edit_stops_all_workers_before_it_starts_any() {
+fn edit_stops_all_workers_before_it_starts_any() {
     let version = |topic: &str, replicas: i32| {
         app(|o| {
             (o["spec"]["sources"][0]["topic"], o["spec"]["replicas"]) =
@@ -107,7 +107,7 @@ fn an_edit_stops_all_workers_before_it_starts_any() {
 }
 
 #[test]
-fn scaling_restarts_no_worker_and_another_pipeline_does() {
+fn pipeline_edit_restarts_workers_but_scaling_does_not() {
     let template = |app: &StreamsApp| children(app).set.spec.unwrap().template;
     let before = template(&app(|_| ()));
     assert_eq!(template(&app(|o| o["spec"]["replicas"] = 3.into())), before);
@@ -119,7 +119,7 @@ fn scaling_restarts_no_worker_and_another_pipeline_does() {
 }
 
 #[test]
-fn missing_topics_are_named() {
+fn reports_missing_topics() {
     let reject = |topics| match validate(&app(|_| ()), &live(topics), "vltava:1", |_| Vec::new()) {
         Err(health) => health,
         Ok(_) => panic!("not rejected"),
@@ -132,7 +132,7 @@ fn missing_topics_are_named() {
 }
 
 #[test]
-fn an_application_that_does_not_compile_never_reaches_a_pod() {
+fn rejects_app_that_does_not_compile() {
     let check = |spec: &serde_json::Value| {
         let text = spec["pipelines"][0]["steps"][0]["groupBy"]["key"].as_str().unwrap_or_default();
         let problem =
@@ -170,7 +170,7 @@ fn after(before: &StreamsApp, changed: &StreamsApp) -> StatefulSetSpec {
 }
 
 #[test]
-fn another_image_or_other_resources_replace_one_worker_at_a_time() {
+fn image_or_resource_change_uses_rolling_update() {
     let with = |field: &str, value: serde_json::Value| {
         app(|o| (o["spec"]["replicas"], o["spec"][field]) = (2.into(), value))
     };
@@ -188,7 +188,7 @@ fn another_image_or_other_resources_replace_one_worker_at_a_time() {
 }
 
 #[test]
-fn an_image_with_its_own_topology_is_not_compiled_and_another_one_stops_all_workers() {
+fn built_in_topology_skips_compilation_and_image_change_stops_all_workers() {
     let own = |image: &str| {
         app(|o| {
             o["spec"] =

@@ -10,7 +10,7 @@ fn annotate(demo: &Demo, key: &str) {
 }
 
 #[tokio::test]
-async fn a_renewal_reaches_the_pods_without_a_restart() {
+async fn renewal_updates_pods_without_restart() {
     let demo = Demo::new(json!({})).await;
     demo.run(1).await;
     let mark = || {
@@ -35,7 +35,7 @@ async fn a_renewal_reaches_the_pods_without_a_restart() {
 }
 
 #[tokio::test]
-async fn a_replacement_waits_for_every_secret_and_every_broker() {
+async fn replacement_waits_for_every_secret_and_every_broker() {
     let demo = Demo::new(json!({"security": {"authority": {"overlapSeconds": 0}}})).await;
     let (old, certificate) = (demo.secret(KEYSTORE, "ca.crt"), demo.secret(KEYSTORE, "tls.crt"));
     let app = json!({"name": "app", "labels": holder_labels("shop", "demo")});

@@ -4,7 +4,7 @@ use super::*;
 use crate::pki::authority::{Authority, CertificateInfo, Requests, Subject};
 
 #[tokio::test]
-async fn a_certificate_is_renewed_with_its_names_while_the_spec_is_invalid() {
+async fn renews_certificate_and_keeps_names_while_spec_is_invalid() {
     let mut listener = json!({"name": "out", "type": "nodePort", "port": 9100, "advertisedHost": "a.example.com",
             "brokers": [{"id": 0, "port": 30001}], "bootstrap": {"port": 30000}});
     let demo = Demo::new(json!({"listeners": [listener]})).await;

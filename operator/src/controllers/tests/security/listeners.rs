@@ -16,7 +16,7 @@ fn edit(demo: &Demo, name: &str, edit: impl Fn(&mut Value)) {
 }
 
 #[tokio::test]
-async fn a_broker_starts_without_a_load_balancer_and_restarts_once_for_its_address() {
+async fn broker_starts_without_load_balancer_and_restarts_once_for_its_address() {
     let listener = json!({"name": "out", "type": "loadBalancer", "port": 9100, "annotations": {"a": "b"},
         "from": [{"ipBlock": {"cidr": "192.0.2.0/24"}}]});
     let demo = Demo::new(json!({"listeners": [listener]})).await;

@@ -53,7 +53,7 @@ async fn open_cluster_stays_open_when_recreated() {
 }
 
 #[tokio::test]
-async fn each_step_waits_for_the_workers_to_change_over() {
+async fn each_stage_waits_for_workers_to_switch() {
     let demo = Demo::new(mode("optional")).await;
     let pod = format!("{CORE}/pods/connect-0");
     let worker = |port: i32| {
@@ -101,7 +101,7 @@ async fn rejects_conflicting_keys_only_when_secured() {
 }
 
 #[tokio::test]
-async fn a_new_cluster_whose_brokers_do_not_start_can_be_opened() {
+async fn security_can_be_disabled_if_brokers_never_started() {
     let demo = Demo::new(json!({})).await;
     start_pods(&demo.api, 0..1, Some(0));
     demo.pass().await;

@@ -9,7 +9,7 @@ fn is_rejected(object: &Value, cause: &str) -> bool {
 }
 
 #[tokio::test]
-async fn a_connect_waits_for_the_topics_of_connectors_that_were_made_over_rest() {
+async fn connect_waits_for_topic_access_of_rest_created_connectors() {
     let (api, ctx) = FakeApi::start().await;
     let (workers, connect) = FakeWorker::start().await;
     let ctx = Context { connect, ..ctx };
@@ -69,7 +69,7 @@ async fn requires_logins_when_held_back<K: Reconcile>(set: &str, mut spec: Value
 }
 
 #[tokio::test]
-async fn workers_with_an_invalid_spec_ask_for_logins_once_their_cluster_does() {
+async fn invalid_workers_require_authentication_when_cluster_enables_it() {
     requires_logins_when_held_back::<Connect>("x-connect", json!({})).await;
     requires_logins_when_held_back::<SchemaRegistry>("x-registry", json!({})).await;
     let app = json!({"image": "own:1", "access": {"reads": ["a"]}});

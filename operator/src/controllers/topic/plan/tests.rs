@@ -181,7 +181,7 @@ fn reports_progress_until_complete() {
 }
 
 #[test]
-fn a_partition_without_leader_is_not_ready() {
+fn partition_without_leader_is_not_ready() {
     let object = object(serde_json::json!({"clusterRef": {"name": "demo"}}));
     let mut topic = live(2, &[]);
     assert!(matches!(ready(&object, &topic, 1), Health::Ready(..)));

@@ -67,7 +67,7 @@ fn file_key_needs_restart_only_for_removal() {
 }
 
 #[test]
-fn brokers_that_restart_anyway_find_every_key_in_their_file() {
+fn config_restart_moves_all_keys_to_file() {
     let mut cluster = Running::new(&[("log.roll.hours", "100000")]);
     assert!(cluster.edit(&[(TIME, "5")]));
     assert_eq!(cluster.record.file(map(&[(TIME, "5")])), map(&[(TIME, "5")]));
@@ -116,7 +116,7 @@ fn retention_keys_are_applied_together() {
 }
 
 #[test]
-fn a_limit_of_connections_is_corrected_without_a_connection() {
+fn connection_limit_uses_rolling_restart() {
     for key in [
         "max.connection.creation.rate",
         "max.connections",
@@ -128,6 +128,6 @@ fn a_limit_of_connections_is_corrected_without_a_connection() {
 }
 
 #[test]
-fn a_key_that_earlier_brokers_read_only_from_their_file_restarts_them() {
+fn key_that_is_static_in_older_brokers_uses_rolling_restart() {
     assert_is_left_to_a_roll("producer.id.expiration.ms");
 }

@@ -21,7 +21,7 @@ fn drains_replicas_received_during_termination() {
 
 /// No other broker may restart until the removed broker's data is replicated.
 #[test]
-fn a_removed_broker_is_called_back_while_a_roll_waits_for_it() {
+fn restarts_removed_broker_that_blocks_rolling_update() {
     let mut model = Model::of(4);
     (model.replicas, model.creates_topic) = (3, true);
     until(&mut model, |model| model.ids().len() == 3 && model.terminating.is_empty());
@@ -33,7 +33,7 @@ fn a_removed_broker_is_called_back_while_a_roll_waits_for_it() {
 }
 
 #[test]
-fn reports_all_missing_claims_of_recalled_brokers() {
+fn reports_missing_claims_of_removed_brokers_with_replicas() {
     let mut model = Model::of(5);
     model.replicas = 3;
     until(&mut model, |model| model.ids().len() == 3);

@@ -57,7 +57,7 @@ fn check(model: &Model, brokers: usize, id: i32, what: &str) {
 }
 
 #[test]
-fn a_volume_is_replaced_and_filled_wherever_the_operator_is_killed() {
+fn replacement_survives_operator_crash_at_any_step() {
     // These include the active controller and a sole voter.
     let models = [(2, 0), (2, 1), (3, 0), (3, 2), (5, 0), (5, 4)];
     for (brokers, id) in models {
@@ -214,7 +214,7 @@ fn reports_progress_and_stays_unready_until_done() {
 }
 
 #[test]
-fn with_spare_brokers_another_one_takes_the_vote_over() {
+fn spare_broker_replaces_voter() {
     let mut model = Model::of(5);
     model.voters.remove(&4);
     model.voters.remove(&3);
@@ -258,7 +258,7 @@ fn replaces_lost_replacement_volume() {
 }
 
 #[test]
-fn the_only_broker_is_emptied_only_by_force() {
+fn replacing_volume_of_single_broker_requires_force() {
     let mut gone = lost(1, 0);
     (gone.replace_lost, gone.unresponsive) = (false, true);
     let health = some(&mut gone);
@@ -453,7 +453,7 @@ fn adopts_volume_restored_during_replacement() {
 }
 
 #[test]
-fn several_deleted_volumes_are_filled_one_after_the_other() {
+fn replaces_deleted_volumes_sequentially() {
     for kill in [None, Some(Kill::Before), Some(Kill::Within), Some(Kill::After)] {
         let mut model = Model::of(5);
         for id in [1, 3] {
@@ -468,7 +468,7 @@ fn several_deleted_volumes_are_filled_one_after_the_other() {
 
 /// Neither broker can supply the other's data.
 #[test]
-fn two_volumes_that_are_gone_do_not_wait_for_each_other() {
+fn two_missing_volumes_do_not_deadlock() {
     let mut deleted = Model::of(5);
     for id in [1, 3] {
         deleted.sole.insert(id);

@@ -12,7 +12,7 @@ fn zoned(brokers: i32, max_unavailable: usize) -> Model {
 }
 
 #[test]
-fn one_goes_first_then_zone_by_zone_and_the_controller_last() {
+fn restarts_canary_then_zones_then_controller() {
     let mut model = zoned(9, 5);
     model.run_passes();
     assert_eq!(
@@ -90,7 +90,7 @@ fn shrinks_unsafe_batch() {
 }
 
 #[test]
-fn never_more_voters_than_the_quorum_can_spare() {
+fn batch_keeps_quorum_majority() {
     let mut model = zoned(9, 9);
     model.leader = 4;
     // One zone has three of the five voters, plus two observers.
@@ -123,7 +123,7 @@ fn missing_response_counts_as_unsafe_for_batches() {
 }
 
 #[test]
-fn a_spec_that_crashes_costs_one_broker() {
+fn crashing_spec_affects_one_broker() {
     let mut model = zoned(9, 9);
     model.bad.insert(2);
     for _ in 0..20 {

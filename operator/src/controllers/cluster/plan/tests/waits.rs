@@ -14,7 +14,7 @@ fn lose(model: &mut Model, id: i32) {
 }
 
 #[test]
-fn a_corrected_spec_does_not_wait_for_a_volume_that_waits_for_it() {
+fn corrected_spec_does_not_deadlock_with_volume_replacement() {
     let mut model = Model::of(4);
     model.pods.get_mut(&0).unwrap().crashing = true;
     // The deleted volume's data may be on the crashing broker.
@@ -30,7 +30,7 @@ fn a_corrected_spec_does_not_wait_for_a_volume_that_waits_for_it() {
 }
 
 #[test]
-fn a_corrected_spec_does_not_wait_for_a_pod_that_never_ends() {
+fn corrected_spec_is_not_blocked_by_stuck_terminating_pod() {
     let mut model = Model::of(3);
     model.pods.get_mut(&0).unwrap().crashing = true;
     // The StatefulSet was deleted, and the pod's node is gone.
@@ -62,7 +62,7 @@ fn removes_dead_broker_while_replacement_waits_for_its_replicas() {
 }
 
 #[test]
-fn a_vote_is_given_back_while_a_replacement_waits_for_the_quorum() {
+fn restores_voter_while_replacement_waits_for_quorum() {
     let mut model = requested(3, 1);
     // Broker 2 is back with an empty disk: with its old vote, broker 1 cannot be spared.
     model.lost.insert(2);
@@ -71,7 +71,7 @@ fn a_vote_is_given_back_while_a_replacement_waits_for_the_quorum() {
 }
 
 #[test]
-fn a_volume_that_is_lost_while_another_is_filled_is_replaced_too() {
+fn replaces_volume_lost_during_another_catch_up() {
     let mut model = requested(5, 1);
     until(&mut model, |model| model.volumes[&1].generation == 1);
     lose(&mut model, 3);
@@ -80,7 +80,7 @@ fn a_volume_that_is_lost_while_another_is_filled_is_replaced_too() {
 }
 
 #[test]
-fn a_lost_volume_comes_before_one_that_works_and_waits_for_it() {
+fn lost_volume_takes_priority_over_healthy_one() {
     // Cover both an intact claim and a deleted one still held by its pod.
     for kill in [Kill::Before, Kill::Within] {
         let mut model = requested(5, 1);
