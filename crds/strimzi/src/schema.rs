@@ -24,6 +24,23 @@ static SPECS: LazyLock<BTreeMap<String, Value>> = LazyLock::new(|| {
     specs.collect()
 });
 
+/// A violation of a CRD's schema, with the path of its field.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Violation {
+    #[error("a value has the wrong type or range")]
+    Type,
+    #[error("{0} must be at least {1}{2}")]
+    Minimum(String, f64, &'static str),
+    #[error("{0} must be at most {1}{2}")]
+    Maximum(String, f64, &'static str),
+    #[error("{0} must be one of {1}")]
+    Enum(String, Value),
+    #[error("{0} must match {1}")]
+    Pattern(String, String),
+    #[error("{0} has two items with the same {1}")]
+    DuplicateKey(String, String),
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Validator {
     patterns: Patterns,
@@ -31,7 +48,7 @@ pub(crate) struct Validator {
 
 impl Validator {
     /// Returns the first violation, without quoting a value.
-    pub(crate) fn check(&mut self, resource: &Value) -> Result<(), String> {
+    pub(crate) fn check(&mut self, resource: &Value) -> Result<(), Violation> {
         let kind = resource["kind"].as_str().unwrap_or_default();
         let schema = SPECS.get(kind).unwrap_or(&Value::Null);
         walk(schema, &resource["spec"], "spec", &mut self.patterns)?;
@@ -42,7 +59,7 @@ impl Validator {
             "Connect" => Connect::deserialize(resource).is_ok(),
             _ => Connector::deserialize(resource).is_ok(),
         };
-        if is_readable { Ok(()) } else { Err("a value has the wrong type or range".to_owned()) }
+        if is_readable { Ok(()) } else { Err(Violation::Type) }
     }
 }
 
@@ -57,20 +74,25 @@ impl Patterns {
     }
 }
 
-fn walk(schema: &Value, value: &Value, path: &str, patterns: &mut Patterns) -> Result<(), String> {
+fn walk(
+    schema: &Value,
+    value: &Value,
+    path: &str,
+    patterns: &mut Patterns,
+) -> Result<(), Violation> {
     if schema.is_null() {
         return Ok(());
     }
-    let within = |size: f64, min: &str, max: &str, unit: &str| match (
+    let within = |size: f64, min: &str, max: &str, unit: &'static str| match (
         schema[min].as_f64(),
         schema[max].as_f64(),
     ) {
-        (Some(min), _) if size < min => Err(format!("{path} must be at least {min}{unit}")),
-        (_, Some(max)) if size > max => Err(format!("{path} must be at most {max}{unit}")),
+        (Some(min), _) if size < min => Err(Violation::Minimum(path.into(), min, unit)),
+        (_, Some(max)) if size > max => Err(Violation::Maximum(path.into(), max, unit)),
         _ => Ok(()),
     };
     if schema["enum"].as_array().is_some_and(|allowed| !allowed.contains(value)) {
-        return Err(format!("{path} must be one of {}", schema["enum"]));
+        return Err(Violation::Enum(path.into(), schema["enum"].clone()));
     }
     match value {
         Value::Number(number) => {
@@ -80,7 +102,7 @@ fn walk(schema: &Value, value: &Value, path: &str, patterns: &mut Patterns) -> R
             within(text.chars().count() as f64, "minLength", "maxLength", " characters")?;
             match schema["pattern"].as_str() {
                 Some(pattern) if !patterns.matches(pattern, text) => {
-                    Err(format!("{path} must match {pattern}"))
+                    Err(Violation::Pattern(path.into(), pattern.into()))
                 }
                 _ => Ok(()),
             }
@@ -90,7 +112,7 @@ fn walk(schema: &Value, value: &Value, path: &str, patterns: &mut Patterns) -> R
             if let Some(key) = schema["x-kubernetes-list-map-keys"][0].as_str() {
                 let keys: BTreeSet<_> = items.iter().map(|item| item[key].to_string()).collect();
                 if keys.len() < items.len() {
-                    return Err(format!("{path} has two items with the same {key}"));
+                    return Err(Violation::DuplicateKey(path.into(), key.into()));
                 }
             }
             items.iter().enumerate().try_for_each(|(index, item)| {

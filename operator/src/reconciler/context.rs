@@ -29,6 +29,15 @@ use crate::reconciler::topics::partition_locks::PartitionLocks;
 use crate::reconciler::topics::shared_reads::{SharedClusterReads, SharedReads};
 use crate::workload::platform::Platform;
 
+/// The reason why this operator must not act in a namespace.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NotManaging {
+    #[error("another operator is now the leader")]
+    LeaseLost,
+    #[error("the operator in namespace {0} manages this namespace")]
+    OtherInstallation(String),
+}
+
 pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) config: OperatorConfig,
@@ -108,15 +117,16 @@ impl Context {
     ///
     /// # Errors
     /// If the check fails. The operator must not act then either.
-    pub(crate) async fn may_act(&self, namespace: &str) -> Result<Result<(), String>, KubeError> {
+    pub(crate) async fn may_act(
+        &self,
+        namespace: &str,
+    ) -> Result<Result<(), NotManaging>, KubeError> {
         if !self.lease_check.holds_now().await? {
-            return Ok(Err("another operator is now the leader".to_owned()));
+            return Ok(Err(NotManaging::LeaseLost));
         }
         Ok(match self.installation.manager(namespace, true).await? {
             Manager::This => Ok(()),
-            Manager::Other(other) => {
-                Err(format!("the operator in namespace {other} manages this namespace"))
-            }
+            Manager::Other(other) => Err(NotManaging::OtherInstallation(other)),
         })
     }
 }

@@ -32,7 +32,7 @@ pub(crate) async fn execute(
     if !matches!(action, Action::RecordIntent(_))
         && let Err(cause) = ctx.may_act(&desired.namespace).await?
     {
-        return Ok(Err(SafetyError::Rejected(cause)));
+        return Ok(Err(SafetyError::Rejected(cause.to_string())));
     }
     match action {
         Action::RecordIntent(_) => {}
@@ -105,7 +105,7 @@ async fn unregister(
     if let Err(failure) = brokers.execute(&Command::Unregister(id)).await {
         return Ok(Err(failure));
     }
-    Ok(ctx.may_act(&desired.namespace).await?.map_err(SafetyError::Rejected))
+    Ok(ctx.may_act(&desired.namespace).await?.map_err(|e| SafetyError::Rejected(e.to_string())))
 }
 
 /// Deletes a node's claims, then the pod that holds them, all with UID preconditions.

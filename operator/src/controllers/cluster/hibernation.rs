@@ -33,7 +33,7 @@ pub(super) async fn reconcile(
 ) -> Result<Outcome<ClusterStatus>, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     if let Err(cause) = ctx.may_act(&namespace).await? {
-        let health = Health::reconciling(Reason::Applying, cause);
+        let health = Health::reconciling(Reason::Applying, cause.to_string());
         return Ok(Outcome::Reconciled {
             health,
             status: live.status.clone(),

@@ -135,6 +135,6 @@ async fn delete_orphans(object: &Connect, live: &Live, ctx: &Context) -> Result<
     }
     let Err(cause) = orphans::delete(object, live, ctx).await? else { return Ok(true) };
     let (namespace, name) = (object.namespace(), object.name_any());
-    tracing::warn!(namespace, name, cause, "connectors without an object may be left");
+    tracing::warn!(namespace, name, %cause, "connectors without an object may be left");
     Ok(false)
 }

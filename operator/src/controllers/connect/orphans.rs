@@ -13,8 +13,16 @@ use crate::clients::connect_rest::{ConnectRest, RestError};
 use crate::controllers::connector::is_marked;
 use crate::kubernetes::api::{self, KubeError};
 use crate::names::connect as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::context::{Context, NotManaging};
 use crate::workload::{PodState, pod_state};
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CleanupError {
+    #[error(transparent)]
+    Rest(#[from] RestError),
+    #[error(transparent)]
+    NotManaging(#[from] NotManaging),
+}
 
 /// Deletes operator-created connectors whose objects are gone, keeping those created over REST.
 /// Returns any obstacle.
@@ -22,13 +30,13 @@ pub(super) async fn delete(
     object: &Connect,
     live: &Live,
     ctx: &Context,
-) -> Result<Result<(), String>, KubeError> {
+) -> Result<Result<(), CleanupError>, KubeError> {
     let (namespace, connect) = (object.namespace().unwrap_or_default(), object.name_any());
     let (url, rest) = (&names::url(&connect, &namespace), live.rest(ctx));
     // List connectors before objects, so that a missing object is known to be deleted.
     let connectors = match rest.connectors(url).await {
         Ok(connectors) => connectors,
-        Err(failure) => return Ok(Err(failure.to_string())),
+        Err(failure) => return Ok(Err(failure.into())),
     };
     let is_managed = |name: &str, config: &_| is_marked(config, &namespace, &connect, name);
     let mut marked: Vec<_> = connectors.into_iter().filter(|(n, c)| is_managed(n, c)).collect();
@@ -39,13 +47,13 @@ pub(super) async fn delete(
     marked.retain(|(name, _)| !objects_left.contains(name));
     for (name, _) in marked {
         if let Err(cause) = ctx.may_act(&namespace).await? {
-            return Ok(Err(cause));
+            return Ok(Err(cause.into()));
         }
         let workers = workers(&connect, &namespace, &live.pods);
         if let Err(failure) =
             delete_on_leader(&rest, &workers, &name, |c| is_managed(&name, c)).await
         {
-            return Ok(Err(failure.to_string()));
+            return Ok(Err(failure.into()));
         }
         tracing::info!(namespace, connect, name, "deleted a connector, as its object is gone");
     }

@@ -181,7 +181,7 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
     let namespace = object.namespace().unwrap_or_default();
     if let (Some(_), Err(cause)) = (&found, ctx.may_act(&namespace).await?) {
         let status = object.status.clone().unwrap_or_default();
-        let health = Health::reconciling(Reason::Deleting, cause);
+        let health = Health::reconciling(Reason::Deleting, cause.to_string());
         return Ok(Outcome::Reconciled { health, status, requeue: Some(BLOCKED_INTERVAL) });
     }
     if let Some(connect) = found.filter(|connect| !api::is_deleted(connect))

@@ -44,7 +44,7 @@ pub(super) async fn run_requests(
     let restarts = auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
     if next.is_some() || restarts {
         if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
-            return Ok(Some(Health::reconciling(Reason::Applying, cause)));
+            return Ok(Some(Health::reconciling(Reason::Applying, cause.to_string())));
         }
         if !stored.write(object, ctx, &details).await? {
             return Ok(Some(not_recorded()));

@@ -19,6 +19,14 @@ const MAX_ID_BYTES: usize = 64;
 /// Number of earlier values remembered, so that a Git revert repeats no request.
 const MAX_EARLIER: usize = 16;
 
+#[derive(Debug, thiserror::Error)]
+enum InvalidRequest {
+    #[error("offsets can be changed only while spec.state is stopped")]
+    NotStopped,
+    #[error("the value is not JSON: {0}")]
+    Json(#[from] serde_json::Error),
+}
+
 type Annotations = BTreeMap<String, String>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,16 +88,12 @@ impl Kind {
         self.record(details).as_ref().filter(|last| last.id == id)
     }
 
-    fn call(self, value: &str, state: ConnectorState) -> Result<Call, String> {
+    fn call(self, value: &str, state: ConnectorState) -> Result<Call, InvalidRequest> {
         match self {
             Self::Restart => Ok(Call::Restart),
-            _ if state != ConnectorState::Stopped => {
-                Err("offsets can be changed only while spec.state is stopped".to_owned())
-            }
+            _ if state != ConnectorState::Stopped => Err(InvalidRequest::NotStopped),
             Self::ResetOffsets => Ok(Call::ResetOffsets),
-            Self::AlterOffsets => serde_json::from_str(value)
-                .map(Call::AlterOffsets)
-                .map_err(|error| format!("the value is not JSON: {error}")),
+            Self::AlterOffsets => Ok(Call::AlterOffsets(serde_json::from_str(value)?)),
         }
     }
 }
@@ -121,7 +125,7 @@ pub(super) fn next(
         earlier.truncate(MAX_EARLIER);
         let (result, message, call) = match kind.call(value, observed.state) {
             _ if observed.is_new || is_repeated => (RequestResult::Skipped, None, None),
-            Err(cause) => (RequestResult::Failed, Some(cause), None),
+            Err(cause) => (RequestResult::Failed, Some(cause.to_string()), None),
             Ok(_) if !observed.matches_spec => continue,
             Ok(call) => (RequestResult::Sent, None, Some(call)),
         };

@@ -31,16 +31,22 @@ pub(crate) struct WorkerReport {
     pub(crate) lag: i64,
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ProbeError {
+    #[error("its pod does not run")]
+    NotRunning,
+    #[error(transparent)]
+    Http(#[from] reqwest::Error),
+}
+
+pub(crate) type ProbeResult = Result<WorkerReport, ProbeError>;
+
 /// Returns each worker's report or error, by ordinal. Skips pods that are not running, whose names
 /// may not resolve.
-pub(crate) async fn probe(
-    ctx: &Context,
-    desired: &Desired,
-    pods: &[Pod],
-) -> Vec<Result<WorkerReport, String>> {
+pub(crate) async fn probe(ctx: &Context, desired: &Desired, pods: &[Pod]) -> Vec<ProbeResult> {
     let requests = (0..desired.replicas).map(|ordinal| async move {
         if !runs(pods, &names::pod(&desired.name, ordinal)) {
-            return Err("its pod does not run".to_owned());
+            return Err(ProbeError::NotRunning);
         }
         fetch_status(ctx, names::status_url(&desired.name, ordinal, &desired.namespace)).await
     });
@@ -49,7 +55,7 @@ pub(crate) async fn probe(
 
 /// Returns whether unready pods may be stuck. They are not during a rebalance or restoration, or if
 /// all workers run, since readiness lags by a few seconds.
-pub(crate) fn may_be_stuck(reports: &[Result<WorkerReport, String>]) -> bool {
+pub(crate) fn may_be_stuck(reports: &[ProbeResult]) -> bool {
     let count = |state: &str| reports.iter().flatten().filter(|r| r.state == state).count();
     count("REBALANCING") == 0 && count("RUNNING") < reports.len()
 }
@@ -59,10 +65,8 @@ fn runs(pods: &[Pod], name: &str) -> bool {
     pod.and_then(running_since).is_some()
 }
 
-async fn fetch_status(ctx: &Context, url: String) -> Result<WorkerReport, String> {
-    let response = ctx.http.get(url).send().await.map_err(|e| e.to_string())?;
-    let response = response.error_for_status().map_err(|e| e.to_string())?;
-    response.json().await.map_err(|e| e.to_string())
+async fn fetch_status(ctx: &Context, url: String) -> ProbeResult {
+    Ok(ctx.http.get(url).send().await?.error_for_status()?.json().await?)
 }
 
 #[cfg(test)]
@@ -74,7 +78,7 @@ mod tests {
         let report = |state: &str| Ok(WorkerReport { state: state.into(), ..Default::default() });
         assert!(!may_be_stuck(&[report("RUNNING"), report("REBALANCING")]));
         assert!(!may_be_stuck(&[report("RUNNING"), report("RUNNING")]));
-        assert!(may_be_stuck(&[report("RUNNING"), report("ERROR"), Err("crashed".into())]));
+        assert!(may_be_stuck(&[report("RUNNING"), report("ERROR"), Err(ProbeError::NotRunning)]));
     }
 
     #[test]

@@ -79,7 +79,7 @@ pub(super) async fn advance(
 ) -> Result<Result<(), Health>, KubeError> {
     let waits = |text: &str| Health::reconciling(Reason::Applying, format!("resetting: {text}"));
     if let Err(cause) = ctx.may_act(&desired.namespace).await? {
-        return Ok(Err(waits(&cause)));
+        return Ok(Err(waits(&cause.to_string())));
     }
     if let Some(set) = live.set.as_ref().filter(|_| !recreate::is_stopped(live)) {
         api::merge_patch(&ctx.client, set, "stop", json!({"spec": {"replicas": 0}})).await?;

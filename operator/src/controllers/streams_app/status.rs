@@ -5,7 +5,7 @@ use crds::{Reason, StreamsAppStatus};
 use k8s_openapi::api::apps::v1::StatefulSet;
 
 use super::dereference::Live;
-use super::probe::WorkerReport;
+use super::probe::{ProbeResult, WorkerReport};
 use super::recreate;
 use super::validate::Desired;
 use crate::kubernetes::conditions::Health;
@@ -17,7 +17,7 @@ pub(crate) fn status(
     desired: &Desired,
     live: &Live,
     applied: &StatefulSet,
-    reports: &[Result<WorkerReport, String>],
+    reports: &[ProbeResult],
 ) -> (Health, StreamsAppStatus) {
     let set = set_state(applied);
     let pods: Vec<_> = (0..desired.replicas).map(|i| names::pod(&desired.name, i)).collect();
@@ -74,7 +74,7 @@ fn tasks(report: &WorkerReport) -> i32 {
     i32::try_from(report.tasks.len()).unwrap_or(i32::MAX)
 }
 
-fn worker(pod: &str, report: &Result<WorkerReport, String>) -> WorkerStatus {
+fn worker(pod: &str, report: &ProbeResult) -> WorkerStatus {
     let pod = pod.to_owned();
     match report {
         Ok(r) => {
@@ -85,7 +85,7 @@ fn worker(pod: &str, report: &Result<WorkerReport, String>) -> WorkerStatus {
 }
 
 /// Reports a permanently failed worker. Workers in `PENDING_ERROR` retry automatically.
-fn failed(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<Health> {
+fn failed(pods: &[String], reports: &[ProbeResult]) -> Option<Health> {
     let mut known = pods.iter().zip(reports).filter_map(|(pod, r)| Some((pod, r.as_ref().ok()?)));
     let (pod, report) = known.find(|(_, r)| r.state == "ERROR")?;
     let cause = report.message.as_deref().unwrap_or("no reason given; see its log");
@@ -93,7 +93,7 @@ fn failed(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<H
 }
 
 /// A waiting worker processes nothing, even if `RUNNING`. At startup, its pod is also unready.
-fn waits_for_registry(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Option<Health> {
+fn waits_for_registry(pods: &[String], reports: &[ProbeResult]) -> Option<Health> {
     pods.iter().zip(reports).find_map(|(pod, report)| {
         let cause = report.as_ref().ok()?.schema_registry_wait.as_deref()?;
         let text = format!("worker {pod} is waiting for the schema registry: {cause}");
@@ -101,7 +101,7 @@ fn waits_for_registry(pods: &[String], reports: &[Result<WorkerReport, String>])
     })
 }
 
-fn running(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Health {
+fn running(pods: &[String], reports: &[ProbeResult]) -> Health {
     let all = pods.len();
     let waits = pods.iter().zip(reports).find_map(|(pod, report)| match report {
         Ok(r) if r.state == "RUNNING" => None,
@@ -124,8 +124,9 @@ fn running(pods: &[String], reports: &[Result<WorkerReport, String>]) -> Health 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::controllers::streams_app::probe::ProbeError;
 
-    fn report(state: &str) -> Result<WorkerReport, String> {
+    fn report(state: &str) -> ProbeResult {
         Ok(WorkerReport { state: state.into(), lag: 5, ..Default::default() })
     }
 
@@ -139,7 +140,7 @@ mod tests {
         let health = running(&pods, &[report("RUNNING"), report("REBALANCING")]);
         assert_eq!(health, Health::reconciling(Reason::AppStarting, "worker a-1 is REBALANCING"));
         assert!(matches!(
-            running(&pods, &[report("RUNNING"), Err("refused".into())]),
+            running(&pods, &[report("RUNNING"), Err(ProbeError::NotRunning)]),
             Health::Reconciling(..)
         ));
     }

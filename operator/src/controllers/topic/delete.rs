@@ -75,7 +75,7 @@ async fn delete_topic(
 ) -> Result<Outcome<TopicStatus>, KubeError> {
     let (namespace, name) = (cached.namespace().unwrap_or_default(), cached.name_any());
     if let Err(cause) = ctx.may_act(&namespace).await? {
-        return Ok(deleting(cached, cause, POLL_INTERVAL));
+        return Ok(deleting(cached, cause.to_string(), POLL_INTERVAL));
     }
     if let Some(Err(cause)) = &cluster.remote {
         return Ok(deleting(cached, cause.message().to_owned(), POLL_INTERVAL));

@@ -64,7 +64,7 @@ pub(super) async fn withdrawn(
     }
     if cluster.is_some() || external.is_some() {
         if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
-            return Ok(Some(waiting(&cause)));
+            return Ok(Some(waiting(&cause.to_string())));
         }
         let principal = validate::principal(object);
         let removed = async {

@@ -41,7 +41,7 @@ async fn call_webhook(
     server: &WebhookServer,
     trusted: &Material,
     body: &Value,
-) -> Result<(StatusCode, Value), String> {
+) -> io::Result<(StatusCode, Value)> {
     send(server, trusted, &format!("{EVICT}/{}", token::of(trusted)), body).await
 }
 
@@ -51,7 +51,7 @@ async fn send(
     trusted: &Material,
     path: &str,
     body: &Value,
-) -> Result<(StatusCode, Value), String> {
+) -> io::Result<(StatusCode, Value)> {
     use rustls::pki_types::pem::PemObject as _;
     use rustls::pki_types::{CertificateDer, ServerName};
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -68,7 +68,7 @@ async fn send(
     let connector = tokio_rustls::TlsConnector::from(Arc::new(config));
     let stream = tokio::net::TcpStream::connect(server.address).await.unwrap();
     let name = ServerName::try_from(HOST).unwrap();
-    let mut stream = connector.connect(name, stream).await.map_err(|e| e.to_string())?;
+    let mut stream = connector.connect(name, stream).await?;
     let body = body.to_string();
     let head = format!(
         "POST {path} HTTP/1.1\r\nHost: {HOST}\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",

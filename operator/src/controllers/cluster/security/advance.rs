@@ -66,7 +66,7 @@ pub(crate) async fn advance(
         return Ok((Some(progress("waiting until the cluster's id is known")), false));
     };
     if let Err(cause) = ctx.may_act(&desired.namespace).await? {
-        return Ok((Some(progress(&cause)), false));
+        return Ok((Some(progress(&cause.to_string())), false));
     }
     let recorded = Recorded { security: Some(next), ..identity.recorded.clone() };
     api::set_data(&ctx.client, config_map, &Identity { recorded, ..identity }.changes(config_map))

@@ -47,7 +47,7 @@ async fn requests(
     let provided = pair.and_then(|pair| {
         Signer::read(&pair.certificate_pem, &pair.key_pem)
             .and_then(Signer::verified)
-            .map_err(|e| format!("Secret {name}: {e}"))
+            .map_err(|e| keystore::InvalidPair::Authority(name.clone(), e))
     });
     Ok(provided.map(|provided| Requests { provided: Some(provided), ..requests }).map_err(
         |cause| {

@@ -18,8 +18,8 @@ use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
 use crate::names::cluster as names;
 use crate::pki::authority::{
-    Authority, CERTIFICATE_KEY, CertificateInfo, Issued, PRIVATE_KEY, TRUSTED_KEY, holder_labels,
-    secret_text,
+    Authority, CERTIFICATE_KEY, CertificateInfo, IssueError, Issued, PRIVATE_KEY, TRUSTED_KEY,
+    holder_labels, secret_text,
 };
 use crate::reconciler::Reconcile as _;
 use crate::reconciler::context::Context;
@@ -34,6 +34,17 @@ pub(super) const COMMAND_CONFIG: &str = "client.properties";
 /// Pod annotation with a hash of the Secret, excluding private keys. Changing it makes the kubelet
 /// refresh the volume immediately.
 const CERTIFICATES: &str = "vltava.dev/certificates";
+
+/// An unusable user-provided Secret.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum InvalidPair {
+    #[error("there is no Secret {0} with a certificate in tls.crt and a key in tls.key")]
+    Missing(String),
+    #[error("tls.key of Secret {0} is not the unencrypted key of its tls.crt")]
+    KeyMismatch(String),
+    #[error("Secret {0}: {1}")]
+    Authority(String, IssueError),
+}
 
 /// The file with the key and the certificate of one listener.
 pub(super) fn listener_file(listener: &str) -> String {
@@ -59,11 +70,9 @@ pub(super) async fn pair(
     ctx: &Context,
     namespace: &str,
     name: &str,
-) -> Result<Result<Issued, String>, KubeError> {
+) -> Result<Result<Issued, InvalidPair>, KubeError> {
     let secret = api::get::<Secret>(&ctx.client, namespace, name).await?;
-    let missing =
-        || format!("there is no Secret {name} with a certificate in tls.crt and a key in tls.key");
-    Ok(secret.as_ref().and_then(pair_of).ok_or_else(missing))
+    Ok(secret.as_ref().and_then(pair_of).ok_or_else(|| InvalidPair::Missing(name.to_owned())))
 }
 
 fn pair_of(secret: &Secret) -> Option<Issued> {
@@ -144,19 +153,14 @@ async fn listener_files(
 }
 
 /// Rejects pairs that would prevent a broker from starting.
-fn servable(secret: &str, pair: Issued) -> Result<Issued, String> {
+fn servable(secret: &str, pair: Issued) -> Result<Issued, InvalidPair> {
     let keys = [
         ("ssl.keystore.type", "PEM"),
         ("ssl.keystore.key", &pair.key_pem),
         ("ssl.keystore.certificate.chain", &pair.certificate_pem),
     ];
     let keys = keys.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-    match Acceptor::new(&keys) {
-        Ok(_) => Ok(pair),
-        Err(_) => {
-            Err(format!("tls.key of Secret {secret} is not the unencrypted key of its tls.crt"))
-        }
-    }
+    Acceptor::new(&keys).map(|_| pair).map_err(|_| InvalidPair::KeyMismatch(secret.to_owned()))
 }
 
 fn combined_pem(pair: &Issued) -> String {

@@ -17,27 +17,36 @@ const HEADER_BYTES: usize = 10;
 const ENTRY_BYTES: usize = 6;
 const MAX_RESPONSE_BYTES: usize = 4096;
 
-type Failure = Box<dyn std::error::Error + Send + Sync>;
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ProbeError {
+    #[error("no answer within {} s", TIMEOUT.as_secs())]
+    Timeout,
+    #[error("the response is not from a broker")]
+    NotKafka,
+    #[error(transparent)]
+    OutOfRange(#[from] std::num::TryFromIntError),
+    #[error(transparent)]
+    Connect(#[from] transport::ConnectError),
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+}
 
 /// Returns the API keys that a broker supports.
 pub(super) async fn api_keys(
     (host, port): (&str, i32),
     security: &ClientSecurity,
-) -> Result<Vec<i16>, String> {
-    match tokio::time::timeout(TIMEOUT, query(host, port, security)).await {
-        Ok(result) => result.map_err(|error| error.to_string()),
-        Err(_) => Err(format!("no answer within {} s", TIMEOUT.as_secs())),
-    }
+) -> Result<Vec<i16>, ProbeError> {
+    tokio::time::timeout(TIMEOUT, query(host, port, security)).await.or(Err(ProbeError::Timeout))?
 }
 
-async fn query(host: &str, port: i32, security: &ClientSecurity) -> Result<Vec<i16>, Failure> {
+async fn query(host: &str, port: i32, security: &ClientSecurity) -> Result<Vec<i16>, ProbeError> {
     let socket = TcpStream::connect((host, u16::try_from(port)?)).await?;
     let mut stream = security.secure(socket, host).await?.stream;
     stream.write_all(&REQUEST).await?;
     stream.flush().await?;
     let length = usize::try_from(stream.read_u32().await?)?;
     if !(HEADER_BYTES..=MAX_RESPONSE_BYTES).contains(&length) {
-        return Err("the response is not from a broker".into());
+        return Err(ProbeError::NotKafka);
     }
     let mut response = vec![0; length];
     stream.read_exact(&mut response).await?;

@@ -17,12 +17,22 @@ use crate::kubernetes::api::KubeError;
 use crate::kubernetes::labels::{HOLDER_CLUSTER, HOLDER_NAMESPACE};
 use crate::names::cluster as names;
 use crate::pki::authority::{
-    Authority, CERTIFICATE_KEY, Phase, Progress, TRUSTED_KEY, secret_text,
+    Authority, CERTIFICATE_KEY, IssueError, Phase, Progress, TRUSTED_KEY, secret_text,
 };
 use crate::reconciler::context::Context;
 use crate::workload::KAFKA_PORT;
 
 const PAGE: u32 = 200;
+
+#[derive(Debug, thiserror::Error)]
+enum VerifyError {
+    #[error(transparent)]
+    Issue(#[from] IssueError),
+    #[error(transparent)]
+    Settings(#[from] transport::SettingsError),
+    #[error("broker {0}: {1}")]
+    Probe(i32, probe::ProbeError),
+}
 
 pub(super) async fn progress(
     ctx: &Context,
@@ -41,7 +51,8 @@ pub(super) async fn progress(
             Err(failure) => return Progress::Waiting(failure.describe()),
         }
     }
-    brokers(cluster, live, authority).await.map_or_else(Progress::Waiting, |()| Progress::Verified)
+    let result = brokers(cluster, live, authority).await;
+    result.map_or_else(|error| Progress::Waiting(error.to_string()), |()| Progress::Verified)
 }
 
 /// Returns the first Secret in a namespace that has not reached the phase.
@@ -83,20 +94,19 @@ async fn brokers(
     cluster: &SecuredCluster,
     live: &Live,
     authority: &Authority,
-) -> Result<(), String> {
+) -> Result<(), VerifyError> {
     let (new, trusted) = match authority.phase() {
         Phase::Trusting(next) => (next, authority.trusted_pem()),
         _ => (authority.signer(), authority.signer().certificate_pem()),
     };
-    let issued = new.issue(&operator_subject(), Timestamp::now()).map_err(|e| e.to_string())?;
-    let security = ClientSecurity::from_properties(&client_properties(&issued, trusted));
-    let security = &security.map_err(|error| error.to_string())?;
+    let issued = new.issue(&operator_subject(), Timestamp::now())?;
+    let security = &ClientSecurity::from_properties(&client_properties(&issued, trusted))?;
     let protected = live.sets.iter().filter(|set| pod::mode_of_set(set) > SecurityMode::Disabled);
     let ids: Vec<i32> = protected.filter_map(broker_id).collect();
     let query = |id: i32| async move {
         let host = names::host(&cluster.name, id, &cluster.namespace);
         let response = probe::api_keys((&host, KAFKA_PORT), security).await;
-        response.map(drop).map_err(|cause| format!("broker {id}: {cause}"))
+        response.map(drop).map_err(|cause| VerifyError::Probe(id, cause))
     };
     join_all(ids.into_iter().map(query)).await.into_iter().collect()
 }
