@@ -9,7 +9,7 @@ use crate::clients::safety::{KnownCluster, LiveBrokers, VerifiedHosts};
 use crate::cluster_info::identity::Identity;
 use crate::cluster_info::members::{broker_id, is_controller};
 use crate::cluster_info::security_stage::Stage;
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::names::cluster as names;
 use crate::pki::authority::{Authority, secret_name};
 use crate::workload::{ADMIN_PORT, KAFKA_PORT, PodState, pod_state};

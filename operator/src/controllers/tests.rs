@@ -40,8 +40,7 @@ mod worker_volumes;
 mod zones;
 
 use crate::clients::kafka::KafkaClients;
-use crate::kubernetes::api::KubeError;
-use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::{Guarded, KubeError};
 use crate::reconciler::{MAX_UNREACHABLE_BACKOFF, Reconcile, reconcile_object, record_failure};
 use crate::testing::FakeApi;
 use crate::webhook::preview::Previewer;
@@ -84,7 +83,7 @@ fn stalled(object: &Value) -> Option<String> {
 /// Reconciles an object once and returns it.
 async fn reconciled<K: Reconcile>(
     api: &FakeApi,
-    ctx: &crate::reconciler::context::Context,
+    ctx: &crate::reconciler::Context,
     name: &str,
 ) -> Value {
     Box::pin(reconcile_object::<K>(&guard(api, name), ctx)).await.unwrap();
@@ -131,7 +130,7 @@ async fn retries_promptly_after_long_api_server_outage() {
     );
     let topic = guard::<Topic>(&api, "lines");
     let none = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
-    let away = crate::reconciler::context::Context { client: none.try_into().unwrap(), ..ctx };
+    let away = crate::reconciler::Context { client: none.try_into().unwrap(), ..ctx };
     for _ in 0..20 {
         reconcile_object::<Topic>(&topic, &away).await.unwrap();
     }
@@ -277,7 +276,7 @@ fn change(api: &FakeApi, pointer: &str, value: Value) {
     api.put(&path, cluster);
 }
 
-async fn three_brokers(crashing: Option<i32>) -> (FakeApi, crate::reconciler::context::Context) {
+async fn three_brokers(crashing: Option<i32>) -> (FakeApi, crate::reconciler::Context) {
     let (api, ctx) = FakeApi::start().await;
     let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n", "labels": {"topology.kubernetes.io/zone": "z1"}}});
     api.put("/api/v1/nodes/n", node);
@@ -409,7 +408,7 @@ async fn replacement_is_recorded_before_volume_is_deleted_and_recreated() {
 /// Returns the admission warnings for an edit.
 async fn warnings(
     api: &FakeApi,
-    ctx: &crate::reconciler::context::Context,
+    ctx: &crate::reconciler::Context,
     pointer: &str,
     value: Value,
 ) -> Value {

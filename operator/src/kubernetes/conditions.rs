@@ -30,6 +30,10 @@ impl Health {
         Self::Stalled(reason, message.into())
     }
 
+    pub(crate) fn invalid_spec(message: impl Into<String>) -> Self {
+        Self::stalled(Reason::InvalidSpec, message)
+    }
+
     pub(crate) fn reason(&self) -> Reason {
         match self {
             Self::Ready(reason, _) | Self::Reconciling(reason, _) | Self::Stalled(reason, _) => {
@@ -153,18 +157,16 @@ mod tests {
         let say = |v: Health| kstatus(3, Some(3), &v.conditions(&[], Some(3), at(1)));
         assert_eq!(say(Health::ready("fine")), "Current");
         assert_eq!(say(Health::reconciling(Reason::PodsNotReady, "wait")), "InProgress");
-        assert_eq!(say(Health::stalled(Reason::InvalidSpec, "no")), "Failed");
+        assert_eq!(say(Health::invalid_spec("no")), "Failed");
         let old = Health::ready("fine").conditions(&[], Some(3), at(1));
         assert_eq!(kstatus(4, Some(3), &old), "InProgress");
     }
 
     #[test]
     fn always_sets_all_three_conditions() {
-        for health in [
-            Health::ready(""),
-            Health::reconciling(Reason::Applying, ""),
-            Health::stalled(Reason::InvalidSpec, ""),
-        ] {
+        for health in
+            [Health::ready(""), Health::reconciling(Reason::Applying, ""), Health::invalid_spec("")]
+        {
             let conditions = health.conditions(&[], Some(1), at(1));
             let types: Vec<_> = conditions.iter().map(|c| c.type_.as_str()).collect();
             assert_eq!(types, ["Ready", "Reconciling", "Stalled"]);

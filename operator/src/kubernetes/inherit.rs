@@ -11,7 +11,6 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
-use crds::Reason;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Secret, Service};
 use kube::Client;
@@ -60,7 +59,7 @@ impl Inherited {
     pub(crate) fn problem(&self) -> Option<Health> {
         let key = self.reserved.as_ref()?;
         let text = format!("annotation {INHERIT} cannot list {key}: the operator sets it");
-        Some(Health::stalled(Reason::InvalidSpec, text))
+        Some(Health::invalid_spec(text))
     }
 
     fn add_to(&self, object: &mut ObjectMeta) {

@@ -13,3 +13,7 @@ pub(crate) mod ownership;
 pub(crate) mod redact;
 pub(crate) mod watch_backoff;
 pub(crate) mod watches;
+
+pub(crate) use self::api::{KubeError, Namespaced};
+pub(crate) use self::conditions::Health;
+pub(crate) use self::guarded::Guarded;

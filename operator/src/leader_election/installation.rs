@@ -16,7 +16,7 @@ use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
 
 use crate::config::OperatorConfig;
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 
 /// Name of the Lease in each namespace.
 const NAME: &str = "vltava-installation";

@@ -11,7 +11,7 @@ use k8s_openapi::api::coordination::v1::Lease;
 use kube::{Api, Client};
 
 use crate::config::{LEASE_NAME, OperatorConfig};
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 
 /// Cache lifetime of a lease check. Much shorter than the lease duration.
 const MAX_AGE: Duration = Duration::from_secs(3);
@@ -121,7 +121,7 @@ mod tests {
         let lease_check = LeaseCheck::new(ctx.client.clone(), &config);
         assert!(lease_check.holds().await.unwrap());
         hold("another");
-        let ctx = crate::reconciler::context::Context { lease_check, ..ctx };
+        let ctx = crate::reconciler::Context { lease_check, ..ctx };
         assert!(ctx.may_act("shop").await.unwrap().is_err(), "another operator leads");
     }
 

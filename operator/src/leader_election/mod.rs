@@ -170,7 +170,7 @@ mod tests {
 
     const PATH: &str = "/apis/coordination.k8s.io/v1/namespaces/system/leases/vltava-operator";
 
-    async fn start(ctx: &crate::reconciler::context::Context) -> Leadership {
+    async fn start(ctx: &crate::reconciler::Context) -> Leadership {
         let own_namespace = "system".to_owned();
         let config = OperatorConfig { own_namespace, ..ctx.config.clone() };
         Leadership::start(ctx.client.clone(), &config).await.unwrap()

@@ -8,7 +8,7 @@ use kube::{Client, ResourceExt as _};
 use serde_json::json;
 
 use super::Material;
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 
 const AUTHORITIES: &str = "ca.crt";
 const CERTIFICATE: &str = "tls.crt";

@@ -7,9 +7,8 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::Client;
 use serde_json::json;
 
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::Context;
 use crate::reconciler::volumes::{self, Existing};
 
 /// The objects that all pods of a workload depend on.

@@ -12,7 +12,7 @@ use crate::clients::kafka::KafkaClients;
 use crate::config::OperatorConfig;
 use crate::config::app_library::AppLibrary;
 use crate::config::extensions::BrokerConfigCheck;
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 use crate::kubernetes::events::Events;
 use crate::kubernetes::inherit::Synced;
 use crate::leader_election::installation::{Installation, Manager};

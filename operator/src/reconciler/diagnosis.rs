@@ -7,8 +7,8 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::Api;
 use kube::api::ListParams;
 
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::Health;
+use crate::reconciler::Context;
 use crate::workload::is_unschedulable;
 
 /// Maximum Event age. Persistently failing controllers retry about every 15 minutes.

@@ -9,7 +9,7 @@ use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 use serde_json::Value;
 
-use crate::kubernetes::api::{self, KubeError, Namespaced};
+use crate::kubernetes::{KubeError, Namespaced, api};
 use crate::names;
 
 /// Endings of an application's internal topics, which begin with its id.

@@ -33,14 +33,12 @@ use serde::Serialize;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::context::Context;
 pub(crate) use self::pause::is_requested as is_paused;
-use crate::kubernetes::api::{self, KubeError, Namespaced};
-use crate::kubernetes::conditions::Health;
-use crate::kubernetes::guarded::Guarded;
 use crate::kubernetes::inherit::Inherited;
+use crate::kubernetes::{Guarded, Health, KubeError, Namespaced, api};
 use crate::leader_election::installation::Manager;
 use crate::metrics::Metrics;
-use crate::reconciler::context::Context;
 
 /// Maximum concurrent reconciles per kind.
 const CONCURRENCY: u16 = 16;
@@ -84,7 +82,7 @@ pub(crate) trait Reconcile: Namespaced + Send + Sync + 'static {
 #[derive(Debug)]
 pub(crate) enum Outcome<S> {
     /// The status to write and the requeue delay.
-    Reconciled { health: Health, status: S, requeue: Option<Duration> },
+    Reconciled { health: Health, status: S, requeue: Duration },
     /// The object is being deleted, so no status is written.
     Deleted,
 }
@@ -112,14 +110,14 @@ macro_rules! reconciled {
             }
             async fn reconcile(
                 object: &Self,
-                ctx: &crate::reconciler::context::Context,
-            ) -> Result<crate::reconciler::Outcome<Self::Status>, crate::kubernetes::api::KubeError> {
+                ctx: &crate::reconciler::Context,
+            ) -> Result<crate::reconciler::Outcome<Self::Status>, crate::kubernetes::KubeError> {
                 reconcile(object, ctx).await
             }
             $(async fn while_paused(
                 object: &Self,
-                ctx: &crate::reconciler::context::Context,
-            ) -> Result<(), crate::kubernetes::api::KubeError> {
+                ctx: &crate::reconciler::Context,
+            ) -> Result<(), crate::kubernetes::KubeError> {
                 $paused(object, ctx).await
             })?
         }
@@ -215,7 +213,7 @@ pub(crate) async fn reconcile_object<K: Reconcile>(
         Ok(Outcome::Reconciled { health, status, requeue }) => {
             ctx.backoff.succeeded(&uid);
             write(object, ctx, &health, status).await?;
-            (state_label(&health), requeue.map_or_else(Action::await_change, Action::requeue))
+            (state_label(&health), Action::requeue(requeue))
         }
         Err(failure) => ("error", fail(object, ctx, &uid, &failure).await),
     };
@@ -367,10 +365,7 @@ async fn report_invalid<K: Reconcile>(
         error = invalid.error,
         "cannot deserialize an object"
     );
-    let health = Health::stalled(
-        Reason::InvalidSpec,
-        format!("the object cannot be read: {}", invalid.error),
-    );
+    let health = Health::invalid_spec(format!("the object cannot be read: {}", invalid.error));
     let object = api::get_dynamic::<K>(&ctx.client, namespace, name).await?;
     let Some(object) = object.filter(|object| object.metadata.uid == meta.uid) else {
         return Ok(());

@@ -7,8 +7,7 @@ use std::time::Duration;
 use kube::runtime::reflector::Store;
 
 use super::Reconcile;
-use crate::kubernetes::conditions;
-use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::{Guarded, conditions};
 use crate::metrics::Metrics;
 
 const INTERVAL: Duration = Duration::from_secs(10);

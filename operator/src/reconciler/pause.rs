@@ -11,9 +11,9 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::{Reconcile, read_uncached};
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::PAUSED;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 
 const CONDITION: &str = "Paused";
 

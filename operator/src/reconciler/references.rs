@@ -10,11 +10,9 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt as _};
 
 use crate::cluster_info::defaults;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::{self, Health};
-use crate::reconciler::context::Context;
-use crate::reconciler::remote;
+use crate::kubernetes::{Health, KubeError, api, conditions};
 use crate::reconciler::remote::Remote;
+use crate::reconciler::{Context, remote};
 
 /// How long a new object's references may be missing before that is an error, since a pipeline's
 /// objects are applied sequentially.
@@ -119,7 +117,7 @@ impl ResolvedCluster {
             return Ok(());
         }
         let text = format!("{field}: {name} must begin with the tenant's prefix {prefix}");
-        Err(Health::stalled(Reason::InvalidSpec, text))
+        Err(Health::invalid_spec(text))
     }
 
     /// Checks that the lag is known, which comes from the metrics of Vltava's brokers.

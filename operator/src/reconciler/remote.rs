@@ -9,11 +9,10 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::clients::remote_connection::{Connection, InvalidSecret};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::REMOTE_CLUSTER_KEY;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::pki::authority::secret_text;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::references::missing_reference;
 use crate::workload::PodPlan;
 use crate::workload::credentials::mount_credentials;
@@ -67,7 +66,7 @@ impl Remote {
         }
         Ok(Self::connect(object, secret.as_ref(), tenant, ctx).map_err(|error| {
             let text = format!("Secret {}: {error}", secret_name.unwrap_or_default());
-            Health::stalled(Reason::InvalidSpec, text)
+            Health::invalid_spec(text)
         }))
     }
 

@@ -5,8 +5,8 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ContainerState, Pod};
 use kube::ResourceExt as _;
 
-use crate::kubernetes::api::{self, KubeError};
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 use crate::workload::{PodState, is_node_unreachable, is_on_delete, main_container, pod_state};
 
 const REVISION: &str = "controller-revision-hash";

@@ -26,15 +26,13 @@ use crate::controllers::lag;
 use crate::controllers::topic::{
     controller, {self},
 };
-use crate::kubernetes::api::Namespaced;
-use crate::kubernetes::guarded::Guarded;
 use crate::kubernetes::labels::{CLUSTER_KEY, MANAGED_SELECTOR};
 use crate::kubernetes::watches::{Scope, any, on_change};
-use crate::kubernetes::{client, definitions};
+use crate::kubernetes::{Guarded, Namespaced, client, definitions};
 use crate::leader_election::{Leadership, LeaseError, other_release};
 use crate::metrics::Metrics;
 use crate::reconciler;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::topics::cache::TopicCache;
 use crate::run::health::HealthError;
 use crate::run::triggers::{of_cluster, of_connector, on_connect, on_topic, users_of};

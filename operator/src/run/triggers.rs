@@ -10,7 +10,7 @@ use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt as _};
 
 use crate::controllers::user::cluster_namespace;
-use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::Guarded;
 use crate::kubernetes::labels::CLUSTER_KEY;
 
 /// Maps a broker's pod or volume to its cluster. StatefulSets do not reflect a lost or unwanted

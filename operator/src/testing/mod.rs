@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::config::OperatorConfig;
 use crate::metrics::Metrics;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 mod delete;
 mod immutable;

@@ -18,8 +18,7 @@ use tokio::time::Instant;
 
 use super::server::{EVICT, PREVIEW, VALIDATE};
 use super::token;
-use crate::kubernetes::api::KubeError;
-use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::{Guarded, KubeError};
 use crate::pki::{self, Material, Serving};
 use crate::webhook::validation;
 

@@ -6,7 +6,7 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::SetState;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::{COMPONENT, EVICTING};
 
 /// Number of restarts after which a crash is no longer treated as a startup race.

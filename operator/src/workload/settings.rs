@@ -4,7 +4,6 @@ mod reserved;
 
 use std::mem::take;
 
-use crds::Reason;
 use crds::pod::{PodSettings, ServiceAccountSettings};
 use k8s_openapi::DeepMerge as _;
 use k8s_openapi::api::core::v1::{
@@ -17,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::mount;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::Map;
 use crate::workload::hash;
 
@@ -173,7 +172,7 @@ fn mount_token(pod: &mut PodSpec, audience: &str) {
 }
 
 fn reject(path: &str, error: &InvalidSetting) -> Health {
-    Health::stalled(Reason::InvalidSpec, format!("{path}{error}"))
+    Health::invalid_spec(format!("{path}{error}"))
 }
 
 /// Converts untyped settings to a Kubernetes type, which would ignore unknown fields.

@@ -10,7 +10,7 @@ use k8s_openapi::jiff::Timestamp;
 use super::login::Login;
 use crate::clients::access;
 use crate::clients::remote_connection::Connection;
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 use crate::names;
 use crate::pki::authority::Authority;
 

@@ -15,7 +15,7 @@ pub(crate) use self::clients::KafkaClients;
 pub(crate) use self::login::{OPERATOR_NAME, client_properties, operator_subject};
 use crate::config::AppProblem;
 use crate::config::app_library::{AppLibrary, ResetFailure};
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 
 /// Total timeout of an operation.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);

@@ -18,7 +18,7 @@ use crds::Reason;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PodSpec};
 
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::cluster as names;
 use crate::workload::KAFKA_PORT;
 

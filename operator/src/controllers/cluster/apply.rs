@@ -12,12 +12,11 @@ use super::dereference::Live;
 use super::update_strategy;
 use super::validate::Desired;
 use crate::cluster_info::identity::Identity;
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::ZONE;
+use crate::kubernetes::{KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::Reconcile as _;
 use crate::reconciler::children::scale;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 use crate::workload::IMAGE_SOURCE;
 
 /// Writes the identity ConfigMap and returns it, unless it was just deleted. This must precede all

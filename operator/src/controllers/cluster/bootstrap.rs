@@ -14,11 +14,9 @@ use super::plan::{Action, Responses, Step};
 use super::validate::Desired;
 use crate::clients::safety::{Brokers, Query, QuorumResponse, Response};
 use crate::cluster_info::identity::{Identity, IdentityState, Recorded};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::Reconcile as _;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::children::apply_set;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 use crate::workload::{PodState, pod_state};
 
 /// Records the active controller's response before any other action. Returns whether it is the

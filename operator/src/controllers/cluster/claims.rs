@@ -8,10 +8,8 @@ use kube::ResourceExt;
 use super::dereference::Live;
 use super::validate::Desired;
 use crate::cluster_info::members::node_id;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
-use crate::reconciler::{Reconcile as _, volumes};
+use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::{Context, Reconcile as _, volumes};
 
 /// A claim that failed to apply. It does not block pod changes or other claims.
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use kube::{Client, ResourceExt as _};
 use crate::clients::access;
 use crate::cluster_info::identity;
 use crate::cluster_info::members::{Member, broker_id};
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::names::cluster as names;
 
 /// Maximum number of initial voters.

@@ -10,14 +10,12 @@ use super::plan::Action;
 use super::validate::Desired;
 use super::{bootstrap, build};
 use crate::clients::safety::{Brokers, Command, CommandResult, SafetyError, start_throttled};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::EVICTING;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
 use crate::reconciler::fail_point::Moment;
 use crate::reconciler::{
-    Reconcile as _, children, {self},
+    Context, Reconcile as _, children, {self},
 };
 use crate::workload::is_being_evicted;
 

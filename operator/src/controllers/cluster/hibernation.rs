@@ -10,12 +10,10 @@ use kube::{Resource as _, ResourceExt as _};
 use super::dereference::Live;
 use super::{POLL_INTERVAL, RESYNC_INTERVAL, status};
 use crate::cluster_info::members::POOL;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::Outcome;
 use crate::reconciler::children::scale;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Outcome};
 
 /// Returns whether the brokers are stopped or may stop now. An operation in progress finishes
 /// first. A terminating claim would be deleted with its pod.
@@ -37,7 +35,7 @@ pub(super) async fn reconcile(
         return Ok(Outcome::Reconciled {
             health,
             status: live.status.clone(),
-            requeue: Some(POLL_INTERVAL),
+            requeue: POLL_INTERVAL,
         });
     }
     for labels in [
@@ -62,7 +60,7 @@ pub(super) async fn reconcile(
             POLL_INTERVAL,
         )
     };
-    Ok(Outcome::Reconciled { health, status: stopped(live), requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status: stopped(live), requeue })
 }
 
 /// Amends the outcome of an ordinary reconcile that ran because the brokers could not stop yet.
@@ -74,7 +72,7 @@ pub(super) fn report_delay(outcome: &mut Outcome<ClusterStatus>) {
         Health::Reconciling(reason, _) => Health::reconciling(reason, text),
         Health::Stalled(reason, _) => Health::stalled(reason, text),
     };
-    *requeue = Some(requeue.map_or(POLL_INTERVAL, |requeue| requeue.min(POLL_INTERVAL)));
+    *requeue = (*requeue).min(POLL_INTERVAL);
 }
 
 /// Returns the last status, with every component marked as stopped.

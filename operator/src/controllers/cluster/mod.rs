@@ -50,13 +50,11 @@ use crate::clients::access;
 use crate::clients::safety::Brokers;
 use crate::cluster_info::members::broker_id;
 use crate::controllers::user;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
 use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::fail_point::Moment;
-use crate::reconciler::{Outcome, reconciled, stuck_pods, volumes};
+use crate::reconciler::{Context, Outcome, reconciled, stuck_pods, volumes};
 
 reconciled!(Cluster, ClusterStatus, cluster, while_paused = label_pods);
 
@@ -104,11 +102,7 @@ async fn reconcile_brokers(
 ) -> Result<Outcome<ClusterStatus>, KubeError> {
     if let Some(text) = dereference::leftover(object, &live, Timestamp::now()) {
         let health = Health::reconciling(Reason::Applying, text);
-        return Ok(Outcome::Reconciled {
-            health,
-            status: live.status,
-            requeue: Some(POLL_INTERVAL),
-        });
+        return Ok(Outcome::Reconciled { health, status: live.status, requeue: POLL_INTERVAL });
     }
     apply::repair_replicas(ctx, object, &live).await;
     let random_id = protocol::Uuid::from_random(fastrand::u128(..)).to_string();
@@ -133,11 +127,7 @@ async fn reconcile_brokers(
     let certificates =
         security::reconcile_certificates(ctx, &SecuredCluster::of(&desired), &live).await?;
     if let Some(health) = certificates.problem.clone().filter(|_| certificates.are_missing) {
-        return Ok(Outcome::Reconciled {
-            health,
-            status: live.status,
-            requeue: Some(POLL_INTERVAL),
-        });
+        return Ok(Outcome::Reconciled { health, status: live.status, requeue: POLL_INTERVAL });
     }
     let warning = certificates.problem.clone().or(exposure);
     converge_brokers(object, ctx, (&desired, &live), &certificates, warning).await
@@ -163,7 +153,7 @@ async fn blocked(
             requeue = POLL_INTERVAL;
         }
     }
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 /// Continues the reconcile once certificates exist. `warning` replaces the ready status.
@@ -215,7 +205,7 @@ async fn converge_brokers(
         _ if step_result.requeue_now => IMMEDIATE_REQUEUE,
         _ => POLL_INTERVAL,
     };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 /// Returns the health status when the brokers match the spec, given the result of dynamic config

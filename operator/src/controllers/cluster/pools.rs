@@ -5,11 +5,11 @@ use std::iter::once;
 use crds::cluster::pool::{Pool, Role};
 use crds::cluster::resource::ClusterSpec;
 use crds::pod::PodSettings;
-use crds::{Reason, Resources, Storage};
+use crds::{Resources, Storage};
 use serde_json::{Map, Value};
 
 use crate::cluster_info::members::Member;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::PodExtras;
 
 /// A pool's settings, with defaults applied.
@@ -35,7 +35,7 @@ pub(crate) struct Pools {
 impl Pools {
     pub(super) fn of(spec: &ClusterSpec) -> Result<Self, Health> {
         if spec.broker_count() < 1 {
-            return Err(invalid(
+            return Err(Health::invalid_spec(
                 "spec.brokers.replicas is less than 1: a cluster needs at least one broker, there \
                  or in a pool",
             ));
@@ -65,14 +65,17 @@ impl Pools {
 fn named(spec: &ClusterSpec, index: usize, pool: &Pool) -> Result<PoolSettings, Health> {
     let path = format!("spec.pools[{index}]");
     let extra_volumes = u8::try_from(pool.extra_volumes.len())
-        .map_err(|_| invalid(format!("{path}.extraVolumes has too many items")))?;
+        .map_err(|_| Health::invalid_spec(format!("{path}.extraVolumes has too many items")))?;
     if pool.role == Role::Controller && extra_volumes > 0 {
-        return Err(invalid(format!("{path}.extraVolumes: a controller stores no partitions")));
+        return Err(Health::invalid_spec(format!(
+            "{path}.extraVolumes: a controller stores no partitions"
+        )));
     }
     // Check the pool's own settings first, so that an error has their path.
     PodExtras::with_shared_account(&format!("{path}.pod"), pool.pod.as_ref())?;
-    let pod = overlay(spec.pod.as_ref(), pool.pod.as_ref())
-        .map_err(|error| invalid(format!("{path}.pod cannot be merged with spec.pod: {error}")))?;
+    let pod = overlay(spec.pod.as_ref(), pool.pod.as_ref()).map_err(|error| {
+        Health::invalid_spec(format!("{path}.pod cannot be merged with spec.pod: {error}"))
+    })?;
     Ok(PoolSettings {
         member: Some(Member { pool: pool.name.clone(), role: pool.role, extra_volumes }),
         replicas: pool.replicas,
@@ -94,8 +97,4 @@ fn overlay(
         }
     }
     serde_json::from_value(Value::Object(fields))
-}
-
-fn invalid(text: impl Into<String>) -> Health {
-    Health::stalled(Reason::InvalidSpec, text)
 }

@@ -11,12 +11,10 @@ use super::dereference::Live;
 use super::validate::Desired;
 use crate::clients::kafka::KafkaError;
 use crate::cluster_info::members::{Member, POOL, broker_id};
-use crate::kubernetes::api;
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::ZONE;
+use crate::kubernetes::{Health, api};
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
-use crate::reconciler::volumes;
+use crate::reconciler::{Context, volumes};
 use crate::workload::{PodState, pod_state, set_state};
 
 /// Builds the status of all desired and existing nodes from the live objects.

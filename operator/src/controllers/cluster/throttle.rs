@@ -6,8 +6,8 @@ use super::validate::Desired;
 use crate::clients::safety::{Brokers, Command};
 use crate::cluster_info::identity::{Identity, Recorded};
 use crate::controllers::rebalance;
-use crate::kubernetes::api::{self, KubeError};
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 
 /// Removes the throttle if the spec has none. Deferred if the brokers fail or a Rebalance has
 /// overridden it.

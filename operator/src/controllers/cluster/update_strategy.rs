@@ -13,7 +13,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::Client;
 use serde_json::json;
 
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::workload::{is_on_delete, set_state};
 
 /// Switches a rolled-out StatefulSet back to `OnDelete`, without restarting it.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crds::cluster::OPERATOR_KEYS;
 use crds::cluster::resource::Cluster;
-use crds::{LostVolume, Reason, Retention};
+use crds::{LostVolume, Retention};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -18,10 +18,9 @@ use crate::cluster_info::bandwidth;
 use crate::cluster_info::defaults::with_defaults;
 use crate::cluster_info::identity::{self, Evidence, Identity, IdentityState, Recorded};
 use crate::cluster_info::members::Members;
-use crate::kubernetes::api;
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{KEEP_FEATURES, Map, RESTART, UPGRADE_TO};
 use crate::kubernetes::ownership::Owner;
+use crate::kubernetes::{Health, api};
 use crate::names::cluster as names;
 use crate::workload::{Image, properties};
 
@@ -124,14 +123,13 @@ pub(crate) fn validate(
     let pools = Pools::of(spec)?;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!("spec.config may not set {key}: the operator sets it; remove it");
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     if let Some(problem) = properties::invalid_entry(&spec.config) {
-        return Err(Health::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
+        return Err(Health::invalid_spec(format!("spec.config: {problem}")));
     }
-    let bandwidth = bandwidth::of_cluster(object).map_err(|problem| {
-        Health::stalled(Reason::InvalidSpec, format!("spec.rebalance.bandwidth {problem}"))
-    })?;
+    let bandwidth = bandwidth::of_cluster(object)
+        .map_err(|problem| Health::invalid_spec(format!("spec.rebalance.bandwidth {problem}")))?;
     let name = object.name_any();
     let recorded = identity::recorded(live.identity.as_ref());
     let (mut ids, members) = existing::nodes(&pools, &spec.brokers.remove_ids, live, &recorded);

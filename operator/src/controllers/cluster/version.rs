@@ -7,10 +7,10 @@ use crds::cluster::resource::ClusterStatus;
 use futures_util::future::try_join_all;
 
 use super::validate::Desired;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::UPGRADE_TO;
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// Prefix of the version line in a broker's metrics.
 const METRIC: &str = "vltava_broker_build_info{version=\"";

@@ -8,9 +8,9 @@ use kube::{Resource as _, ResourceExt as _};
 use super::{mounts, size};
 use crate::clients::connect_rest::ConnectRest;
 use crate::controllers::user::worker::{Kind, Login, WorkerAuth};
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::names::connect as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug, Default)]

@@ -19,14 +19,12 @@ use kube::ResourceExt as _;
 use self::dereference::Live;
 use self::validate::Desired;
 use crate::controllers::user::worker::{self, Step};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect as names;
 use crate::reconciler::children::Children;
-use crate::reconciler::context::Context;
 use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::volumes::{self, Existing};
-use crate::reconciler::{Outcome, Reconcile as _, reconciled, stuck_pods};
+use crate::reconciler::{Context, Outcome, Reconcile as _, reconciled, stuck_pods};
 use crate::workload::{PodState, pod_state, set_state};
 pub(crate) use network_policy::operator_peer;
 
@@ -53,7 +51,7 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
         Health::Ready(..) if all_deleted => RESYNC_INTERVAL,
         _ => requeue,
     };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 async fn while_paused(object: &Connect, ctx: &Context) -> Result<(), KubeError> {

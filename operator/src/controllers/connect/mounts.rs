@@ -13,10 +13,9 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::owner_of;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::Context;
 use crate::reconciler::references::missing_reference;
 
 /// Maximum number of names per annotation.
@@ -122,7 +121,7 @@ pub(super) fn reject_cluster_keys(sources: &[Source]) -> Result<(), Health> {
             let text = format!(
                 "Secret {name} holds a private key of Cluster {cluster}: mount a User's instead"
             );
-            return Err(Health::stalled(Reason::InvalidSpec, text));
+            return Err(Health::invalid_spec(text));
         }
     }
     Ok(())

@@ -14,12 +14,11 @@ use kube::{Resource as _, ResourceExt as _};
 use super::dereference::Live;
 use super::validate::Desired;
 use crate::controllers::user::worker;
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::Map;
+use crate::kubernetes::{KubeError, api};
 use crate::names::connect as names;
 use crate::names::console::CONNECT_CLIENT_KEY;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 
 /// The label that the chart gives the operator's pods.
 const OPERATOR_LABEL: (&str, &str) = ("app.kubernetes.io/name", "vltava-operator");

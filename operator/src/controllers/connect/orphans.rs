@@ -11,9 +11,10 @@ use kube::ResourceExt as _;
 use super::dereference::Live;
 use crate::clients::connect_rest::{ConnectRest, RestError};
 use crate::controllers::connector::is_marked;
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::names::connect as names;
-use crate::reconciler::context::{Context, NotManaging};
+use crate::reconciler::Context;
+use crate::reconciler::context::NotManaging;
 use crate::workload::{PodState, pod_state};
 
 #[derive(Debug, thiserror::Error)]

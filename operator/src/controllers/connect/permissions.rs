@@ -15,10 +15,9 @@ use super::validate::Desired;
 use crate::controllers::connector::{RequiredAccess, is_marked, runs_on};
 use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::{self, Login};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// `Err` blocks the switch to authentication, because a running connector would lose access to a
 /// topic.
@@ -43,7 +42,7 @@ pub(super) async fn of(
     .await?;
     let enables_authentication = live.set.as_ref().is_some_and(|set| Login::of(set).is_none());
     if let Some(problem) = problem.filter(|_| enables_authentication) {
-        return Ok(Err(Health::stalled(Reason::InvalidSpec, problem)));
+        return Ok(Err(Health::invalid_spec(problem)));
     }
     // Once authentication is required, unauthenticated workers run no connectors anyway.
     if enables_authentication
@@ -98,7 +97,7 @@ async fn check_undeclared_connectors(
             let text = format!(
                 "connector {name} has no Connector, and would lose its topics when the workers log in: {advice}"
             );
-            Some(Health::stalled(Reason::InvalidSpec, text))
+            Some(Health::invalid_spec(text))
         }
         Err(failure) => {
             let text = format!(

@@ -9,7 +9,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Container, ContainerState, ContainerStatus, Pod, PodSpec};
 
 use super::dereference::Live;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::{PodState, pod_state};
 
 /// Name of the init container.

@@ -7,10 +7,9 @@ use super::dereference::Live;
 use super::size;
 use super::validate::Desired;
 use crate::controllers::user::worker;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::connect as names;
-use crate::reconciler::context::Context;
-use crate::reconciler::volumes;
+use crate::reconciler::{Context, volumes};
 use crate::workload::{pods_health, set_state};
 
 pub(crate) async fn status(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crds::connect::OPERATOR_KEYS;
 use crds::connect::resource::Connect;
-use crds::{Reason, Resources, Storage};
+use crds::{Resources, Storage};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PodTemplateSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
@@ -14,7 +14,7 @@ use super::dereference::Live;
 use super::mounts::{self, Mount};
 use super::size;
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::connect as names;
 use crate::names::connect::internal_topics;
 use crate::reconciler::references::{cluster_exists, cluster_serving};
@@ -62,13 +62,12 @@ pub(crate) fn validate(
     let spec = &object.spec;
     if let Some(key) = spec.config.keys().find(|k| OPERATOR_KEYS.contains(&k.as_str())) {
         let text = format!("spec.config may not set {key}: the operator sets it; remove it");
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     if let Some(problem) = properties::invalid_entry(&spec.config) {
-        return Err(Health::stalled(Reason::InvalidSpec, format!("spec.config: {problem}")));
+        return Err(Health::invalid_spec(format!("spec.config: {problem}")));
     }
-    let mounts = mounts::of(object)
-        .map_err(|invalid| Health::stalled(Reason::InvalidSpec, invalid.to_string()))?;
+    let mounts = mounts::of(object).map_err(|invalid| Health::invalid_spec(invalid.to_string()))?;
     mounts::reject_cluster_keys(&live.mounted)?;
     let owner = names::labels(&object.name_any()).owned_by(None);
     live.claims
@@ -97,7 +96,7 @@ pub(crate) fn validate(
         let text = format!(
             "spec.config may not set {key} on a protected cluster: the operator sets it; remove it"
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     let kept = live.login.image_source(live.set.as_ref());
     let image = Image::choose(spec.image.as_deref(), kept, default_image);

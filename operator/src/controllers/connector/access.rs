@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 use super::permissions::RequiredAccess;
 use super::plan::Live;
 use crate::controllers::user::worker::{self, Kind, WorkerAuth};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Suffix of Kafka's authorization error names.
 const REJECTED: &str = "_AUTHORIZATION_FAILED";
@@ -17,7 +17,7 @@ pub(super) fn check_acls(object: &Connector, found: &WorkerAuth) -> Option<Healt
     let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
     let needs = RequiredAccess::of(object);
     if let Some(problem) = needs.problem(object) {
-        return Some(Health::stalled(Reason::InvalidSpec, problem));
+        return Some(Health::invalid_spec(problem));
     }
     let text = format!("waiting for User {} to get the connector's ACLs", user.name_any());
     (!worker::has_permissions(user, &needs.permissions))

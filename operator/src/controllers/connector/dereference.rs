@@ -8,10 +8,9 @@ use kube::ResourceExt as _;
 use super::permissions::is_sink;
 use crate::clients::connect_rest::ConnectRest;
 use crate::controllers::user::worker::{Kind, WorkerAuth};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect::group_id;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 pub(crate) async fn dereference(

@@ -25,12 +25,9 @@ use crds::{ConnectorState, ConnectorStatus, Reason};
 use kube::ResourceExt as _;
 
 use crate::clients::connect_rest::{ConnectRest, RestError};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::kubernetes::finalizer;
+use crate::kubernetes::{Health, KubeError, api, finalizer};
 use crate::names;
-use crate::reconciler::context::Context;
-use crate::reconciler::{Outcome, reconciled};
+use crate::reconciler::{Context, Outcome, reconciled};
 
 pub(crate) use self::marker::is_marked;
 pub(crate) use self::permissions::{RequiredAccess, consumer_group};
@@ -74,7 +71,7 @@ async fn reconcile(
         Health::Reconciling(..) => POLL_INTERVAL,
         Health::Ready(..) | Health::Stalled(..) => RESYNC_INTERVAL,
     };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 /// Reads the connector, updates the finalizer, handles annotations and makes the next change.
@@ -182,7 +179,7 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
     if let (Some(_), Err(cause)) = (&found, ctx.may_act(&namespace).await?) {
         let status = object.status.clone().unwrap_or_default();
         let health = Health::reconciling(Reason::Deleting, cause.to_string());
-        return Ok(Outcome::Reconciled { health, status, requeue: Some(BLOCKED_INTERVAL) });
+        return Ok(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL });
     }
     if let Some(connect) = found.filter(|connect| !api::is_deleted(connect))
         && let (rest, _) = dereference::workers(&connect, ctx).await?
@@ -192,7 +189,7 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
         let text = format!("the connector could not be deleted from its workers: {failure}");
         let status = object.status.clone().unwrap_or_default();
         let health = Health::reconciling(Reason::Deleting, text);
-        return Ok(Outcome::Reconciled { health, status, requeue: Some(POLL_INTERVAL) });
+        return Ok(Outcome::Reconciled { health, status, requeue: POLL_INTERVAL });
     }
     finalizer::set(&ctx.client, object, false).await?;
     Ok(Outcome::Deleted)

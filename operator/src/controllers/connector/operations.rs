@@ -14,10 +14,9 @@ use super::status_details::StoredDetails;
 use super::validate::Desired;
 use super::{access, auto_restart, status};
 use crate::clients::connect_rest::ConnectRest;
-use crate::kubernetes::api::KubeError;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError};
 use crate::names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// Maximum size of the offsets in a status.
 const MAX_OFFSETS_BYTES: usize = 64 << 10;

@@ -11,7 +11,7 @@ use crds::connector::details::{
 use crds::{ConnectorState, Reason};
 use serde_json::Value;
 
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::hash;
 
 /// Maximum length of a value stored verbatim in the status.

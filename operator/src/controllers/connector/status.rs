@@ -9,7 +9,7 @@ use crds::{ConnectorState, ConnectorStatus, Reason};
 use super::plan::Live;
 use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Shorter secrets are not redacted, since they would match ordinary text.
 const MIN_SECRET_CHARS: usize = 3;

@@ -10,8 +10,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use super::{marker, permissions, workers};
-use crate::kubernetes::api;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, api};
 use crate::names;
 use crate::reconciler::references::{missing_reference, ready_reason};
 
@@ -35,11 +34,11 @@ pub(crate) fn validate<'a>(
         let text = format!(
             "spec.config may not set {key}: use the fields class and tasksMax; the name is the object's"
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     if spec.autoscaling.is_some() && !permissions::is_sink(&spec.config) {
         let text = "spec.autoscaling needs a sink connector: a source has no lag";
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     let found = serving(object, found)?;
     let connect = found.name_any();
@@ -57,7 +56,7 @@ pub(crate) fn validate<'a>(
 fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Connect, Health> {
     let Some(name) = object.connect_name() else {
         let text = "the spec must have either connectRef or workers";
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     };
     let Some(connect) = found else {
         let namespace = object.namespace().unwrap_or_default();

@@ -8,14 +8,11 @@ use crds::connector::resource::{Connector, Workers, workers_name};
 use crds::pod::PodSettings;
 use kube::{Resource as _, ResourceExt as _};
 
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::{self, Health};
-use crate::kubernetes::inherit;
 use crate::kubernetes::labels::{CONNECTOR_KEY, Labels};
 use crate::kubernetes::ownership::{Owner, owner_of};
+use crate::kubernetes::{Health, KubeError, api, conditions, inherit};
 use crate::names::connect::group_id;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 
 const CONFIG_TOPIC: &str = "config.storage.topic";
 

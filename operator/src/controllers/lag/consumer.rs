@@ -15,12 +15,10 @@ use serde_json::{Value, json};
 
 use super::autoscale::Autoscaler;
 use super::scrape::Groups;
-use crate::kubernetes::api::KubeError;
-use crate::kubernetes::conditions;
+use crate::kubernetes::{KubeError, conditions};
 use crate::leader_election::installation::Manager;
-use crate::reconciler::context::Context;
 use crate::reconciler::lag_throttle::Written;
-use crate::reconciler::{self, Reconcile};
+use crate::reconciler::{self, Context, Reconcile};
 
 pub(super) struct Consumer {
     resource: ApiResource,

@@ -21,10 +21,9 @@ use kube::runtime::reflector::{ObjectRef, Store};
 use self::consumer::{Consumer, History};
 use self::scrape::Groups;
 use crate::controllers::connector;
-use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::Guarded;
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
-use crate::reconciler::remote;
+use crate::reconciler::{Context, remote};
 
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(15);
 

@@ -8,7 +8,7 @@ use kube::runtime::{reflector, watcher};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::kubernetes::api::Namespaced;
+use crate::kubernetes::Namespaced;
 use crate::reconciler::lag_throttle::LagThrottle;
 use crate::testing::FakeApi;
 

@@ -21,11 +21,9 @@ use crate::clients::safety::{
     Brokers, Command, CommandResult, Query, Response, SafetyError, start_throttled,
 };
 use crate::cluster_info::bandwidth;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::references::{self, ResolvedCluster};
-use crate::reconciler::{Outcome, reconciled};
+use crate::reconciler::{Context, Outcome, reconciled};
 
 reconciled!(Rebalance, RebalanceStatus, rebalance);
 
@@ -50,13 +48,13 @@ async fn reconcile(
     let status = fresh.and_then(|fresh| fresh.status).unwrap_or_default();
     let found = ResolvedCluster::get(ctx, &namespace, name).await?;
     if let Err(health) = references::cluster_exists(object, found.as_ref(), name) {
-        return Ok(Outcome::Reconciled { health, status, requeue: Some(POLL_INTERVAL) });
+        return Ok(Outcome::Reconciled { health, status, requeue: POLL_INTERVAL });
     }
     let owner = api::get::<Cluster>(&ctx.client, &namespace, name).await?;
     let mut limits = match limits(object, owner.as_ref()) {
         Ok(limits) => limits,
         Err(health) => {
-            return Ok(Outcome::Reconciled { health, status, requeue: Some(POLL_INTERVAL) });
+            return Ok(Outcome::Reconciled { health, status, requeue: POLL_INTERVAL });
         }
     };
     let is_scaling =
@@ -80,7 +78,7 @@ async fn reconcile(
         (_, Health::Ready(..)) => RESYNC_INTERVAL,
         _ => POLL_INTERVAL,
     };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 /// Per-broker throttle settings.
@@ -96,9 +94,8 @@ struct Limits {
 
 fn limits(object: &Rebalance, cluster: Option<&Cluster>) -> Result<Limits, Health> {
     if let Some(text) = object.spec.bandwidth.as_deref() {
-        let bandwidth = bandwidth::bytes_per_second(text).map_err(|problem| {
-            Health::stalled(Reason::InvalidSpec, format!("spec.bandwidth {problem}"))
-        })?;
+        let bandwidth = bandwidth::bytes_per_second(text)
+            .map_err(|problem| Health::invalid_spec(format!("spec.bandwidth {problem}")))?;
         return Ok(Limits { bandwidth: Some(bandwidth), own: true, first: None });
     }
     let bandwidth = cluster.map_or(Ok(None), bandwidth::of_cluster).map_err(|problem| {

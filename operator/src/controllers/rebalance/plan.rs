@@ -4,7 +4,7 @@ use crds::rebalance::{LimitBefore, Progress, Proposal, ProposedMove, RebalancePh
 use crds::{Reason, RebalanceStatus};
 
 use crate::clients::safety::{MovesResponse, Obstacle, ProposalResponse, SafetyError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::format_bytes;
 
 /// Maximum number of moves listed in the status.

@@ -13,13 +13,10 @@ use crds::user::resource::User;
 use crds::{Reason, RemoteCluster, RemoteClusterStatus};
 use kube::ResourceExt as _;
 
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::kubernetes::finalizer;
 use crate::kubernetes::labels::{Labels, REMOTE_CLUSTER_KEY};
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api, finalizer};
 use crate::reconciler::remote::{Remote, client_key};
-use crate::reconciler::{Outcome, reconciled};
+use crate::reconciler::{Context, Outcome, reconciled};
 
 reconciled!(RemoteCluster, RemoteClusterStatus, remotecluster);
 
@@ -45,7 +42,7 @@ async fn reconcile(
         Err(health) => health,
     };
     let requeue = if matches!(health, Health::Ready(..)) { RESYNC_INTERVAL } else { POLL_INTERVAL };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 /// Waits for the Users of an external cluster, which can only be revoked through this connection.
@@ -59,7 +56,7 @@ async fn delete(
         return Ok(Outcome::Reconciled {
             health,
             status: status.unwrap_or_default(),
-            requeue: Some(POLL_INTERVAL),
+            requeue: POLL_INTERVAL,
         });
     }
     finalizer::set(&ctx.client, object, false).await?;

@@ -10,10 +10,9 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::labels;
 use crate::controllers::connect::operator_peer;
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::COMPONENT;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::{Context, Reconcile as _};
 
 pub(super) async fn apply(object: &RemoteCluster, ctx: &Context) -> Result<(), KubeError> {
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());

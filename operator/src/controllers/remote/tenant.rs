@@ -9,11 +9,10 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::labels;
 use crate::controllers::user::Permissions;
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::ownership::Owner;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
 use crate::reconciler::remote::{host, tenant_user_name};
+use crate::reconciler::{Context, Reconcile as _};
 
 /// Applies the User while the namespace is a tenant, and deletes it otherwise. The User requests
 /// all names, which its controller narrows to the prefix.

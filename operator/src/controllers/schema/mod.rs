@@ -8,10 +8,8 @@ use crds::{Reason, Schema, SchemaStatus};
 
 use self::registry::{Registry, RegistryError};
 use crate::clients::kafka::KafkaClients;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::{self, Health};
-use crate::reconciler::context::Context;
-use crate::reconciler::{Outcome, reconciled};
+use crate::kubernetes::{Health, KubeError, api, conditions};
+use crate::reconciler::{Context, Outcome, reconciled};
 
 reconciled!(Schema, SchemaStatus, schema);
 
@@ -32,7 +30,7 @@ async fn reconcile(object: &Schema, ctx: &Context) -> Result<Outcome<SchemaStatu
     };
     let health = conditions::keep_ready(&status.conditions, object.metadata.generation, health);
     let requeue = if health.reason() == Reason::Ready { RESYNC_INTERVAL } else { RETRY_INTERVAL };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(backoff::jitter(requeue, 0.8..1.2)) })
+    Ok(Outcome::Reconciled { health, status, requeue: backoff::jitter(requeue, 0.8..1.2) })
 }
 
 async fn register(

@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 
 use crate::clients::HTTP_TIMEOUT;
 use crate::clients::kafka::KafkaClients;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::schema_registry as names;
 use crate::reconciler::references::missing_reference;
 
@@ -28,7 +27,7 @@ impl RegistryError {
     pub(super) fn health(self) -> Health {
         match self {
             Self::Unavailable(_) => Health::reconciling(Reason::Unreachable, self.to_string()),
-            _ => Health::stalled(Reason::InvalidSpec, self.to_string()),
+            _ => Health::invalid_spec(self.to_string()),
         }
     }
 }

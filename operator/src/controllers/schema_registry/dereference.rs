@@ -6,9 +6,9 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::{Resource as _, ResourceExt as _};
 
 use crate::controllers::user::worker::{Kind, WorkerAuth};
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::names::schema_registry as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug)]

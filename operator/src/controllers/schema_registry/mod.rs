@@ -11,11 +11,9 @@ use std::time::Duration;
 use crds::{SchemaRegistry, SchemaRegistryStatus};
 
 use crate::controllers::user::worker::{self, Step};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::volumes::Existing;
-use crate::reconciler::{Outcome, Reconcile as _, reconciled, stuck_pods};
+use crate::reconciler::{Context, Outcome, Reconcile as _, reconciled, stuck_pods};
 
 reconciled!(SchemaRegistry, SchemaRegistryStatus, registry, while_paused = while_paused);
 
@@ -42,7 +40,7 @@ async fn reconcile(
     let blocked = async |health| {
         live.login.require_authentication(ctx, live.set.as_ref()).await?;
         let status = object.status.clone().unwrap_or_default();
-        Ok::<_, KubeError>(Outcome::Reconciled { health, status, requeue: Some(BLOCKED_INTERVAL) })
+        Ok::<_, KubeError>(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL })
     };
     let desired = match validate::validate(object, &live, &ctx.config.image) {
         Ok(desired) => desired,
@@ -60,5 +58,5 @@ async fn reconcile(
     stuck_pods::delete(ctx, &desired.namespace, &[&applied], &live.pods).await?;
     let (health, status) = status::status(ctx, &desired, &live.pods, &applied).await;
     let requeue = if matches!(health, Health::Ready(..)) { RESYNC_INTERVAL } else { POLL_INTERVAL };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }

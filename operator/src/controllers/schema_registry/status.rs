@@ -7,10 +7,10 @@ use kube::ResourceExt as _;
 
 use super::validate::Desired;
 use crate::controllers::user::worker;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::schema_registry as names;
+use crate::reconciler::Context;
 use crate::reconciler::children::check_service;
-use crate::reconciler::context::Context;
 use crate::reconciler::diagnosis::{self, EventSource};
 use crate::workload::{PodState, pod_state, pods_health, set_state};
 

@@ -8,7 +8,7 @@ use kube::{Resource as _, ResourceExt as _};
 
 use super::dereference::Live;
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::reconciler::references::{cluster_exists, cluster_ready};
 use crate::reconciler::remote::Remote;
 use crate::workload::{Image, PodExtras};

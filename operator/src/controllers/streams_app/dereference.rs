@@ -7,9 +7,9 @@ use kube::{Resource as _, ResourceExt as _};
 
 use crate::clients::kafka::KafkaError;
 use crate::controllers::user::worker::{Kind, WorkerAuth};
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::names::streams_app as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug, Default)]

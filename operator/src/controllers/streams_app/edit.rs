@@ -7,7 +7,7 @@ use super::dereference::Live;
 use super::events::AppEvent;
 use super::validate::{Desired, rejection};
 use crate::config::app_library::AppLibrary;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::streams_app::APP_FILE;
 
 /// Maximum number of Events per edit.

@@ -4,7 +4,7 @@ use crds::streams_app::resource::{RESET, StreamsApp};
 use kube::runtime::events::{Event, EventType};
 
 use crate::reconciler;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum AppEvent {

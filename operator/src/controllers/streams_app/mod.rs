@@ -22,13 +22,11 @@ use self::events::AppEvent;
 use self::reset::Request;
 use self::validate::Desired;
 use crate::controllers::user::worker::{self, Step};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::streams_app as names;
-use crate::reconciler::context::Context;
 use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::volumes::{self, Existing};
-use crate::reconciler::{Outcome, Reconcile as _, children, reconciled, stuck_pods};
+use crate::reconciler::{Context, Outcome, Reconcile as _, children, reconciled, stuck_pods};
 
 reconciled!(StreamsApp, StreamsAppStatus, streamsapp, while_paused = while_paused);
 
@@ -60,7 +58,7 @@ async fn reconcile(
         }
         let before = object.status.clone().unwrap_or_default();
         let (health, status) = status::blocked(before, &live, health);
-        Ok::<_, KubeError>(Outcome::Reconciled { health, status, requeue: Some(BLOCKED_INTERVAL) })
+        Ok::<_, KubeError>(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL })
     };
     let (desired, events) = match admit(object, ctx, &live).await? {
         Ok(admitted) => admitted,
@@ -93,7 +91,7 @@ async fn reconcile(
     let health = rejected.map_or(health, |failure| failure.health());
     let health = volumes::report(&live.claims, &desired.storage, health);
     let requeue = if matches!(health, Health::Ready(..)) { RESYNC_INTERVAL } else { POLL_INTERVAL };
-    Ok(Outcome::Reconciled { health, status, requeue: Some(requeue) })
+    Ok(Outcome::Reconciled { health, status, requeue })
 }
 
 /// Returns what may be applied and its Events, or the blocking status. A pending reset runs first.

@@ -6,8 +6,8 @@ use super::dereference::{Live, Topics};
 use super::edit;
 use super::reset::Request;
 use super::validate::{Desired, rejection};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::Health;
+use crate::reconciler::Context;
 
 /// Skips the running version, so that topic changes never block scaling or upgrades.
 pub(super) async fn check(ctx: &Context, desired: &Desired, live: &Live) -> Result<(), Health> {

@@ -1,6 +1,5 @@
 //! The ACLs that an application's workers need on a secured cluster. No I/O.
 
-use crds::Reason;
 use crds::streams_app::resource::StreamsApp;
 use crds::user::AclOperation::{
     AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write,
@@ -10,7 +9,7 @@ use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 use super::dereference::Live;
 use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Workers look up this topic to detect transaction support.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
@@ -21,7 +20,7 @@ pub(super) fn rejection(object: &StreamsApp, live: &Live) -> Option<Health> {
     let begins = live.login.login(set).is_some() && set.and_then(Login::of).is_none();
     let text = "the topology is in the image, and the cluster allows only topics that are named: list them in spec.access";
     (begins && object.spec.has_own_topology() && object.spec.access.is_none())
-        .then(|| Health::stalled(Reason::InvalidSpec, text))
+        .then(|| Health::invalid_spec(text))
 }
 
 pub(super) fn of(object: &StreamsApp) -> Permissions {

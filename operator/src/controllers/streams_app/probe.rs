@@ -7,7 +7,7 @@ use serde::de::IgnoredAny;
 
 use super::validate::Desired;
 use crate::names::streams_app as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::workload::running_since;
 
 const CONCURRENCY: usize = 16;

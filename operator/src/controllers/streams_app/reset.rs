@@ -15,9 +15,8 @@ use super::validate::Desired;
 use super::{edit, recreate};
 use crate::clients::kafka::KafkaError;
 use crate::config::app_library::AppLibrary;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::Context;
 use crate::workload::hash;
 
 /// StatefulSet annotation with hashes of handled values, newest first. Operators without reset

@@ -8,7 +8,7 @@ use super::dereference::Live;
 use super::probe::{ProbeResult, WorkerReport};
 use super::recreate;
 use super::validate::Desired;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::streams_app as names;
 use crate::reconciler::volumes;
 use crate::workload::{pods_health, set_state};

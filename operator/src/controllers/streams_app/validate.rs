@@ -14,7 +14,7 @@ use super::dereference::{Live, Topics};
 use super::{recreate, reset};
 use crate::config::{AppCheck, AppProblem};
 use crate::controllers::user::worker::Login;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::reconciler::references::{cluster_exists, cluster_serving, missing_reference};
 use crate::reconciler::remote::Remote;
 use crate::workload::{Image, PodExtras, hash, live_claims};
@@ -79,7 +79,7 @@ pub(crate) fn validate(
             spec.replicas,
             crds::common::MAX_REPLICAS
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     let reference = &spec.cluster_ref.name;
     // New workers crash without a broker, but running workers tolerate an outage.
@@ -136,8 +136,7 @@ pub(crate) fn validate(
 /// Rejects an application that does not compile, leaving running workers unchanged.
 fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Health> {
     let spec = serde_json::to_value(&object.spec);
-    let spec = spec
-        .map_err(|e| Health::stalled(Reason::InvalidSpec, format!("the spec is not JSON: {e}")))?;
+    let spec = spec.map_err(|e| Health::invalid_spec(format!("the spec is not JSON: {e}")))?;
     let problems = check(&spec);
     if problems.is_empty() { Ok(()) } else { Err(rejection(&problems, "")) }
 }
@@ -149,7 +148,7 @@ pub(super) fn rejection(problems: &[AppProblem], hint: &str) -> Health {
         0 | 1 => String::new(),
         n => format!(" (and {} more)", n - 1),
     };
-    Health::stalled(Reason::InvalidSpec, format!("{}{hint}{more}", first.unwrap_or_default()))
+    Health::invalid_spec(format!("{}{hint}{more}", first.unwrap_or_default()))
 }
 
 /// Checks that the topics exist before a pod starts or restarts, as Kafka Streams does.
@@ -184,7 +183,7 @@ fn check_topics(
 }
 
 fn app(object: &StreamsApp) -> Result<String, Health> {
-    let reject = |text: String| Health::stalled(Reason::InvalidSpec, text);
+    let reject = |text: String| Health::invalid_spec(text);
     let mut spec = serde_json::to_value(&object.spec)
         .map_err(|e| reject(format!("the spec is not JSON: {e}")))?;
     if let Value::Object(fields) = &mut spec {

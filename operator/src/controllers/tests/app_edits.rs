@@ -6,7 +6,7 @@ use client::{Admin, ClientError};
 use futures_util::future::BoxFuture;
 
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::{AppLibrary, AppProblem, ResetFailure};
 
 const WORKERS: &str = "/apis/apps/v1/namespaces/shop/statefulsets/x-streams";

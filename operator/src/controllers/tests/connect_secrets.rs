@@ -2,7 +2,7 @@
 
 use super::schema_registry::put_cluster;
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/x-connect";
 const POD: &str = "/api/v1/namespaces/shop/pods/x-connect-0";

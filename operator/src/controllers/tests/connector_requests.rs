@@ -4,7 +4,7 @@ use crds::connector::resource::Connector;
 
 use super::connectors::{api_with_worker, create};
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// Sets the state and an annotation, reconciles several times with a stale status, and returns the
 /// object.

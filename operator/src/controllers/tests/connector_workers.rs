@@ -4,7 +4,7 @@ use crds::connector::resource::Connector;
 
 use super::connectors::{api_with_worker, start_worker};
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::testing::FakeWorker;
 
 const OWN: &str = "out-workers";

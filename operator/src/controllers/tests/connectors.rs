@@ -3,7 +3,7 @@
 use crds::connector::resource::Connector;
 
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::testing::FakeWorker;
 
 /// A Connect whose worker serves.

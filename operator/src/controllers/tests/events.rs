@@ -5,7 +5,7 @@ use crds::cluster::resource::Cluster;
 use serde_json::json;
 
 use super::object;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::reconciler::publish;
 use crate::testing::FakeApi;
 

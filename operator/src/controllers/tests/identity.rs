@@ -6,7 +6,7 @@ pub(super) const IDENTITY: &str = "/api/v1/namespaces/shop/configmaps/demo-ident
 const FIRST_CLAIM: &str = "/api/v1/namespaces/shop/persistentvolumeclaims/data-demo-0";
 
 /// Returns a bootstrapped single-broker cluster.
-async fn bootstrapped() -> (FakeApi, crate::reconciler::context::Context) {
+async fn bootstrapped() -> (FakeApi, crate::reconciler::Context) {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     reconcile_object::<Cluster>(&guard(&api, "demo"), &ctx).await.unwrap();
@@ -100,7 +100,7 @@ async fn recreated_cluster_waits_for_previous_deletion() {
 }
 
 /// Returns a bootstrapped three-broker cluster.
-pub(super) async fn three_bootstrapped() -> (FakeApi, crate::reconciler::context::Context) {
+pub(super) async fn three_bootstrapped() -> (FakeApi, crate::reconciler::Context) {
     let (api, ctx) = three_brokers(None).await;
     let mut identity = api.get(IDENTITY).unwrap();
     identity["data"]["founded"] = json!("true");
@@ -120,7 +120,7 @@ fn keep_claim(api: &FakeApi, id: i32) {
     api.put(&claim_of(id), json!({"metadata": metadata}));
 }
 
-pub(super) async fn message(api: &FakeApi, ctx: &crate::reconciler::context::Context) -> String {
+pub(super) async fn message(api: &FakeApi, ctx: &crate::reconciler::Context) -> String {
     reconcile_object::<Cluster>(&guard(api, "demo"), ctx).await.unwrap();
     let cluster = api.get(&path::<Cluster>("demo")).unwrap();
     cluster["status"]["conditions"][0]["message"].as_str().unwrap().to_owned()
@@ -219,7 +219,7 @@ fn force(api: &FakeApi, path: &str) {
 }
 
 /// Returns a cluster scaled down from three brokers to one.
-async fn shrunk() -> (FakeApi, crate::reconciler::context::Context) {
+async fn shrunk() -> (FakeApi, crate::reconciler::Context) {
     let (api, ctx) = three_bootstrapped().await;
     change(&api, "/spec/brokers/replicas", json!(1));
     for id in [1, 2] {

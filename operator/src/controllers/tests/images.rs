@@ -17,10 +17,7 @@ fn apply<K: Resource<DynamicType = ()>>(api: &FakeApi, kind: &str, spec: Value) 
     api.put(&path::<K>("demo"), new);
 }
 
-async fn passes<K: Reconcile + DeserializeOwned>(
-    api: &FakeApi,
-    ctx: &crate::reconciler::context::Context,
-) {
+async fn passes<K: Reconcile + DeserializeOwned>(api: &FakeApi, ctx: &crate::reconciler::Context) {
     for _ in 0..3 {
         reconcile_object::<K>(&guard(api, "demo"), ctx).await.unwrap();
     }
@@ -89,7 +86,7 @@ async fn operator_upgrade_changes_no_image() {
         api.put(&set(id), old);
     }
     let config = crate::config::OperatorConfig { image: "vltava:2".into(), ..ctx.config.clone() };
-    let ctx = crate::reconciler::context::Context { config, ..ctx };
+    let ctx = crate::reconciler::Context { config, ..ctx };
     passes::<Cluster>(&api, &ctx).await;
     assert_eq!(sets(&api.writes()), [""; 0]);
     // Naming the running image is recorded, so that removing the field selects the default.

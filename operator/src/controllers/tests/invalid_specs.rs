@@ -3,7 +3,7 @@
 use k8s_openapi::jiff::Timestamp;
 
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const TRIAL: &str = "/api/v1/namespaces/shop/pods/demo-preflight";
 

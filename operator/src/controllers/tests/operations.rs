@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::config::OperatorConfig;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/demo-1";
 

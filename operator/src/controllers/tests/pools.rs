@@ -2,7 +2,7 @@
 
 use super::identity::{IDENTITY, claim_of, message, three_bootstrapped};
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const BOOTSTRAP: &str = "/api/v1/namespaces/shop/services/demo-kafka";
 

@@ -3,7 +3,7 @@
 use crds::SchemaRegistry;
 
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const SET: &str = "/apis/apps/v1/namespaces/shop/statefulsets/x-registry";
 

@@ -4,10 +4,7 @@ use super::identity::{claim_of, message};
 use super::*;
 
 /// A cluster of one broker whose storage class does not exist, with this claim.
-async fn with_claim(
-    phase: &str,
-    volume: Option<&str>,
-) -> (FakeApi, crate::reconciler::context::Context) {
+async fn with_claim(phase: &str, volume: Option<&str>) -> (FakeApi, crate::reconciler::Context) {
     let (api, ctx) = FakeApi::start().await;
     let storage = json!({"size": "1Gi", "storageClassName": "fats"});
     let spec = json!({"brokers": {"replicas": 1, "storage": storage}});

@@ -26,18 +26,14 @@ fn delete(api: &FakeApi, name: &str) {
     api.put(&path::<Topic>(name), topic);
 }
 
-async fn api_with_cluster() -> (FakeApi, crate::reconciler::context::Context) {
+async fn api_with_cluster() -> (FakeApi, crate::reconciler::Context) {
     let (api, ctx) = FakeApi::start().await;
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     (api, ctx)
 }
 
 /// Reconciles a deleted object and returns its finalizer count and status.
-async fn pass(
-    api: &FakeApi,
-    ctx: &crate::reconciler::context::Context,
-    name: &str,
-) -> (usize, String) {
+async fn pass(api: &FakeApi, ctx: &crate::reconciler::Context, name: &str) -> (usize, String) {
     reconcile_object::<Topic>(&guard(api, name), ctx).await.unwrap();
     let topic = api.get(&path::<Topic>(name)).unwrap();
     let message = topic["status"]["conditions"][0]["message"].as_str().unwrap_or_default();
@@ -45,11 +41,7 @@ async fn pass(
 }
 
 /// [`pass`] once the topic may be deleted.
-async fn late_pass(
-    api: &FakeApi,
-    ctx: &crate::reconciler::context::Context,
-    name: &str,
-) -> (usize, String) {
+async fn late_pass(api: &FakeApi, ctx: &crate::reconciler::Context, name: &str) -> (usize, String) {
     let (finalizers, message) = pass(api, ctx, name).await;
     assert!(message.contains("unless another Topic object names it"), "{message}");
     assert_eq!(finalizers, 1);
@@ -160,7 +152,7 @@ async fn topics_do_not_block_namespace_deletion() {
     api.terminate();
     let config = OperatorConfig { leader_election: true, ..ctx.config.clone() };
     let installation = Installation::new(ctx.client.clone(), &config);
-    let ctx = crate::reconciler::context::Context { installation, ..ctx };
+    let ctx = crate::reconciler::Context { installation, ..ctx };
     assert_eq!(pass(&api, &ctx, "lines").await.0, 0);
 }
 

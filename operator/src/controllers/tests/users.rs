@@ -6,7 +6,7 @@ use k8s_openapi::jiff::Timestamp;
 
 use super::*;
 use crate::pki::authority::{Authority, Requests, secret_name};
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 mod fixture;
 mod logins;

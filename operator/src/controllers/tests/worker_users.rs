@@ -8,7 +8,7 @@ use crds::user::resource::User;
 
 use super::users::put_cluster;
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::testing::FakeWorker;
 
 const SETS: &str = "/apis/apps/v1/namespaces/shop/statefulsets";

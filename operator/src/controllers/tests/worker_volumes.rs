@@ -1,7 +1,7 @@
 //! Correcting a wrong storage class or size of worker volumes.
 
 use super::*;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// A kind with workers. Tests use one worker of object `x`.
 trait Workers: Reconcile + DeserializeOwned {

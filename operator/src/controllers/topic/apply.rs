@@ -11,7 +11,7 @@ use crate::clients::kafka::{KafkaError, with_timeout};
 use crate::clients::safety::{Command, CommandResult, MovesResponse, SafetyError, start_throttled};
 use crate::cluster_info::bandwidth;
 use crate::kubernetes::api;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 pub(crate) async fn apply(
     ctx: &Context,

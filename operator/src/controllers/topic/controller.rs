@@ -11,9 +11,8 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::Instrument as _;
 
 use crate::controllers::topic::Triggers;
-use crate::kubernetes::guarded::Guarded;
-use crate::reconciler::context::Context;
-use crate::reconciler::{reconcile_object, retry, run_to_completion};
+use crate::kubernetes::Guarded;
+use crate::reconciler::{Context, reconcile_object, retry, run_to_completion};
 
 /// Maximum concurrent reconciles, which are mostly I/O-bound.
 const CONCURRENCY: u16 = 64;

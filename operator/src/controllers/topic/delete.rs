@@ -8,14 +8,11 @@ use kube::ResourceExt as _;
 
 use super::{POLL_INTERVAL, STALLED_INTERVAL, dereference, internal, plan, validate};
 use crate::clients::kafka::KafkaError;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::kubernetes::finalizer;
-use crate::reconciler::Outcome;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api, finalizer};
 use crate::reconciler::references::ResolvedCluster;
 use crate::reconciler::topics::deletion::{self, DeletionDecision};
 use crate::reconciler::topics::grace::GRACE;
+use crate::reconciler::{Context, Outcome};
 
 /// Deletes the topic if the spec requests it, the cluster exists and no other object refers to it.
 pub(super) async fn delete(
@@ -58,7 +55,7 @@ pub(super) async fn delete(
                 );
                 let health = Health::stalled(Reason::Deleting, text);
                 let status = object.status.clone().unwrap_or_default();
-                return Ok(Outcome::Reconciled { health, status, requeue: Some(STALLED_INTERVAL) });
+                return Ok(Outcome::Reconciled { health, status, requeue: STALLED_INTERVAL });
             }
             DeletionDecision::Deleted => return delete_topic(object, ctx, cluster).await,
         }
@@ -113,9 +110,5 @@ async fn delete_if_adopted(object: &Topic, ctx: &Context, address: &str) -> Resu
 
 fn deleting(object: &Topic, text: String, requeue: Duration) -> Outcome<TopicStatus> {
     let status = object.status.clone().unwrap_or_default();
-    Outcome::Reconciled {
-        health: Health::reconciling(Reason::Deleting, text),
-        status,
-        requeue: Some(requeue),
-    }
+    Outcome::Reconciled { health: Health::reconciling(Reason::Deleting, text), status, requeue }
 }

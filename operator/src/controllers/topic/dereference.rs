@@ -3,8 +3,8 @@
 use crds::Topic;
 use kube::ResourceExt as _;
 
-use crate::kubernetes::api::{self, KubeError};
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Debug)]

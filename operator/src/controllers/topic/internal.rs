@@ -7,9 +7,8 @@ use kube::ResourceExt as _;
 
 use super::plan::{Change, Plan};
 use crate::clients::kafka::LiveTopic;
-use crate::kubernetes::api::KubeError;
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError};
+use crate::reconciler::Context;
 use crate::reconciler::internal_topics::InternalTopics;
 use crate::reconciler::references::ResolvedCluster;
 

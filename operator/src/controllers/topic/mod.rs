@@ -18,12 +18,9 @@ use crds::{Reason, Topic, TopicReassignment, TopicStatus};
 
 pub(crate) use self::triggers::{Triggers, triggers};
 use crate::clients::kafka::{KafkaError, LiveTopic};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::{self, Health};
-use crate::kubernetes::finalizer;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api, conditions, finalizer};
 use crate::reconciler::references::{self, ResolvedCluster};
-use crate::reconciler::{Outcome, reconciled};
+use crate::reconciler::{Context, Outcome, reconciled};
 
 reconciled!(Topic, TopicStatus, topic);
 
@@ -191,5 +188,5 @@ fn outcome(
         Health::Reconciling(..) => POLL_INTERVAL,
         Health::Stalled(..) => STALLED_INTERVAL,
     };
-    Outcome::Reconciled { health, status, requeue: Some(requeue) }
+    Outcome::Reconciled { health, status, requeue }
 }

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use client::{AutoOffsetReset, Client, Consumer, ConsumerConfig, OffsetSpec, TopicPartition};
+use crds::Topic;
 use crds::topic::CONFIRM_PARTITIONS;
-use crds::{Reason, Topic};
 use kube::ResourceExt as _;
 
 use super::plan::Change;
 use crate::clients::kafka::{self, KafkaError, LiveTopic};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::Health;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 /// Number of non-empty partitions whose oldest and newest records are inspected.
@@ -42,7 +42,7 @@ pub(super) async fn check(
             let text = format!(
                 "spec.partitions: the tenant would have {total} partitions, and its limit is {max}"
             );
-            return Ok(Some(Health::stalled(Reason::InvalidSpec, text)));
+            return Ok(Some(Health::invalid_spec(text)));
         }
     }
     let confirmed = object.annotations().get(CONFIRM_PARTITIONS);
@@ -56,7 +56,7 @@ pub(super) async fn check(
              breaks their order, compaction and joins: revert spec.partitions, or confirm with \
              the annotation {CONFIRM_PARTITIONS}={to}"
         );
-        return Ok(Some(Health::stalled(Reason::InvalidSpec, text)));
+        return Ok(Some(Health::invalid_spec(text)));
     }
     Ok(None)
 }

@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 
 use crate::clients::kafka::{KeyChange, LiveTopic};
 use crate::clients::safety::{MovesResponse, SafetyError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::format_bytes;
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
@@ -105,7 +105,7 @@ fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Health> {
          value to change it; nothing is changed until then",
         unnamed.join(" and ")
     );
-    Some(Health::stalled(Reason::InvalidSpec, text))
+    Some(Health::invalid_spec(text))
 }
 
 /// Returns whether the topic definitely has this replication factor. A replica being added is

@@ -11,10 +11,9 @@ use kube::runtime::WatchStreamExt as _;
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::{self, Event};
 
-use crate::kubernetes::guarded::Guarded;
 use crate::kubernetes::watch_backoff::WatchBackoff;
 use crate::kubernetes::watches::{Scope, any, on_change};
-use crate::kubernetes::{api, conditions, finalizer};
+use crate::kubernetes::{Guarded, api, conditions, finalizer};
 use crate::reconciler::topics::cache::CacheWriter;
 
 type TopicRef = ObjectRef<Guarded<Topic>>;
@@ -84,7 +83,7 @@ mod tests {
     use k8s_openapi::jiff::Timestamp;
 
     use super::*;
-    use crate::kubernetes::conditions::Health;
+    use crate::kubernetes::Health;
     use crate::reconciler::topics::cache::TopicCache;
     use crate::reconciler::topics::cache::tests::topic;
 

@@ -40,7 +40,7 @@ fn is_broker_failure(reason: Reason) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kubernetes::conditions::Health;
+    use crate::kubernetes::Health;
 
     #[test]
     fn broker_failures_wait_for_ready_cluster() {

@@ -4,7 +4,7 @@ use crds::topic::cluster_topic_config;
 use crds::{DeletionPolicy, Reason, Topic};
 
 use super::dereference::Live;
-use crate::kubernetes::conditions::{self, Health};
+use crate::kubernetes::{Health, conditions};
 use crate::reconciler::references::{ResolvedCluster, cluster_exists, cluster_ready};
 
 /// Returns whether deleting the object requires cleanup in Kafka.
@@ -27,7 +27,7 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Live) -> Result<&'a Resolv
             "{:?} is not a valid Kafka topic name: use 1 to 249 letters, digits, '.', '_' and '-'",
             object.kafka_name()
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     if let Some(config) = cluster_topic_config(object.kafka_name()) {
         let text = format!(
@@ -36,7 +36,7 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Live) -> Result<&'a Resolv
             spec.cluster_ref.name,
             object.kafka_name()
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     if !(1..=crds::topic::MAX_PARTITIONS).contains(&spec.partitions) {
         let text = format!(
@@ -44,7 +44,7 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Live) -> Result<&'a Resolv
             spec.partitions,
             crds::topic::MAX_PARTITIONS
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     let name = &spec.cluster_ref.name;
     let cluster = cluster_exists(object, found.cluster.as_ref(), name)?;

@@ -17,12 +17,9 @@ use super::plan::{self, Change, PrincipalState, Slot};
 use super::validate::{self, Desired, Target};
 use super::{files, orphans, permissions, secret, tenant};
 use crate::clients::kafka::KafkaError;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::kubernetes::inherit;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api, inherit};
 use crate::reconciler::fail_point::Moment;
+use crate::reconciler::{Context, Reconcile as _};
 
 /// Also returns the resulting Secret contents, if any.
 pub(super) async fn apply(

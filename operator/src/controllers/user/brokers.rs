@@ -16,7 +16,7 @@ use transport::ConnectError;
 
 use super::plan::{Change, Observed, Slot};
 use crate::clients::kafka::{self, KafkaError, with_timeout};
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 const ACL_BATCH_SIZE: usize = 1000;

@@ -8,7 +8,7 @@ use kube::ResourceExt as _;
 use super::password::{self, Password};
 use super::validate::{Desired, Target};
 use super::worker::Kind;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::pki::authority::{Issued, Subject};
 use crate::reconciler::references::missing_reference;
 use crate::workload::hash;
@@ -148,7 +148,7 @@ fn provided_password<'a>(
             return Err(missing_reference(object, Reason::InvalidSpec, text, now));
         }
     };
-    Err(Health::stalled(Reason::InvalidSpec, text(&cause)))
+    Err(Health::invalid_spec(text(&cause)))
 }
 
 fn generate() -> Result<String, Health> {

@@ -7,9 +7,9 @@ use kube::ResourceExt as _;
 
 use super::secret;
 use crate::clients::access;
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 use crate::pki::authority::{Authority, TRUSTED_KEY};
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 #[derive(Default)]

@@ -6,10 +6,10 @@
 
 use std::collections::BTreeSet;
 
+use crds::Topic;
 use crds::cluster::resource::Cluster;
 use crds::topic::CLUSTER_TOPICS;
 use crds::user::resource::User;
-use crds::{Reason, Topic};
 use kube::ResourceExt as _;
 use security::Principal;
 use security::acl::Operation::{
@@ -22,9 +22,8 @@ use super::brokers::Brokers;
 use super::permissions;
 use super::worker::Kind;
 use crate::clients::kafka::KafkaError;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::Context;
 use crate::reconciler::internal_topics::InternalTopics;
 
 /// The permissions that a Cluster grants to a guest namespace.
@@ -88,7 +87,7 @@ impl Grant {
              {resource_name}: remove it, or create the User in that namespace; the permitted ACLs \
              are in effect"
         );
-        Some(Health::stalled(Reason::InvalidSpec, text))
+        Some(Health::invalid_spec(text))
     }
 
     /// Returns the operations that the ACL may have.

@@ -33,11 +33,8 @@ pub(crate) use self::orphans::revoke_orphans;
 pub(crate) use self::permissions::Permissions;
 pub(crate) use self::validate::SCRAM_LISTENER;
 use self::validate::ValidationError;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::{self, Health};
-use crate::kubernetes::finalizer;
-use crate::reconciler::context::Context;
-use crate::reconciler::{Outcome, reconciled};
+use crate::kubernetes::{Health, KubeError, api, conditions, finalizer};
+use crate::reconciler::{Context, Outcome, reconciled};
 
 reconciled!(User, UserStatus, user);
 
@@ -98,5 +95,5 @@ fn outcome(health: Health, status: UserStatus) -> Outcome<UserStatus> {
     {
         requeue = requeue.min(left + APPLYING_INTERVAL);
     }
-    Outcome::Reconciled { health, status, requeue: Some(requeue) }
+    Outcome::Reconciled { health, status, requeue }
 }

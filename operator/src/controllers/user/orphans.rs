@@ -17,7 +17,7 @@ use super::brokers::Brokers;
 use super::{revoke, validate};
 use crate::clients::kafka::{KafkaError, with_timeout};
 use crate::kubernetes::api;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// Persisted in the brokers' metadata, so it must not change.
 const MARKER_ID: &str = "vltava.dev/managed-user";

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crds::Reason;
 use crds::user::AclOperation::{self, Create, Delete, DescribeConfigs, Read, Write};
 use crds::user::AclResourceType::{self, Group, Topic, TransactionalId};
 use crds::user::access::Access;
@@ -11,7 +10,7 @@ use crds::user::{Acl, AclPermission, AclResource, PatternType};
 use security::Principal;
 use security::acl::{self as kafka, CLUSTER, Operation, Permission, ResourceType, WILDCARD};
 
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Longest name in an entry of `spec.acls`.
 const MAX_NAME_BYTES: usize = 249;
@@ -109,7 +108,7 @@ pub(super) fn of_spec(
         let mut rule = rule(entry, principal);
         if let Some(invalid_reason) = invalid_reason(entry) {
             let text = format!("spec.acls[{index}]{invalid_reason}");
-            problem.get_or_insert(Health::stalled(Reason::InvalidSpec, text));
+            problem.get_or_insert(Health::invalid_spec(text));
             if entry.permission == AclPermission::Allow {
                 continue;
             }

@@ -10,10 +10,8 @@ use super::dereference::Live;
 use super::plan::{self, PrincipalState};
 use super::{secret, validate, worker};
 use crate::clients::kafka::KafkaError;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::kubernetes::finalizer;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api, finalizer};
+use crate::reconciler::Context;
 
 /// Revokes a deleted User. Returns the reason to wait, if any.
 pub(super) async fn deleted(

@@ -13,7 +13,7 @@ use super::dereference::cluster_namespace;
 use super::files;
 use super::password::Password;
 use super::validate::Desired;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::MANAGED_BY;
 use crate::kubernetes::ownership::Owner;
 use crate::pki::authority::{CERTIFICATE_KEY, Issued, PRIVATE_KEY, holder_labels, secret_text};

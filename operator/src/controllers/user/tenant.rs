@@ -1,6 +1,5 @@
 //! Confines the User of a tenant to the tenant's prefix and limits. No I/O.
 
-use crds::Reason;
 use crds::cluster::tenant::Tenant;
 use security::Principal;
 use security::acl::{
@@ -8,7 +7,7 @@ use security::acl::{
 };
 
 use super::plan::{self, PrincipalState};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Keeps a tenant from exhausting the cluster's limit of 100,000 ACLs with a few Users.
 const MAX_ACLS_PER_USER: usize = 1000;
@@ -84,7 +83,7 @@ pub(super) fn limit(
              add any: delete topics"
         ));
     }
-    problem.map(|text| Health::stalled(Reason::InvalidSpec, text))
+    problem.map(Health::invalid_spec)
 }
 
 /// Returns deny rules for all names of a tenant.

@@ -12,8 +12,7 @@ use security::sasl::scram::Hash;
 
 use super::dereference::{Live, Trust, cluster_namespace};
 use crate::clients::remote_connection::Connection;
-use crate::kubernetes::api;
-use crate::kubernetes::conditions::{self, Health};
+use crate::kubernetes::{Health, api, conditions};
 use crate::pki::authority::Authority;
 use crate::reconciler::references::{
     ResolvedCluster, cluster_ready, is_running, missing_reference, ready_reason,
@@ -208,7 +207,7 @@ impl Desired<'_> {
                 names.join(", ")
             );
             if is_running(cluster) {
-                Health::stalled(Reason::InvalidSpec, text)
+                Health::invalid_spec(text)
             } else {
                 Health::reconciling(Reason::Applying, format!("waiting for listener {name}"))
             }

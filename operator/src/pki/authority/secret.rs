@@ -8,7 +8,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::Client;
 
 use super::{Authority, CERTIFICATE_KEY, CertificateInfo, Phase, Signer, TRUSTED_KEY};
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
 
 const CERTIFICATE: &str = "authority.crt";
 const KEY: &str = "authority.key";

@@ -9,7 +9,7 @@ use kube::runtime::reflector::store::Writer;
 use kube::runtime::reflector::{self, ObjectRef, Store};
 use kube::runtime::watcher::Event;
 
-use crate::kubernetes::guarded::Guarded;
+use crate::kubernetes::Guarded;
 
 /// Namespace, name of the topic in Kafka, name of the object.
 type Alias = (String, String, String);

@@ -13,8 +13,7 @@ use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 
 use super::grace::GracePeriods;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::finalizer;
+use crate::kubernetes::{KubeError, api, finalizer};
 
 /// Maximum age of a shared list.
 pub(crate) const MAX_AGE: Duration = Duration::from_secs(1);

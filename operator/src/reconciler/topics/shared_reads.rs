@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::OnceCell;
 
-use crate::kubernetes::api::KubeError;
-use crate::reconciler::context::Context;
+use crate::kubernetes::KubeError;
+use crate::reconciler::Context;
 use crate::reconciler::references::ResolvedCluster;
 
 /// Number of Topics at which sharing starts.

@@ -4,8 +4,8 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
 use super::has_volume;
-use crate::kubernetes::api::{self, KubeError};
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 
 /// Corrects a claim that cannot be updated, where possible. A later reconcile recreates a deleted
 /// claim.

@@ -4,7 +4,7 @@ use crds::{Reason, Storage};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::whole_units;
 
 /// Replaces a ready status if an expansion has failed, and extends it for other differences.

@@ -6,9 +6,9 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt as _;
 
 use super::{correct, has_volume};
-use crate::kubernetes::api::{self, KubeError};
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 use crate::reconciler::children::apply_set;
-use crate::reconciler::context::Context;
 use crate::workload::{Quantities, same_quantities};
 
 #[derive(Clone, Copy, Debug)]

@@ -15,8 +15,8 @@ use super::review::{self, Eviction};
 use crate::clients::access;
 use crate::clients::kafka::KafkaClients;
 use crate::clients::safety::{Brokers, Command, Query, Response, SafetyError};
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::labels::EVICTING;
+use crate::kubernetes::{KubeError, api};
 use crate::metrics::Metrics;
 use crate::webhook::Request;
 

@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 use super::super::dereference::Live;
 use super::super::validate::{Desired, validate};
 use super::{Children, build, is_current, set};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::{CONFIG_HASH, SPEC_HASH};
 
 fn cluster(spec: serde_json::Value) -> Cluster {

@@ -11,15 +11,14 @@ use kube::ResourceExt as _;
 use super::build;
 use crate::clients::access::verified_authority;
 use crate::controllers::user::SCRAM_LISTENER;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::console as names;
 use crate::pki::authority::{
     Authority, CERTIFICATE_KEY, IssueError, Issued, PRIVATE_KEY, Subject, TRUSTED_KEY,
     holder_labels, secret_text,
 };
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::workload::hash;
 
 /// Mount path of the Secret.

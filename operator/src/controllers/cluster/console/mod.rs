@@ -18,14 +18,12 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::status::with_note;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::console as names;
 use crate::reconciler::children::apply_set;
-use crate::reconciler::context::Context;
 use crate::reconciler::diagnosis::{self, EventSource};
-use crate::reconciler::{Outcome, Reconcile as _, stuck_pods};
+use crate::reconciler::{Context, Outcome, Reconcile as _, stuck_pods};
 use crate::workload::{PodExtras, pods_health, set_state};
 
 /// Poll interval during changes. StatefulSet events usually arrive sooner.
@@ -56,7 +54,7 @@ pub(super) async fn reconcile(
             (!reported.ready).then(|| format!("the console is not ready: {}", reported.message));
         health = with_note(note, health);
         if matches!(found, Health::Reconciling(..)) {
-            requeue = Some(requeue.map_or(POLL_INTERVAL, |requeue| requeue.min(POLL_INTERVAL)));
+            requeue = requeue.min(POLL_INTERVAL);
         }
         status.console = Some(reported);
     }

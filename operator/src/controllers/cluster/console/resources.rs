@@ -9,10 +9,10 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::redact::Redactor;
+use crate::kubernetes::{KubeError, api};
 use crate::names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// A ConfigMap holds at most 1 MiB.
 const MAX_BYTES: usize = 900 << 10;

@@ -18,10 +18,9 @@ pub(super) use self::record::Record;
 use super::dereference::Live;
 use super::validate::Desired;
 use crate::clients::kafka::KafkaError;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::workload::{PodState, pod_state};
 
 /// Key of the record in the ConfigMap of the cluster's identity.

@@ -6,7 +6,7 @@ use crds::Reason;
 use serde::{Deserialize, Serialize};
 
 use super::keys;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::Map;
 use crate::workload::{hash, properties};
 

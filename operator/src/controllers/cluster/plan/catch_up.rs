@@ -5,7 +5,7 @@ use crds::{Reason, Replacing};
 use super::replace::{end, is_pending_deletion, operation, stop};
 use super::{ClusterState, Decision, NodeState, Precondition, Responses, Step, advice, wait};
 use crate::clients::safety::{QuorumMember, QuorumResponse, ReplicasResponse};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// A directory seen within this time is in use. Shorter than any volume replacement.
 const ACTIVE_WITHIN_MS: u64 = 2_000;

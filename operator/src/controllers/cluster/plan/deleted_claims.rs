@@ -7,7 +7,7 @@ use super::{
     Action, ClusterState, Decision, NodeState, Precondition, Responses, Step, act, advice,
     first_actionable, replace, volume_deletion, wait,
 };
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::REPLACE_VOLUME;
 
 /// Waits while a terminating claim is held only by its pod.

@@ -6,7 +6,7 @@ use crds::Reason;
 use super::{Action, ClusterState, Decision, Precondition, Responses, Step, act};
 use crate::clients::safety::{Command, ReplicasResponse, SafetyError};
 use crate::cluster_info::defaults::InternalTopic;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Raises replication to the configured factor before any restart, which would otherwise interrupt
 /// groups and transactions. Failure does not block other steps.

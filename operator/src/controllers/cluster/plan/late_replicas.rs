@@ -7,7 +7,7 @@ use crds::Reason;
 
 use super::{Action, ClusterState, Decision, Precondition, Responses, Step, act, advice};
 use crate::clients::safety::ReplicasResponse;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::cluster as names;
 
 /// Restarts a removed broker that holds the only copy of some data, to drain it. `left` covers all

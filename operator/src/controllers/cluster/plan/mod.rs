@@ -60,7 +60,7 @@ mod tests;
 use crds::Reason;
 
 use crate::clients::safety::{Query, SafetyError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 pub(crate) use action::Action;
 pub(crate) use ids::assign_ids;

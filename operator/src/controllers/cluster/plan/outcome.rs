@@ -7,7 +7,7 @@ use super::estimate::Throughput;
 use super::scale_up::{with, without};
 use super::{Action, ClusterState, estimate, unknown};
 use crate::clients::safety::{Command, CommandResult, MovesResponse, SafetyError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Returns the updated intent and the health status.
 pub(crate) fn outcome(

@@ -9,7 +9,7 @@ use super::{
     Action, ClusterState, Decision, Responses, Step, act, advice, internal_topics, voters, wait,
 };
 use crate::clients::safety::Command;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Cancels the drain of brokers that are wanted again, and schedules moving partitions back.
 pub(super) fn cancel_drain(observed: &ClusterState) -> Decision {

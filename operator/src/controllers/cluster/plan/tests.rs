@@ -14,7 +14,7 @@ use crds::{Reason, Scaling};
 
 use super::model::{Kill, Model};
 use crate::cluster_info::identity::voter_count;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 const KILLS: [Kill; 3] = [Kill::Before, Kill::Within, Kill::After];
 

@@ -3,7 +3,7 @@
 use crds::Reason;
 
 use super::{ClusterState, Decision, Step, deleted_claims, replace, roll};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::workload::PodState;
 
 /// Blocks further disruption while a remaining broker is unready.

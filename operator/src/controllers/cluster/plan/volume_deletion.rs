@@ -9,7 +9,7 @@ use super::{
     Action, ClusterState, NodeState, Precondition, Responses, Step, act, advice, voters, wait,
 };
 use crate::clients::safety::ReplicasResponse;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::names::cluster as names;
 
 /// Passes if the volume can be deleted, or returns the prerequisite step.

@@ -6,7 +6,7 @@ use super::replace::is_pending_deletion;
 use super::{Action, ClusterState, Decision, Precondition, Responses, Step, act, unknown, wait};
 use crate::clients::safety::{Command, QuorumMember, QuorumResponse};
 use crate::cluster_info::identity::voter_count;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Maximum lag of a voter candidate, in records. It catches up before the change commits.
 const MAX_LAG: u64 = 1000;

@@ -15,11 +15,10 @@ use super::build;
 use super::dereference::Live;
 use super::validate::{Broker, Desired};
 use crate::config::extensions::BrokerConfigCheck;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::SKIP_PREFLIGHT;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::workload::{PodState, pod_state};
 
 /// Returns a health status if the brokers would reject their configuration file.
@@ -52,7 +51,7 @@ pub(super) async fn config(
             return Ok(None);
         }
     }
-    Ok(Some(Health::stalled(Reason::InvalidSpec, format!("spec.config: {}", problems.join("; ")))))
+    Ok(Some(Health::invalid_spec(format!("spec.config: {}", problems.join("; ")))))
 }
 
 /// Returns a health status if one of these brokers is ready, and its next pod is not known to

@@ -11,13 +11,11 @@ use serde_json::json;
 
 use super::{Desired, Live, failed, next_pod};
 use crate::cluster_info::members::broker_id;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::SPEC_HASH;
 use crate::kubernetes::ownership::owner_of;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 use crate::workload::{
     self, PodState, Quantities, hash, is_unschedulable, milli_units, pod_state, same_resources,
 };

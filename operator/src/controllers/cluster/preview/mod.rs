@@ -22,7 +22,7 @@ use super::validate::{Desired, validate};
 use crate::clients::access;
 use crate::clients::kafka::KafkaClients;
 use crate::config::extensions::BrokerConfigCheck;
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 use crate::pki::authority::Authority;
 
 /// Total timeout for broker queries, after which the preview omits them. It is short because the

@@ -7,12 +7,10 @@ use super::build::Children;
 use super::dereference::Live;
 use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::{self, Step};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
-use crate::reconciler::Reconcile as _;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::children::apply_set;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 
 /// Applies the policy before the pods. Returns the applied StatefulSet or the reason for waiting.
 pub(super) async fn apply(

@@ -5,10 +5,10 @@ use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 
 use crate::controllers::user::worker::{Kind, WorkerAuth};
-use crate::kubernetes::api::{self, KubeError};
 use crate::kubernetes::ownership::{Conflict, Owner};
+use crate::kubernetes::{KubeError, api};
 use crate::names::rest_proxy as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 /// The live objects, regardless of owner.
 #[derive(Debug)]

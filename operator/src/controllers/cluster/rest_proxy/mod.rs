@@ -19,14 +19,12 @@ use kube::{Resource as _, ResourceExt as _};
 use self::dereference::Live;
 use super::status::with_note;
 use crate::controllers::user::worker::{self, Login};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::ownership::Owner;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::rest_proxy as names;
 use crate::reconciler::children::check_service;
-use crate::reconciler::context::Context;
 use crate::reconciler::diagnosis::{self, EventSource};
-use crate::reconciler::{Outcome, stuck_pods};
+use crate::reconciler::{Context, Outcome, stuck_pods};
 use crate::workload::{PodExtras, pods_health, set_state};
 
 pub(super) const CONTAINER: &str = "rest-proxy";
@@ -56,7 +54,7 @@ pub(super) async fn reconcile(
             health,
         );
         if matches!(proxy_health, Health::Reconciling(..)) {
-            requeue = Some(requeue.map_or(POLL_INTERVAL, |requeue| requeue.min(POLL_INTERVAL)));
+            requeue = requeue.min(POLL_INTERVAL);
         }
         status.rest_proxy = Some(reported);
     }

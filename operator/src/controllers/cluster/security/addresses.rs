@@ -14,8 +14,7 @@ use crate::clients::safety::Command;
 use crate::cluster_info::members::{broker_id, is_controller};
 use crate::controllers::cluster::dereference::Live;
 use crate::controllers::cluster::plan::{Action, Step};
-use crate::kubernetes::api;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, api};
 use crate::names::cluster as names;
 
 /// Placeholder for the node's address, expanded by Kubernetes at container start.

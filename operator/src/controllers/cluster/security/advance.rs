@@ -16,11 +16,10 @@ use crate::controllers::cluster::dereference::Live;
 use crate::controllers::cluster::existing::set_ids;
 use crate::controllers::cluster::validate::Desired;
 use crate::controllers::cluster::{build, rest_proxy};
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::MANAGED_SELECTOR;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::workload::{KAFKA_PORT, PodState, pod_state, set_state};
 
 /// API key of CreateAcls. Brokers that support it also support TLS and SASL.

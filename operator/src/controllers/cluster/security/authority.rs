@@ -7,12 +7,10 @@ use k8s_openapi::jiff::Timestamp;
 
 use super::{Certificates, SecuredCluster, keystore, verify};
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
 use crate::pki::authority::{self, Authority, IssueError, Phase, Progress, Requests, Signer};
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 
 /// Stores the persisted CA and any problem in `state`.
 pub(super) async fn step(
@@ -50,12 +48,7 @@ async fn requests(
             .map_err(|e| keystore::InvalidPair::Authority(name.clone(), e))
     });
     Ok(provided.map(|provided| Requests { provided: Some(provided), ..requests }).map_err(
-        |cause| {
-            Health::stalled(
-                Reason::InvalidSpec,
-                format!("spec.security.authority.secretName: {cause}"),
-            )
-        },
+        |cause| Health::invalid_spec(format!("spec.security.authority.secretName: {cause}")),
     ))
 }
 
@@ -117,7 +110,7 @@ async fn write(
 }
 
 pub(super) fn unusable(error: &IssueError) -> Health {
-    Health::stalled(Reason::InvalidSpec, format!("spec.security.authority: {error}"))
+    Health::invalid_spec(format!("spec.security.authority: {error}"))
 }
 
 fn lost(cluster: &str) -> Health {

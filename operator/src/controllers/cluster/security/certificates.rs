@@ -7,13 +7,11 @@ use k8s_openapi::jiff::Timestamp;
 use super::{SecuredCluster, authority, keystore};
 use crate::cluster_info::security_stage::Stage;
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
 use crate::pki::authority::{Authority, TRUSTED_KEY};
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 
 /// A cluster's certificates after a pass.
 #[derive(Debug, Default)]

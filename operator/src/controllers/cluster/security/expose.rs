@@ -12,11 +12,9 @@ use super::services::{self, LISTENER_TYPE};
 use super::{Addresses, policy, routes};
 use crate::controllers::cluster::dereference::Live;
 use crate::controllers::cluster::validate::Desired;
-use crate::kubernetes::api;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::{Health, api};
 use crate::names::cluster as names;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 
 /// Updates `desired` with the Services' addresses. Returns the first failure or wait.
 pub(crate) async fn expose(ctx: &Context, desired: &mut Desired, live: &Live) -> Option<Health> {

@@ -1,7 +1,6 @@
 //! The brokers' Secret with their certificate, trust roots and listener certificates. Brokers
 //! reload it without restarting.
 
-use crds::Reason;
 use crds::cluster::resource::Cluster;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
@@ -13,16 +12,14 @@ use super::authority::unusable;
 use super::certificates::Certificates;
 use super::{SecuredCluster, broker_certificate};
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::Map;
+use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
 use crate::pki::authority::{
     Authority, CERTIFICATE_KEY, CertificateInfo, IssueError, Issued, PRIVATE_KEY, TRUSTED_KEY,
     holder_labels, secret_text,
 };
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::reconciler::{Context, Reconcile as _};
 use crate::workload::hash;
 
 /// Mount path in broker pods.
@@ -144,7 +141,7 @@ async fn listener_files(
             Ok(pair) => drop(files.insert(file, combined_pem(&pair))),
             Err(cause) => {
                 let text = format!("certificateSecret of listener {}: {cause}", listener.name);
-                state.problem.get_or_insert(Health::stalled(Reason::InvalidSpec, text));
+                state.problem.get_or_insert(Health::invalid_spec(text));
                 files.entry(file).or_insert_with(|| combined_pem(own));
             }
         }

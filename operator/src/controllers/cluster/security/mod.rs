@@ -44,7 +44,7 @@ pub(super) use self::status::{add_to_status, authority_status};
 pub(super) use self::upgrade::check_upgrade;
 pub(super) use self::validate::validate;
 use crate::cluster_info::security_stage::Stage;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::{RENEW_AUTHORITY, REPLACE_AUTHORITY};
 use crate::pki::authority::Requests;
 

@@ -1,11 +1,9 @@
 //! Detects `spec.config` keys that 0.1.0 ignores but that would lock out all clients after an
 //! upgrade. No I/O.
 
-use crds::Reason;
-
 use crate::controllers::cluster::dereference::Live;
 use crate::controllers::cluster::validate::Desired;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 /// Blocks image changes while the spec has such a key.
 pub(crate) fn check_upgrade(desired: Desired, live: &Live) -> Result<Desired, Health> {
@@ -19,7 +17,7 @@ pub(crate) fn check_upgrade(desired: Desired, live: &Live) -> Result<Desired, He
              remove it, and use spec.security to protect the cluster",
             broker.image.name
         );
-        return Err(Health::stalled(Reason::InvalidSpec, text));
+        return Err(Health::invalid_spec(text));
     }
     Ok(desired)
 }

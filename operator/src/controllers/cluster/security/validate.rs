@@ -1,6 +1,5 @@
 //! Derives [`SecurityConfig`] from the spec and live state. No I/O.
 
-use crds::Reason;
 use crds::cluster::resource::Cluster;
 use crds::cluster::security::SecurityMode;
 use k8s_openapi::jiff::SignedDuration;
@@ -10,7 +9,7 @@ use super::{Addresses, SecurityConfig, listeners, pod, settings};
 use crate::cluster_info::identity::Recorded;
 use crate::cluster_info::security_stage::Stage;
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::kubernetes::labels::{CLUSTER_KEY, RENEW_AUTHORITY, REPLACE_AUTHORITY};
 use crate::pki::authority::Requests;
 use crate::workload::{PodState, pod_state};
@@ -28,7 +27,7 @@ pub(crate) fn validate(
     let requested = object.spec.security.as_ref().and_then(|spec| spec.mode);
     let security_config = unchecked(object, recorded, modes(requested, live, recorded));
     match problem(&security_config, object) {
-        Some(problem) => Err(Health::stalled(Reason::InvalidSpec, problem)),
+        Some(problem) => Err(Health::invalid_spec(problem)),
         None => Ok(with_addresses(security_config, object, live, ids)),
     }
 }

@@ -13,13 +13,13 @@ use super::{SecuredCluster, pod, probe};
 use crate::clients::kafka::{client_properties, operator_subject};
 use crate::cluster_info::members::broker_id;
 use crate::controllers::cluster::dereference::Live;
-use crate::kubernetes::api::KubeError;
+use crate::kubernetes::KubeError;
 use crate::kubernetes::labels::{HOLDER_CLUSTER, HOLDER_NAMESPACE};
 use crate::names::cluster as names;
 use crate::pki::authority::{
     Authority, CERTIFICATE_KEY, IssueError, Phase, Progress, TRUSTED_KEY, secret_text,
 };
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 use crate::workload::KAFKA_PORT;
 
 const PAGE: u32 = 200;

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::{Pod, PodSpec};
 use super::super::dereference::Live;
 use super::super::validate::validate;
 use super::{Children, build};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::reconciler::references::ResolvedCluster;
 
 fn connect(spec: serde_json::Value) -> Connect {

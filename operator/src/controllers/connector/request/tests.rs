@@ -10,12 +10,22 @@ fn annotations_with(key: &str, value: &str) -> Annotations {
 
 #[test]
 fn reset_waits_for_stop_and_is_sent_at_most_once() {
-    let (asked, mut details) = (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
-    assert_eq!(next(&asked, &mut details, ObservedState { matches_spec: false, ..STOPPED }), None);
-    assert_eq!(next(&asked, &mut details, STOPPED), Some((Kind::ResetOffsets, Call::ResetOffsets)));
-    for (annotations, observed) in
-        [(&asked, STOPPED), (&asked, RUNNING), (&Annotations::new(), RUNNING), (&asked, STOPPED)]
-    {
+    let (requested, mut details) =
+        (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
+    assert_eq!(
+        next(&requested, &mut details, ObservedState { matches_spec: false, ..STOPPED }),
+        None
+    );
+    assert_eq!(
+        next(&requested, &mut details, STOPPED),
+        Some((Kind::ResetOffsets, Call::ResetOffsets))
+    );
+    for (annotations, observed) in [
+        (&requested, STOPPED),
+        (&requested, RUNNING),
+        (&Annotations::new(), RUNNING),
+        (&requested, STOPPED),
+    ] {
         assert_eq!(next(annotations, &mut details, observed), None);
     }
     assert!(failure(&requested, &mut details).unwrap().message().contains("interrupted"));
@@ -24,16 +34,17 @@ fn reset_waits_for_stop_and_is_sent_at_most_once() {
 
 #[test]
 fn reset_of_running_connector_fails_permanently() {
-    let (asked, mut details) = (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
-    assert_eq!(next(&asked, &mut details, RUNNING), None);
-    assert_eq!(next(&asked, &mut details, STOPPED), None);
-    assert!(failure(&asked, &mut details).unwrap().message().contains("spec.state is stopped"));
+    let (requested, mut details) =
+        (annotations_with(RESET_OFFSETS, "1"), ConnectorDetails::default());
+    assert_eq!(next(&requested, &mut details, RUNNING), None);
+    assert_eq!(next(&requested, &mut details, STOPPED), None);
+    assert!(failure(&requested, &mut details).unwrap().message().contains("spec.state is stopped"));
     assert_eq!(failure(&Annotations::new(), &mut details), None);
 }
 
 #[test]
 fn skips_requests_present_at_creation() {
-    let asked: Annotations =
+    let requested: Annotations =
         Kind::ALL.iter().flat_map(|kind| annotations_with(kind.annotation(), "{}")).collect();
     let mut details = ConnectorDetails::default();
     assert_eq!(next(&requested, &mut details, ObservedState { is_new: true, ..STOPPED }), None);

@@ -7,7 +7,7 @@ use super::super::dereference::{Live, Topics};
 use super::super::validate::validate;
 use super::{Children, build};
 use crate::config::AppProblem;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 use crate::reconciler::references::ResolvedCluster;
 
 fn app(change: impl FnOnce(&mut serde_json::Value)) -> StreamsApp {
@@ -141,7 +141,7 @@ fn rejects_app_that_does_not_compile() {
     };
     let health = validate(&app(|_| ()), &live(Topics::Present), "vltava:1", check).unwrap_err();
     let text = "spec.pipelines[0].steps[0].groupBy.key: unknown name value (and 1 more)";
-    assert_eq!(health, Health::stalled(Reason::InvalidSpec, text));
+    assert_eq!(health, Health::invalid_spec(text));
 }
 
 #[test]

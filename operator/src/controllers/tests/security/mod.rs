@@ -13,7 +13,7 @@ use k8s_openapi::api::core::v1::Secret;
 
 use super::*;
 use crate::pki::authority::secret_text;
-use crate::reconciler::context::Context;
+use crate::reconciler::Context;
 
 const CORE: &str = "/api/v1/namespaces/shop";
 const KEYSTORE: &str = "demo-broker-tls";

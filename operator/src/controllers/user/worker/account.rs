@@ -12,12 +12,9 @@ use kube::ResourceExt as _;
 
 use super::{Login, WorkerAuth};
 use crate::controllers::user::Permissions;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::{self, Health};
-use crate::kubernetes::inherit;
 use crate::kubernetes::ownership::Owner;
-use crate::reconciler::Reconcile as _;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api, conditions, inherit};
+use crate::reconciler::{Context, Reconcile as _};
 use crate::workload::config_hash_of;
 
 /// Current and desired state of the workers.

@@ -17,8 +17,8 @@ use serde_json::json;
 
 use self::pods::file_flag;
 use super::validate::{MTLS_LISTENER, security_of, stays_open};
-use crate::kubernetes::api::{self, KubeError};
-use crate::reconciler::context::Context;
+use crate::kubernetes::{KubeError, api};
+use crate::reconciler::Context;
 
 pub(crate) use self::account::{Step, apply, has_permissions, permissions_of};
 pub(crate) use self::kind::Kind;

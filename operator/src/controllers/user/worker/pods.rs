@@ -8,9 +8,8 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::Kind;
-use crate::kubernetes::api::{self, KubeError};
-use crate::kubernetes::conditions::Health;
-use crate::reconciler::context::Context;
+use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::Context;
 use crate::workload::PodPlan;
 use crate::workload::credentials::{
     CONFIG_FLAG, OPTIONAL_WORKER_FILE, SECRET_DIR, WORKER_FILE, mount_credentials,

@@ -13,7 +13,7 @@ use crds::Scaling;
 use super::assign_ids;
 use crate::clients::safety::ReplicaCounts;
 use crate::cluster_info::identity::voter_count;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 pub(super) use objects::{Claim, Kill, Pod};
 

@@ -4,7 +4,7 @@ use crds::Reason;
 
 use super::super::model::Model;
 use crate::clients::safety::ReplicaCounts;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 const OFFSETS: &str = "__consumer_offsets";
 const TRANSACTIONS: &str = "__transaction_state";

@@ -5,7 +5,7 @@ use crds::Reason;
 use super::super::model::Model;
 use super::KILLS;
 use super::replace::{some, until};
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 #[test]
 fn drains_replicas_received_during_termination() {

@@ -6,7 +6,7 @@ use super::super::Request;
 use super::super::model::{Kill, Model};
 use super::KILLS;
 use crate::cluster_info::identity::voter_count;
-use crate::kubernetes::conditions::Health;
+use crate::kubernetes::Health;
 
 pub(super) fn requested(brokers: i32, id: i32) -> Model {
     let mut model = Model::of(brokers);
