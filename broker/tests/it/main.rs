@@ -29,7 +29,6 @@ mod log_loading;
 mod long_poll;
 mod lost_volume;
 mod many_partitions;
-mod modules;
 mod offsets_topic;
 mod quotas;
 mod rebalance;

@@ -29,7 +29,7 @@ fn broken(object: &Value, old: Option<&Value>) -> Vec<String> {
 }
 
 #[test]
-fn a_step_has_exactly_one_operation() {
+fn step_has_exactly_one_operation() {
     let crd = crds::all().into_iter().find(|crd| crd.spec.names.kind == "StreamsApp").unwrap();
     let schema = serde_json::to_value(&crd.spec.versions[0].schema).unwrap();
     let pipeline =
@@ -167,8 +167,8 @@ fn default_storage_class_can_be_named_and_omitted() {
 
 #[test]
 fn partition_increase_can_be_reverted_until_it_is_applied() {
-    let topic = |wanted: i32, actual: i32| {
-        let spec = json!({"clusterRef": {"name": "demo"}, "partitions": wanted});
+    let topic = |desired: i32, actual: i32| {
+        let spec = json!({"clusterRef": {"name": "demo"}, "partitions": desired});
         object("Topic", &spec, &json!({"topicId": "x", "partitions": actual}))
     };
     assert_eq!(broken(&topic(3, 3), Some(&topic(6, 3))), [""; 0]);

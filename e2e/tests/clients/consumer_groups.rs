@@ -17,7 +17,7 @@ const PARTITIONS: usize = 3;
 const GROUP: &str = "team";
 
 #[test]
-fn members_share_a_topic_and_one_takes_over_from_another() -> Result<()> {
+fn members_share_topic_and_fail_over() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (server, broker) = vltava::broker(dir.path())?;
     share(dir.path(), broker).with_context(|| server.log())
@@ -26,7 +26,7 @@ fn members_share_a_topic_and_one_takes_over_from_another() -> Result<()> {
 #[test]
 fn members_share_a_topic_of_three_brokers() -> Result<()> {
     let cluster = ThreeBrokers::start()?;
-    share(cluster.folder.path(), cluster.address).with_context(|| cluster.server.log())
+    share(cluster.dir.path(), cluster.address).with_context(|| cluster.server.log())
 }
 
 fn share(dir: &std::path::Path, broker: SocketAddr) -> Result<()> {

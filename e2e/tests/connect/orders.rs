@@ -23,12 +23,12 @@ struct Example {
 impl Example {
     fn set_up() -> Result<Self> {
         let (server, root) = (Postgres::start()?, TempDir::new()?);
-        let (folder, address) = (root.path().join(DIR), server.address());
-        fs::create_dir_all(&folder)?;
+        let (dir, address) = (root.path().join(DIR), server.address());
+        fs::create_dir_all(&dir)?;
         for entry in fs::read_dir(repository(DIR))? {
             let entry = entry?;
             let text = fs::read_to_string(entry.path())?.replace("localhost:5432", &address);
-            fs::write(folder.join(entry.file_name()), text)?;
+            fs::write(dir.join(entry.file_name()), text)?;
         }
         Ok(Self { databases: Databases::set_up(server)?, root })
     }
@@ -58,7 +58,7 @@ impl Example {
 }
 
 #[test]
-fn up_copies_every_row_though_it_is_killed_and_the_table_changes() -> Result<()> {
+fn up_copies_every_row_despite_kills_and_schema_change() -> Result<()> {
     let example = Example::set_up()?;
     let first_port = free_ports(2)?;
     let [broker, registry] = [0, 1].map(|n| SocketAddr::from(([127, 0, 0, 1], first_port + n)));
@@ -85,7 +85,7 @@ fn up_copies_every_row_though_it_is_killed_and_the_table_changes() -> Result<()>
 }
 
 #[test]
-fn every_row_arrives_while_each_process_is_killed_and_the_table_changes() -> Result<()> {
+fn delivers_every_row_despite_kills_and_schema_change() -> Result<()> {
     let example = Example::set_up()?;
     let insert = || example.databases.insert();
     let mut platform = Platform::start()?;

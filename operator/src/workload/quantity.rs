@@ -32,7 +32,7 @@ pub(crate) fn same_resources(a: &ResourceRequirements, b: &ResourceRequirements)
 /// Parses a quantity into whole units. Returns `None` if it is invalid or less than one.
 pub(crate) fn whole_units(text: &str) -> Option<u64> {
     // The cast saturates.
-    thousandths(text).map(|thousandths| (thousandths / 1e3) as u64).filter(|whole| *whole > 0)
+    milli_units(text).map(|milli_units| (milli_units / 1e3) as u64).filter(|whole| *whole > 0)
 }
 
 pub(crate) type Quantities = BTreeMap<String, Quantity>;
@@ -47,16 +47,29 @@ pub(crate) fn same_quantities(a: Option<&Quantities>, b: Option<&Quantities>) ->
 
 fn same_quantity(a: &str, b: &str) -> bool {
     a == b
-        || matches!((thousandths(a), thousandths(b)), (Some(a), Some(b)) if (a - b).abs() <= a.abs() * 1e-9)
+        || matches!((milli_units(a), milli_units(b)), (Some(a), Some(b)) if (a - b).abs() <= a.abs() * 1e-9)
 }
 
 /// Parses a quantity into thousandths of its unit.
-pub(crate) fn thousandths(text: &str) -> Option<f64> {
+pub(crate) fn milli_units(text: &str) -> Option<f64> {
     let (number, factor) =
         SUFFIXES.iter().find_map(|(suffix, f)| Some((text.strip_suffix(suffix)?, f)))?;
     number.parse::<f64>().ok().map(|n| n * factor)
 }
 
+/// Formats a byte count: `12.0 MiB`.
+pub(crate) fn format_bytes(count: i64) -> String {
+    const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
+    if count < 1024 {
+        return format!("{count} bytes");
+    }
+    let (mut tenths, mut unit) = (i128::from(count) * 10 / 1024, 0);
+    while tenths >= 10_240 && unit + 1 < UNITS.len() {
+        tenths /= 1024;
+        unit += 1;
+    }
+    format!("{}.{} {}", tenths / 10, tenths % 10, UNITS[unit])
+}
 #[cfg(test)]
 mod tests {
     use super::{same_quantity, whole_units as whole};

@@ -15,7 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::template::quantity;
-use crate::labels::{Labels, Map};
+use crate::kubernetes::labels::{Labels, Map};
 
 #[derive(Debug)]
 pub(crate) struct StatefulSetPlan {
@@ -137,19 +137,19 @@ pub(crate) fn is_on_delete(set: &StatefulSet) -> bool {
 }
 
 pub(crate) fn set_state(set: &StatefulSet) -> SetState {
-    let wanted = set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1);
+    let desired = set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1);
     let Some(status) = &set.status else { return SetState::NEW };
     let ready = status.ready_replicas.unwrap_or(0);
     let seen =
         set.metadata.generation.is_some() && status.observed_generation == set.metadata.generation;
     let one_template =
         status.update_revision.is_some() && status.current_revision == status.update_revision;
-    let all_there = status.replicas == wanted && ready == wanted;
+    let all_ready = status.replicas == desired && ready == desired;
     let keeps_pods = is_on_delete(set);
     SetState {
         replicas: status.replicas,
         ready,
-        rolled_out: all_there && (keeps_pods || (seen && one_template)),
+        rolled_out: all_ready && (keeps_pods || (seen && one_template)),
         keeps_pods: keeps_pods && seen,
         outdated: keeps_pods && seen && !one_template,
     }
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_is_rolled_out_only_when_everything_is_current() {
+    fn set_is_rolled_out_only_when_everything_is_current() {
         assert!(set_state(&set(rolled_out())).rolled_out);
         for (pointer, value) in [
             ("/status/observedGeneration", serde_json::json!(1)),
@@ -187,14 +187,14 @@ mod tests {
     }
 
     #[test]
-    fn a_new_set_is_not_settled() {
+    fn new_stateful_set_is_not_rolled_out() {
         let mut json = rolled_out();
         json.as_object_mut().unwrap().remove("status");
         assert_eq!(set_state(&set(json)), SetState::NEW);
     }
 
     #[test]
-    fn pods_that_keep_their_template_are_rolled_out_and_may_be_outdated() {
+    fn on_delete_pods_are_rolled_out_and_may_be_outdated() {
         let state = |observed: i64, newest: &str| {
             let mut json = rolled_out();
             json["spec"]["updateStrategy"] = serde_json::json!({"type": "OnDelete"});

@@ -14,7 +14,7 @@ const NAME: &str = "restarted";
 const DEADLINE: Duration = Duration::from_secs(400);
 
 #[test]
-fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
+fn rollout_restart_restarts_one_broker_at_a_time() -> Result<()> {
     operator::installed()?;
     Scenario::run(NAME, 3, |scenario| {
         let brokers = &scenario.brokers;
@@ -22,7 +22,7 @@ fn a_restart_of_all_stateful_sets_is_a_roll() -> Result<()> {
         let before = brokers.pods()?;
         for pod in &before {
             // Brokers that restarted before the second request restart twice.
-            scenario.hurts(&pod.name, 2);
+            scenario.allow_restarts(&pod.name, 2);
         }
         let selector = format!("vltava.dev/cluster={NAME}");
         let restart = || {

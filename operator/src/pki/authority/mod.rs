@@ -1,22 +1,22 @@
 //! The certificate authority of one cluster. It signs the certificates of brokers, workers, Users
 //! and the operator.
 //!
-//! [`signer`] issues certificates, [`facts`] parses them, [`stored`] persists the CA in a Secret
+//! [`signer`] issues certificates, [`info`] parses them, [`secret`] persists the CA in a Secret
 //! that no pod mounts, and [`rotation`] renews or replaces it.
 
-mod facts;
+mod info;
 mod key;
 mod rotation;
+mod secret;
 mod signer;
-mod stored;
 
 use k8s_openapi::jiff::Timestamp;
 
-pub(crate) use self::facts::Facts;
+pub(crate) use self::info::CertificateInfo;
 pub(crate) use self::rotation::{Progress, Requests};
+pub(crate) use self::secret::{secret_name, secret_text};
 pub(crate) use self::signer::{IssueError, Signer};
-pub(crate) use self::stored::{secret_name, secret_text};
-use crate::labels::Map;
+use crate::kubernetes::labels::{HOLDER_CLUSTER, HOLDER_NAMESPACE, Map};
 
 /// Key of the trusted certificates in a Secret or a ConfigMap.
 pub(crate) const TRUSTED_KEY: &str = "ca.crt";
@@ -24,10 +24,6 @@ pub(crate) const TRUSTED_KEY: &str = "ca.crt";
 pub(crate) const CERTIFICATE_KEY: &str = "tls.crt";
 /// Key of the private key in a Secret.
 pub(crate) const PRIVATE_KEY: &str = "tls.key";
-/// On a Secret that holds a cluster's `ca.crt`: the name of the Cluster.
-pub(crate) const HOLDER_CLUSTER: &str = "vltava.dev/authority";
-/// On such a Secret: the namespace of the Cluster.
-pub(crate) const HOLDER_NAMESPACE: &str = "vltava.dev/authority-namespace";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Subject {
@@ -62,9 +58,9 @@ pub(crate) struct Authority {
     renewed_for: Option<String>,
     replaced_for: Option<String>,
     /// Whether the signer is user-provided, and therefore not renewed by the operator.
-    is_given: bool,
+    is_provided: bool,
     /// Whether the signer in [`Phase::Trusting`] is user-provided.
-    is_next_given: bool,
+    is_next_provided: bool,
     trusted_pem: String,
 }
 
@@ -107,13 +103,13 @@ impl Authority {
         subject: &Subject,
         now: Timestamp,
     ) -> bool {
-        let Some(facts) = Facts::read(certificate_pem) else { return false };
-        let own = self.signer.facts();
+        let Some(info) = CertificateInfo::read(certificate_pem) else { return false };
+        let own = self.signer.info();
         // Certificates cannot outlive their CA, so reissuing would not extend this one.
-        let lasts = !facts.is_due(now) || facts.not_after >= own.not_after;
-        lasts
-            && facts.not_before >= own.not_before
-            && facts.is_for(subject)
+        let is_long_lived = !info.is_due(now) || info.not_after >= own.not_after;
+        is_long_lived
+            && info.not_before >= own.not_before
+            && info.is_for(subject)
             && self.signer.has_signed(certificate_pem)
     }
 
@@ -125,14 +121,14 @@ impl Authority {
         &self.phase
     }
 
-    fn entering(self, signer: Signer, phase: Phase) -> Self {
+    fn with_phase(self, signer: Signer, phase: Phase) -> Self {
         let other = match &phase {
             Phase::Stable => "",
             Phase::Trusting(next) => next.certificate_pem(),
             Phase::Issuing(previous) => previous,
         };
         let trusted_pem = format!("{}{other}", signer.certificate_pem());
-        Self { signer, phase, trusted_pem, verified_at: None, is_next_given: false, ..self }
+        Self { signer, phase, trusted_pem, verified_at: None, is_next_provided: false, ..self }
     }
 
     /// An authority that is not being replaced.
@@ -144,8 +140,8 @@ impl Authority {
             verified_at: None,
             renewed_for: None,
             replaced_for: None,
-            is_given: false,
-            is_next_given: false,
+            is_provided: false,
+            is_next_provided: false,
         }
     }
 }

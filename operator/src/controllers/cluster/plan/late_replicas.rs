@@ -1,0 +1,51 @@
+//! Handles removed brokers that received replicas before their pods stopped.
+//!
+//! An unregistered broker runs for a few seconds and can register again. A topic created then may
+//! have its only replica there, which only that broker can hand over.
+
+use crds::Reason;
+
+use super::{Action, ClusterState, Decision, Precondition, Responses, Step, act, advice};
+use crate::clients::safety::ReplicasResponse;
+use crate::kubernetes::Health;
+use crate::names::cluster as names;
+
+/// Restarts a removed broker that holds the only copy of some data, to drain it. `left` covers all
+/// departing brokers.
+pub(super) fn restart_for_late_replicas(
+    observed: &ClusterState,
+    responses: &Responses,
+    left: &ReplicasResponse,
+    text: &str,
+) -> Precondition<Decision> {
+    let (mut lost, mut replicas) = (Vec::new(), 0);
+    for id in observed.gone() {
+        let alone = responses.replicas(text, &[id])?;
+        if !has_unreplicated_data(&alone) {
+            continue;
+        }
+        let topics = advice::partitions_of(&alone.sole_topics);
+        let came = format!("{topics} came to broker {id} while it stopped");
+        if observed.claims.contains(&id) {
+            let text = format!("{text}: {came}, so it starts again to move them off");
+            return Ok(Some(act(Action::Create(vec![id]), Reason::ScalingDown, text)));
+        }
+        let claim = names::volume(&observed.name, id);
+        lost.push(format!(
+            "{came}, and PersistentVolumeClaim {claim} is gone: restore it, or delete these topics"
+        ));
+        replicas += alone.replicas;
+    }
+    // Move all other replicas first.
+    if lost.is_empty() || replicas < left.replicas {
+        return Ok(None);
+    }
+    let text = format!("{text}: {}", lost.join("; "));
+    Ok(Some(Step::Wait(Health::stalled(Reason::ScaleDownBlocked, text))))
+}
+
+/// Returns whether this broker holds data that no other broker has.
+fn has_unreplicated_data(left: &ReplicasResponse) -> bool {
+    let lost = left.unelectable.unwrap_or(0);
+    left.replicas > 0 && left.sole.is_none_or(|sole| sole > lost)
+}

@@ -1,0 +1,88 @@
+//! Scale-down: drains surplus brokers, removes their votes, unregisters and deletes them, then
+//! cleans up.
+
+use crds::{Reason, Scaling};
+
+use super::late_replicas::restart_for_late_replicas;
+use super::scale_up::{with, without};
+use super::{
+    Action, ClusterState, Decision, Responses, Step, act, advice, internal_topics, voters, wait,
+};
+use crate::clients::safety::Command;
+use crate::kubernetes::Health;
+
+/// Cancels the drain of brokers that are wanted again, and schedules moving partitions back.
+pub(super) fn cancel_drain(observed: &ClusterState) -> Decision {
+    let desired = |id: &i32| observed.desired.contains(id);
+    let back: Vec<i32> = observed.scaling.removing.iter().copied().filter(desired).collect();
+    if back.is_empty() {
+        return None;
+    }
+    let text = format!("the removal of {} is cancelled", observed.listed(&back));
+    Some(act(Action::Command(Command::CancelMoves(back)), Reason::ScalingUp, text))
+}
+
+pub(super) fn scale_down(observed: &ClusterState, responses: &Responses) -> Decision {
+    let departing = observed.departing();
+    let scaling = &observed.scaling;
+    // A node that was to be created again may still be registered from its previous removal.
+    let abandoned = without(&scaling.adding, &observed.desired);
+    let surplus = with(&with(&scaling.removing, &departing), &abandoned);
+    if surplus.is_empty() {
+        return None;
+    }
+    let text = format!("removing {}", observed.listed(&surplus));
+    if surplus != scaling.removing || surplus.iter().any(|id| scaling.adding.contains(id)) {
+        let intent = Scaling {
+            adding: without(&scaling.adding, &surplus),
+            removing: surplus,
+            replacing: scaling.replacing.clone(),
+            ..Scaling::default()
+        };
+        return Some(act(Action::RecordIntent(Box::new(intent)), Reason::ScalingDown, text));
+    }
+    Some(remove(observed, responses, &departing, &text).unwrap_or_else(|step| step))
+}
+
+fn remove(
+    observed: &ClusterState,
+    responses: &Responses,
+    departing: &[i32],
+    text: &str,
+) -> Result<Step, Step> {
+    let surplus = &observed.scaling.removing;
+    let left = responses.replicas(text, surplus)?;
+    if left.replicas > 0 {
+        if let Some(step) = restart_for_late_replicas(observed, responses, &left, text)? {
+            return Ok(step);
+        }
+        // Other replicas have been added by now, in case no departing broker can be elected.
+        if left.moving > 0 && left.unelectable == Some(left.replicas) {
+            let text = format!("{text}: {}", advice::elect(&left.unelectable_topics));
+            return Ok(Step::Wait(Health::stalled(Reason::ScaleDownBlocked, text)));
+        }
+        internal_topics::lower_replication(observed, responses, &left, text)?;
+        let command = Action::Command(Command::Evacuate(surplus.clone()));
+        return Ok(act(command, Reason::ScalingDown, text));
+    }
+    if left.moving > 0 {
+        let text = format!("{text}: {} moves are being completed", left.moving);
+        return Ok(wait(Reason::ScalingDown, text));
+    }
+    if let Some(step) = voters::remove_departing(observed, responses, surplus, text)? {
+        return Ok(step);
+    }
+    if let Some(id) = departing.last() {
+        let text =
+            format!("{text}: nothing is left on {}, which stops now", observed.listed(&[*id]));
+        return Ok(act(Action::Decommission(*id), Reason::ScalingDown, text));
+    }
+    let gone = surplus.iter().find(|id| !observed.terminating_ids.contains(id));
+    Ok(match gone {
+        None => wait(Reason::ScalingDown, format!("{text}: waiting until their pods are gone")),
+        Some(id) => {
+            let delete_volume = observed.delete_volumes;
+            act(Action::CleanUp { id: *id, delete_volume }, Reason::ScalingDown, text)
+        }
+    })
+}

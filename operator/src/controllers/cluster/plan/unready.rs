@@ -1,0 +1,47 @@
+//! Waits for unready brokers.
+
+use crds::Reason;
+
+use super::{ClusterState, Decision, Step, deleted_claims, replace, roll};
+use crate::kubernetes::Health;
+use crate::workload::PodState;
+
+/// Blocks further disruption while a remaining broker is unready.
+pub(super) fn wait(observed: &ClusterState) -> Decision {
+    let unready = observed.remaining().find(|b| !b.is_ready() || b.evicted)?;
+    let all = observed.remaining().count();
+    let ready = observed.remaining().filter(|b| b.is_ready()).count();
+    let noun = if observed.has_desired_controllers() { "nodes" } else { "brokers" };
+    let head = match replace::progress(observed).or_else(|| roll::progress(observed)) {
+        Some(progress) => format!("{progress}; {ready} of {all} {noun} ready"),
+        None => format!("{ready} of {all} {noun} ready"),
+    };
+    let pod = observed.pod(unready.id);
+    if let (false, Some(text)) = (unready.is_ready(), replace::lost(observed, unready)) {
+        return Some(Step::Wait(Health::stalled(Reason::VolumeLost, format!("{head}; {text}"))));
+    }
+    let health = match &unready.pod {
+        // For a broker with a pending replacement, that status is more informative.
+        Some(PodState::Failing(text))
+            if replace::replacement_request(observed, unready).is_none() =>
+        {
+            Health::stalled(Reason::PodFailing, format!("{head}; pod {pod} {text}"))
+        }
+        Some(PodState::Failing(text) | PodState::Waiting(text)) => {
+            let more = deleted_claims::empty_volume_hint(observed, unready).unwrap_or_default();
+            Health::reconciling(Reason::PodsNotReady, format!("{head}; pod {pod} {text}{more}"))
+        }
+        Some(PodState::Ready) if unready.evicted => {
+            Health::reconciling(Reason::PodsNotReady, format!("{head}; pod {pod} is being evicted"))
+        }
+        Some(PodState::Ready) => Health::reconciling(
+            Reason::PodsNotReady,
+            format!("{head}; pod {pod} is about to be replaced"),
+        ),
+        None => Health::reconciling(
+            Reason::PodsNotReady,
+            format!("{head}; pod {pod} is about to be created"),
+        ),
+    };
+    Some(Step::Wait(health))
+}

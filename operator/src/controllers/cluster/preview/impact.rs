@@ -1,0 +1,69 @@
+//! Queries the brokers for a change's data impact.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::change::Change;
+use crate::clients::safety::{Brokers, Query, ReplicasResponse, Response, SafetyError};
+
+/// Maximum number of brokers queried individually about restart impact.
+const MAX_RESTART_QUERIES: usize = 16;
+
+type QueryResult<T> = Result<T, SafetyError>;
+
+/// The brokers' responses. `None` means not queried.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Impact {
+    /// Replicas on all brokers, of which new brokers get a share.
+    pub(super) all: Option<QueryResult<ReplicasResponse>>,
+    /// Replicas on departing brokers.
+    pub(super) departing: Option<QueryResult<ReplicasResponse>>,
+    /// Topics whose only replica is on a restarting broker.
+    pub(super) offline_topics: Option<QueryResult<BTreeSet<String>>>,
+}
+
+pub(super) async fn query(change: &Change, brokers: &impl Brokers) -> Impact {
+    let mut impact = Impact::default();
+    if !change.adds.is_empty() {
+        impact.all = Some(replicas(brokers, &change.existing).await);
+    }
+    if !change.removes.is_empty() {
+        impact.departing = Some(replicas(brokers, &change.removes).await);
+    }
+    if !change.restarts.is_empty() {
+        impact.offline_topics = Some(offline_topics(brokers, &change.restarts).await);
+    }
+    impact
+}
+
+/// Returns a result in which every query timed out.
+pub(super) fn timed_out(within: Duration) -> Impact {
+    let failure = SafetyError::Unknown(format!("no response within {} s", within.as_secs()));
+    Impact {
+        all: Some(Err(failure.clone())),
+        departing: Some(Err(failure.clone())),
+        offline_topics: Some(Err(failure)),
+    }
+}
+
+async fn replicas(brokers: &impl Brokers, ids: &[i32]) -> QueryResult<ReplicasResponse> {
+    match brokers.query(&Query::Replicas(ids.to_vec())).await? {
+        Response::Replicas(response) => Ok(response),
+        _ => Err(SafetyError::mismatched()),
+    }
+}
+
+async fn offline_topics(brokers: &impl Brokers, ids: &[i32]) -> QueryResult<BTreeSet<String>> {
+    let mut topics = BTreeSet::new();
+    // Query concurrently. Each response can take a heartbeat interval, and a concurrent write
+    // restarts admission.
+    let queried = ids.iter().take(MAX_RESTART_QUERIES);
+    let queries: Vec<_> = queried.map(|id| Query::Restart(vec![*id])).collect();
+    for response in join_all(queries.iter().map(|query| brokers.query(query))).await {
+        let Response::Restart(response) = response? else { return Err(SafetyError::mismatched()) };
+        topics.extend(response.unavoidable.into_iter().filter_map(|obstacle| obstacle.topic));
+    }
+    Ok(topics)
+}

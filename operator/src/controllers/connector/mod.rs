@@ -1,0 +1,196 @@
+//! `Connector`: created, configured, started and stopped through the REST API of its Connect.
+
+mod access;
+mod apply;
+mod auto_restart;
+mod compare;
+mod dereference;
+mod marker;
+mod operations;
+mod permissions;
+mod plan;
+mod request;
+mod send;
+mod status;
+mod status_details;
+mod topic_names;
+mod validate;
+mod workers;
+
+use std::time::Duration;
+
+use crds::connect::resource::Connect;
+use crds::connector::resource::Connector;
+use crds::{ConnectorState, ConnectorStatus, Reason};
+use kube::ResourceExt as _;
+
+use crate::clients::connect_rest::{ConnectRest, RestError};
+use crate::kubernetes::{Health, KubeError, api, finalizer};
+use crate::names;
+use crate::reconciler::{Context, Outcome, reconciled};
+
+pub(crate) use self::marker::is_marked;
+pub(crate) use self::permissions::{RequiredAccess, consumer_group};
+use self::plan::{Change, Live};
+use self::validate::Desired;
+pub(crate) use self::workers::runs_on;
+
+reconciled!(Connector, ConnectorStatus, connector);
+
+/// Resync interval, since Connect sends no notification when a task fails.
+const RESYNC_INTERVAL: Duration = Duration::from_secs(10);
+/// Poll interval while waiting for the Connect, whose changes trigger a reconcile anyway.
+const BLOCKED_INTERVAL: Duration = Duration::from_secs(5);
+/// Poll interval during changes.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+async fn reconcile(
+    object: &Connector,
+    ctx: &Context,
+) -> Result<Outcome<ConnectorStatus>, KubeError> {
+    if api::is_deleted(object) {
+        return delete(object, ctx).await;
+    }
+    let found = dereference::dereference(object, ctx).await?;
+    let found = workers::apply(object, found, ctx).await?;
+    let (mut health, status) = match validate::validate(object, found.as_ref()) {
+        Ok((desired, connect)) => match observe_and_apply(object, connect, ctx, &desired).await? {
+            Ok(found) => found,
+            Err(failure) => (failure_health(failure), object.status.clone().unwrap_or_default()),
+        },
+        Err(health) => (health, object.status.clone().unwrap_or_default()),
+    };
+    if matches!(health, Health::Ready(..)) {
+        health = found.and_then(|connect| workers::unready(object, &connect)).unwrap_or(health);
+    }
+    let requeue = match &health {
+        Health::Reconciling(
+            Reason::ConnectNotReady | Reason::ConnectNotFound | Reason::ConnectorFailed,
+            _,
+        ) => BLOCKED_INTERVAL,
+        Health::Reconciling(..) => POLL_INTERVAL,
+        Health::Ready(..) | Health::Stalled(..) => RESYNC_INTERVAL,
+    };
+    Ok(Outcome::Reconciled { health, status, requeue })
+}
+
+/// Reads the connector, updates the finalizer, handles annotations and makes the next change.
+async fn observe_and_apply(
+    object: &Connector,
+    connect: &Connect,
+    ctx: &Context,
+    desired: &Desired,
+) -> Result<Result<(Health, ConnectorStatus), RestError>, KubeError> {
+    let (rest, login) = dereference::workers(connect, ctx).await?;
+    let live = match apply::observe(&rest, desired, connect).await {
+        Ok(live) => live,
+        Err(failure) => return Ok(Err(failure)),
+    };
+    // Dedicated workers are deleted with the object.
+    if object.spec.workers.is_none()
+        && let Some(needed) = compare::needs_finalizer(desired, &live)
+    {
+        finalizer::set(&ctx.client, object, needed).await?;
+    }
+    let conflict = dereference::group_conflict(object, connect, ctx).await?;
+    if let Some(health) = conflict.or(dereference::remote_problem(object, connect, ctx).await?) {
+        return Ok(keep_config(&rest, desired, &live, health).await);
+    }
+    let request_health = operations::run_requests(object, ctx, &rest, desired, &live).await?;
+    let sends_config =
+        matches!(plan::plan(desired, &live), Some(Change::Create | Change::Reconfigure));
+    if let Some(health) = access::check_acls(object, &login).filter(|_| sends_config) {
+        return Ok(keep_config(&rest, desired, &live, health).await);
+    }
+    let result = match execute(&rest, desired, &live).await {
+        Err(mut failure) if sends_config && live.config.is_some() => {
+            if let RestError::Rejected(text) = &mut failure {
+                text.push_str("; the connector keeps its previous configuration");
+            }
+            keep_config(&rest, desired, &live, failure_health(failure)).await
+        }
+        result => result,
+    };
+    Ok(result.map(|(health, status)| match (health, request_health) {
+        (Health::Ready(reason, text), Some(Health::Ready(_, note))) => {
+            (Health::Ready(reason, format!("{text}; {note}")), status)
+        }
+        (Health::Ready(..), Some(request_health)) => (request_health, status),
+        (health, _) => (health, status),
+    }))
+}
+
+/// Sends one change if needed, or else reports the state.
+async fn execute(
+    rest: &ConnectRest,
+    desired: &Desired,
+    live: &Live,
+) -> Result<(Health, ConnectorStatus), RestError> {
+    if let Some(change) = plan::plan(desired, live) {
+        tracing::info!(
+            connector = desired.name,
+            change = change.describe(),
+            "changing a connector"
+        );
+        apply::apply(rest, desired, &change).await?;
+        let status =
+            live.info.as_ref().map(|info| status::copy(info, &desired.config)).unwrap_or_default();
+        return Ok((Health::reconciling(Reason::Applying, change.describe()), status));
+    }
+    if let Some(config) = compare::with_secrets(desired, live) {
+        rest.reconfigure(&desired.url, &desired.name, &config).await?;
+    }
+    Ok(status::status(desired, live))
+}
+
+/// Applies `spec.state` while `health` prevents a change of configuration.
+async fn keep_config(
+    rest: &ConnectRest,
+    desired: &Desired,
+    live: &Live,
+    health: Health,
+) -> Result<(Health, ConnectorStatus), RestError> {
+    // A connector does not resume with a configuration that is about to be replaced.
+    let is_due = desired.state != ConnectorState::Running || matches!(health, Health::Stalled(..));
+    if let Some(change) = plan::state_change(desired, live).filter(|_| is_due) {
+        apply::apply(rest, desired, &change).await?;
+    }
+    Ok((health, status::status(desired, live).1))
+}
+
+fn failure_health(failure: RestError) -> Health {
+    match failure {
+        RestError::Rejected(text) => Health::stalled(Reason::ConnectorRefused, text),
+        RestError::NotProcessed(text) | RestError::Indeterminate(text) => {
+            Health::reconciling(Reason::Unreachable, format!("the Connect workers: {text}"))
+        }
+    }
+}
+
+/// Handles deletion. The Connect cleans up marked connectors. Unmarked ones have a finalizer and
+/// are deleted here if the Connect still exists. Dedicated workers are left to garbage collection.
+async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorStatus>, KubeError> {
+    if !finalizer::has(object) {
+        return Ok(Outcome::Deleted);
+    }
+    let found = dereference::dereference(object, ctx).await?;
+    let found = found.filter(|_| object.spec.workers.is_none());
+    let namespace = object.namespace().unwrap_or_default();
+    if let (Some(_), Err(cause)) = (&found, ctx.may_act(&namespace).await?) {
+        let status = object.status.clone().unwrap_or_default();
+        let health = Health::reconciling(Reason::Deleting, cause.to_string());
+        return Ok(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL });
+    }
+    if let Some(connect) = found.filter(|connect| !api::is_deleted(connect))
+        && let (rest, _) = dereference::workers(&connect, ctx).await?
+        && let url = names::connect::url(&connect.name_any(), &namespace)
+        && let Err(failure) = rest.delete(&url, &object.name_any()).await
+    {
+        let text = format!("the connector could not be deleted from its workers: {failure}");
+        let status = object.status.clone().unwrap_or_default();
+        let health = Health::reconciling(Reason::Deleting, text);
+        return Ok(Outcome::Reconciled { health, status, requeue: POLL_INTERVAL });
+    }
+    finalizer::set(&ctx.client, object, false).await?;
+    Ok(Outcome::Deleted)
+}

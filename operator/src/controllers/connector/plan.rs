@@ -1,0 +1,114 @@
+//! Step three: plans the next change, without I/O.
+
+use std::collections::BTreeMap;
+
+use crds::ConnectorState;
+
+use super::compare::differs;
+use super::validate::Desired;
+use crate::clients::connect_rest::ConnectorInfo;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Live {
+    /// `None` if there is no connector of that name.
+    pub(crate) config: Option<BTreeMap<String, String>>,
+    /// `None` if it has no state yet.
+    pub(crate) info: Option<ConnectorInfo>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    Create,
+    Reconfigure,
+    /// `pause`, `resume` or `stop`.
+    SetState(&'static str),
+}
+
+impl Change {
+    /// Describes the change for the status.
+    pub(crate) fn describe(self) -> &'static str {
+        match self {
+            Self::Create => "creating the connector",
+            Self::Reconfigure => "changing the connector's configuration",
+            Self::SetState("pause") => "pausing the connector",
+            Self::SetState("stop") => "stopping the connector",
+            Self::SetState(_) => "resuming the connector",
+        }
+    }
+}
+
+pub(crate) fn plan(desired: &Desired, live: &Live) -> Option<Change> {
+    let Some(config) = &live.config else { return Some(Change::Create) };
+    if differs(&desired.config, config) {
+        return Some(Change::Reconfigure);
+    }
+    state_change(desired, live)
+}
+
+/// Plans the change of state, which does not depend on the configuration.
+pub(super) fn state_change(desired: &Desired, live: &Live) -> Option<Change> {
+    let state = live.info.as_ref()?.connector.state.as_str();
+    let suspended = matches!(state, "PAUSED" | "STOPPED");
+    match desired.state {
+        ConnectorState::Running if suspended => Some(Change::SetState("resume")),
+        ConnectorState::Paused if state != "PAUSED" && state != "FAILED" => {
+            Some(Change::SetState("pause"))
+        }
+        ConnectorState::Stopped if state != "STOPPED" => Some(Change::SetState("stop")),
+        ConnectorState::Running | ConnectorState::Paused | ConnectorState::Stopped => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn desired(state: ConnectorState) -> Desired {
+        let config = [
+            ("name", "in"),
+            ("connector.class", "FileStreamSource"),
+            ("tasks.max", "1"),
+            ("file", "a.txt"),
+        ];
+        Desired {
+            name: "in".into(),
+            url: "http://c".into(),
+            config: config.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect(),
+            state,
+        }
+    }
+
+    fn live(state: &str) -> Live {
+        let info =
+            serde_json::from_value(serde_json::json!({"connector": {"state": state}, "tasks": []}))
+                .unwrap();
+        Live { config: Some(desired(ConnectorState::Running).config), info: Some(info) }
+    }
+
+    #[test]
+    fn connector_is_created_once_and_changed_only_when_it_differs() {
+        let desired = desired(ConnectorState::Running);
+        assert_eq!(plan(&desired, &Live::default()), Some(Change::Create));
+        let mut live = live("RUNNING");
+        assert_eq!(plan(&desired, &live), None);
+        live.config.as_mut().unwrap().remove("name");
+        assert_eq!(plan(&desired, &live), None);
+        live.config.as_mut().unwrap().insert("file".into(), "b.txt".into());
+        assert_eq!(plan(&desired, &live), Some(Change::Reconfigure));
+    }
+
+    #[test]
+    fn states_follow_the_spec() {
+        for (spec, state, change) in [
+            (ConnectorState::Running, "PAUSED", Some(Change::SetState("resume"))),
+            (ConnectorState::Running, "STOPPED", Some(Change::SetState("resume"))),
+            (ConnectorState::Running, "FAILED", None),
+            (ConnectorState::Paused, "RUNNING", Some(Change::SetState("pause"))),
+            (ConnectorState::Paused, "PAUSED", None),
+            (ConnectorState::Stopped, "PAUSED", Some(Change::SetState("stop"))),
+            (ConnectorState::Stopped, "STOPPED", None),
+        ] {
+            assert_eq!(plan(&desired(spec), &live(state)), change, "{spec:?} {state}");
+        }
+    }
+}

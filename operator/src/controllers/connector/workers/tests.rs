@@ -1,0 +1,94 @@
+use serde_json::{Value, json};
+
+use super::*;
+
+fn connector(name: &str, uid: &str, mut spec: Value) -> Connector {
+    spec["class"] = json!("FileStreamSink");
+    let metadata = json!({"name": name, "namespace": "shop", "uid": uid});
+    let object = json!({"apiVersion": crds::API_VERSION, "kind": "Connector", "metadata": metadata, "spec": spec});
+    serde_json::from_value(object).unwrap()
+}
+
+fn with_workers(uid: &str, replicas: i32) -> Connector {
+    let workers = json!({"clusterRef": {"name": "demo"}, "replicas": replicas});
+    connector("out", uid, json!({"workers": workers}))
+}
+
+fn made() -> Connect {
+    next(&with_workers("u", 1), None).unwrap()
+}
+
+#[test]
+fn connector_annotations_mount_no_secrets() {
+    let mut object = with_workers("u", 1);
+    object.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
+    assert_eq!(next(&object, None), Some(made()));
+    assert!(made().annotations().is_empty());
+}
+
+#[test]
+fn update_preserves_externally_set_fields() {
+    let mut found = made();
+    found.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
+    found.spec.image = Some("mine:1".to_owned());
+    found.spec.config.insert("offset.flush.interval.ms".to_owned(), "5".to_owned());
+    assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
+    let changed = next(&with_workers("u", 2), Some(&found));
+    found.spec.replicas = 2;
+    assert_eq!(changed, Some(found));
+}
+
+#[test]
+fn keeps_connect_placement_unless_overridden() {
+    let mut found = made();
+    found.spec.pod = serde_json::from_value(json!({"nodeSelector": {"pool": "a"}})).unwrap();
+    assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
+    let workers = json!({"clusterRef": {"name": "demo"}, "replicas": 1, "pod": {}});
+    let anywhere = connector("out", "u", json!({"workers": workers}));
+    assert_eq!(next(&anywhere, Some(&found)), Some(made()));
+}
+
+#[test]
+fn recreated_connector_gets_new_config_topic() {
+    let requeue = next(&with_workers("later", 1), None).unwrap();
+    assert_eq!(made().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");
+    assert_eq!(requeue.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");
+}
+
+#[test]
+fn only_its_owner_uses_or_changes_a_connect() {
+    let mut unowned = made();
+    unowned.metadata.owner_references = None;
+    unowned.metadata.labels = None;
+    let guest = connector("in", "v", json!({"connectRef": {"name": "out-workers"}}));
+    for (object, connect, reason) in [
+        (with_workers("u", 1), made(), None),
+        (with_workers("u", 2), unowned.clone(), Some(Reason::Conflict)),
+        (with_workers("later", 2), made(), Some(Reason::ConnectNotReady)),
+        (guest.clone(), made(), Some(Reason::Conflict)),
+        (guest, unowned, None),
+    ] {
+        assert_eq!(ownership_conflict(&object, &connect).map(|health| health.reason()), reason);
+        assert_eq!(next(&object, Some(&connect)), None);
+    }
+}
+
+#[test]
+fn connector_reflects_current_status_of_its_connect() {
+    let message = |health: Health, generation| {
+        let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
+        let mut connect = made();
+        connect.metadata.generation = Some(2);
+        let status = connect.status.insert(crds::ConnectStatus::default());
+        status.observed_generation = Some(generation);
+        status.conditions = health.conditions(&[], Some(generation), now);
+        unready(&with_workers("u", 1), &connect)
+    };
+    let stalled = || Health::stalled(Reason::ClusterNotFound, "no Cluster");
+    let repeated = Health::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");
+    assert_eq!(message(stalled(), 2), Some(repeated));
+    assert_eq!(message(Health::ready("1 worker serves"), 2), None);
+    for earlier in [stalled(), Health::ready("1 worker serves")] {
+        assert!(matches!(message(earlier, 1), Some(Health::Reconciling(..))));
+    }
+}
