@@ -5,13 +5,14 @@
 //! in separate crates.
 //!
 //! * [`api`]: connector, task, converter and record types (the `connect-api` crate).
-//! * [`config`]: worker and connector configuration, validation and secrets.
+//! * [`config`]: configuration files. `definitions`: connector keys and secrets. `settings`: worker
+//!   keys.
 //! * [`converters`]: String, Json, ByteArray and the fixed-width ones.
 //! * [`connectors`]: the file connectors.
 //! * `transforms`: transformation chains. `providers`: config providers.
 //! * [`plugins`]: plugin lookup by Kafka class name.
 //! * [`herder`]: the state machine and executor that manage connectors and tasks.
-//! * [`runtime`]: runs one task.
+//! * `tasks`: runs one task. [`runtime`] is its public API.
 //! * `compat`: deprecated items of release 0.1.
 //! * [`kafka`]: the config, offset and status topic, in Kafka Connect's own formats.
 //! * [`loggers`]: the levels of the process's loggers.
@@ -19,7 +20,7 @@
 //! * `metrics`: worker metrics.
 //! * `membership`: group membership and assignment.
 //! * [`standalone`]: the standalone worker and its offset file.
-//! * [`worker`], `life`, `start`: worker assembly and lifecycle.
+//! * [`worker`], `lifecycle`: worker assembly and lifecycle.
 //!
 //! Invariants:
 //!
@@ -47,10 +48,11 @@ mod compat;
 pub mod config;
 pub mod connectors;
 pub mod converters;
+mod definitions;
 mod detached;
 pub mod herder;
 pub mod kafka;
-mod life;
+mod lifecycle;
 pub mod loggers;
 mod membership;
 mod metrics;
@@ -58,8 +60,9 @@ pub mod plugins;
 mod providers;
 pub mod rest;
 pub mod runtime;
+mod settings;
 pub mod standalone;
-mod start;
+mod tasks;
 mod transforms;
 pub mod worker;
 

@@ -6,10 +6,6 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-use crate::herder::TaskId;
-use crate::herder::machine::Machine;
-use crate::herder::status_record::StatusKey;
-
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct TopicLabel {
     topic: String,
@@ -32,16 +28,16 @@ impl Skipped {
     }
 }
 
-/// Renders the worker's metrics in OpenMetrics text format.
-pub(crate) fn render(
-    machine: &Machine,
+/// Renders the worker's metrics in OpenMetrics text format. `states` has the connector and state of
+/// each task of this worker.
+pub(crate) fn render<'a>(
+    states: impl Iterator<Item = (&'a str, &'static str)>,
     skipped: &Skipped,
     more: impl FnOnce(&mut Registry),
 ) -> String {
     let tasks = Family::<TaskLabels, Gauge>::default();
-    let is_here = |id: &TaskId| machine.other_owner(&StatusKey::Task(id.clone())).is_none();
-    for (id, status) in machine.all_task_statuses().filter(|(id, _)| is_here(id)) {
-        let labels = TaskLabels { connector: id.connector.clone(), state: status.state.name() };
+    for (connector, state) in states {
+        let labels = TaskLabels { connector: connector.to_owned(), state };
         tasks.get_or_create(&labels).inc();
     }
     let mut registry = Registry::with_prefix("vltava_connect");

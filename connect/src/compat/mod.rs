@@ -2,8 +2,6 @@
 
 #![allow(deprecated)]
 
-#[deprecated(since = "0.2.0", note = "use `connect::connectors::file::text_reader`")]
-pub mod reader;
 #[deprecated(since = "0.2.0", note = "use `connect::runtime::reporting`")]
 pub mod reporter;
 
@@ -15,13 +13,13 @@ use tokio_util::sync::CancellationToken;
 
 use self::reporter::Reporter;
 use crate::herder::executor::Message;
-use crate::runtime::event::{Epoch, TaskSpec};
-use crate::runtime::owner::OnlyWorker;
-use crate::runtime::progress::Progress;
-use crate::runtime::shared::Shared;
-use crate::runtime::sink_task::SinkParts;
-use crate::runtime::source_task::SourceParts;
-use crate::runtime::task::{TaskLaunch, supervise_for};
+use crate::tasks::event::{Epoch, TaskSpec};
+use crate::tasks::owner::OnlyWorker;
+use crate::tasks::progress::Progress;
+use crate::tasks::shared::Shared;
+use crate::tasks::sink_task::SinkParts;
+use crate::tasks::source_task::SourceParts;
+use crate::tasks::task::{TaskLaunch, supervise_for};
 
 /// The components of a running source task.
 #[deprecated(since = "0.2.0", note = "use `connect::runtime::source_task::SourceParts`")]

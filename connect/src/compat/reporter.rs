@@ -6,8 +6,8 @@ use connect_group::TaskId;
 use tokio::sync::{Mutex, mpsc};
 
 use crate::herder::executor::Message;
-use crate::runtime::event::Epoch;
-use crate::runtime::reporting::{self, Notes};
+use crate::tasks::event::Epoch;
+use crate::tasks::reporting::{self, Notes};
 
 /// The reporter for one run of a task.
 #[derive(Clone, Debug)]

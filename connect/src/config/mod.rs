@@ -1,13 +1,10 @@
 //! Worker and connector configuration, its validation and its REST representation.
+//!
+//! Reads configuration files, and gathers the public configuration types of the other modules.
 
-pub mod connector;
 mod connector_file;
 mod file;
-pub(crate) mod group;
-pub mod info;
 pub mod properties;
-pub mod secret;
-pub mod worker;
 mod worker_file;
 
 pub use connect_api::config::{
@@ -16,6 +13,8 @@ pub use connect_api::config::{
 };
 pub use connector_file::ConnectorFile;
 pub use file::{ConfigFile, FileError, FileProblem};
-pub use info::{ConfigInfos, ConfigKeyInfo};
-pub use worker::WorkerSettings;
 pub use worker_file::WorkerFile;
+
+pub use crate::definitions::info::{ConfigInfos, ConfigKeyInfo};
+pub use crate::definitions::{connector, info, secret};
+pub use crate::settings::{WorkerSettings, worker};

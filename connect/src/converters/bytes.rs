@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 
+use crate::api::config::{Config, ConfigDef};
 use crate::api::{
     Converter, ConverterPlugin, DataError, HeaderConverter, Role, Schema, SchemaAndValue, Value,
 };
-use crate::config::{Config, ConfigDef};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ByteArrayConverter;

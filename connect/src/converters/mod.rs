@@ -1,6 +1,5 @@
 //! The converters that come with Kafka Connect, and Debezium's CloudEvents converter.
 
-mod binary_data;
 pub mod bytes;
 pub(crate) mod cloud_events;
 pub mod header;
@@ -10,7 +9,6 @@ pub mod number;
 pub mod string;
 pub mod text;
 
-pub(crate) use binary_data::BinaryDataPlugin;
 pub use bytes::ByteArrayPlugin;
 pub use connect_api::base64;
 pub use header::SimpleHeaderConverter;

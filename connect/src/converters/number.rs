@@ -3,10 +3,10 @@
 
 use bytes::Bytes;
 
+use crate::api::config::{Config, ConfigDef};
 use crate::api::{
     Converter, ConverterPlugin, DataError, Role, Schema, SchemaAndValue, Type, Value,
 };
-use crate::config::{Config, ConfigDef};
 
 /// A converter of one fixed-width type.
 #[derive(Clone, Copy, Debug)]

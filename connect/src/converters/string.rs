@@ -5,10 +5,10 @@ use protocol::Str;
 
 use super::logical_text::Dates;
 use super::text;
+use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use crate::api::{
     Converter, ConverterPlugin, DataError, HeaderConverter, Role, Schema, SchemaAndValue, Value,
 };
-use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
 /// Writes any value as text. Reads bytes as UTF-8, replacing invalid sequences with U+FFFD as Kafka
 /// does.

@@ -11,7 +11,7 @@
 use serde_json::{Value as Json, json};
 
 use super::names::{TargetState, TaskId};
-use crate::config::Config;
+use crate::api::config::Config;
 
 /// A record of the config topic. `None` stands for a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]

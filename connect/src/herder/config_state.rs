@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::config_record::ConfigRecord;
 use super::names::{TargetState, TaskId};
-use crate::config::Config;
+use crate::api::config::Config;
 
 /// The committed task configurations of a connector, with the connector configuration that they
 /// were made from.

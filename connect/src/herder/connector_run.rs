@@ -10,13 +10,13 @@ use tokio_util::sync::CancellationToken;
 use super::config_record::ConfigRecord;
 use super::executor::{Message, Shared};
 use super::machine::{Epoch, Event};
+use crate::api::config::Config;
 use crate::api::{ConnectError, ConnectorContext, TaskRequest};
-use crate::config::Config;
-use crate::config::connector::{CONNECTOR_CLASS, TASKS_MAX};
+use crate::definitions::connector::{CONNECTOR_CLASS, TASKS_MAX};
 use crate::plugins::{AnyConnector, Plugins};
 use crate::providers::Resolved;
-pub use crate::runtime::failure::panic_message;
-use crate::runtime::failure::{overdue, restart_later, trace};
+pub use crate::tasks::failure::panic_message;
+use crate::tasks::failure::{overdue, restart_later, trace};
 
 /// The key under which Kafka keeps the task's class in its configuration.
 const TASK_CLASS: &str = "task.class";

@@ -16,8 +16,9 @@ use super::names::{TargetState, TaskId};
 use super::service::{Herder, Started};
 use super::status_record::StatusKey;
 use super::validate::def_of;
-use crate::config::connector::NAME;
-use crate::config::{Config, ConfigProblem, secret};
+use crate::api::config::{Config, ConfigProblem};
+use crate::definitions::connector::NAME;
+use crate::definitions::secret;
 
 /// The result of writing a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Herder errors.
 
-use crate::config::ConfigProblem;
+use crate::api::config::ConfigProblem;
 use crate::kafka::StoreError;
 
 /// An error from a herder request.

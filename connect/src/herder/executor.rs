@@ -18,14 +18,14 @@ use super::machine::{Command, Epoch, Event, Machine, Share};
 use super::names::TaskId;
 use super::service::Started;
 use super::status_record::StatusRecord;
-use crate::config::connector::CONNECTOR_CLASS;
+use crate::definitions::connector::CONNECTOR_CLASS;
 use crate::kafka::TopicLog;
 use crate::plugins::PluginKind;
-use crate::runtime::owner::OnlyWorker;
-use crate::runtime::progress::Progress;
-use crate::runtime::task::{TaskLaunch, supervise_for};
+use crate::tasks::owner::OnlyWorker;
+use crate::tasks::progress::Progress;
+use crate::tasks::task::{TaskLaunch, supervise_for};
 
-pub use crate::runtime::shared::Shared;
+pub use crate::tasks::shared::Shared;
 
 /// Capacity of the event queue. Senders wait when it is full.
 pub const MAX_WAITING_EVENTS: usize = 1024;

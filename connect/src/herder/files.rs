@@ -6,8 +6,8 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use super::{Herder, HerderError};
-use crate::config::connector::CONNECTOR_CLASS;
-use crate::config::{Config, ConfigProblem};
+use crate::api::config::{Config, ConfigProblem};
+use crate::definitions::connector::CONNECTOR_CLASS;
 use crate::plugins::Plugins;
 
 /// All known paths of the worker's file directory.

@@ -11,10 +11,10 @@ use super::info::Idle;
 use super::names::{TargetState, TaskId};
 use super::service::{Herder, Started};
 use super::status_record::StatusKey;
-use crate::config::connector::{TOPICS, sink_def};
+use crate::definitions::connector::{TOPICS, sink_def};
 use crate::plugins::PluginKind;
-use crate::runtime::sink_task::group_id;
-use crate::runtime::subscription;
+use crate::tasks::sink_task::group_id;
+use crate::tasks::subscription;
 
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 

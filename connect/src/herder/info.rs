@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::names::{State, TaskId};
 use super::status_record::Status;
-use crate::config::Config;
+use crate::api::config::Config;
 use crate::plugins::VERSION;
 
 /// `ConnectorInfo`. Secrets are hidden.

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use super::error::HerderError;
 use super::service::Herder;
 use super::validate::OPERATORS_PREFIX;
-use crate::config::connector::CONNECTOR_CLASS;
-use crate::config::secret::HIDDEN;
-use crate::config::{Config, ConfigInfos, ConfigProblem};
+use crate::api::config::{Config, ConfigProblem};
+use crate::definitions::connector::CONNECTOR_CLASS;
+use crate::definitions::info::ConfigInfos;
+use crate::definitions::secret::HIDDEN;
 
 /// Maximum concurrent checks. A timed-out check counts until its thread exits.
 pub(crate) const MAX_LIVE_CHECKS: usize = 16;

@@ -46,4 +46,4 @@ pub use names::{State, TargetState, TaskId};
 pub use offsets::ConnectorOffset;
 pub use service::Herder;
 
-pub use crate::runtime::failure::TRYING_AGAIN;
+pub use crate::tasks::failure::TRYING_AGAIN;

@@ -15,8 +15,10 @@ use super::machine::Machine;
 use super::names::{TargetState, TaskId};
 use super::status_record::StatusKey;
 use super::validate::{def_of, unknown_keys, validate_change};
-use crate::config::connector::CONNECTOR_CLASS;
-use crate::config::{Config, ConfigInfos, ConfigProblem, secret};
+use crate::api::config::{Config, ConfigProblem};
+use crate::definitions::connector::CONNECTOR_CLASS;
+use crate::definitions::info::ConfigInfos;
+use crate::definitions::secret;
 use crate::kafka::TopicLog;
 use crate::metrics::{self, Skipped};
 use crate::plugins::Plugins;
@@ -58,7 +60,7 @@ pub struct Herder {
     pub(crate) phase: watch::Receiver<Phase>,
     pub(crate) changes: watch::Receiver<u64>,
     pub(crate) plugins: Plugins,
-    pub(crate) settings: crate::config::WorkerSettings,
+    pub(crate) settings: crate::settings::WorkerSettings,
     /// Confines the files of connectors created through this handle. `None` is unrestricted.
     pub(crate) files: Option<FilesDir>,
     /// Whether writes through this handle run live validation first.
@@ -104,7 +106,7 @@ impl Herder {
         &self.plugins
     }
 
-    pub fn settings(&self) -> &crate::config::WorkerSettings {
+    pub fn settings(&self) -> &crate::settings::WorkerSettings {
         &self.settings
     }
 
@@ -119,7 +121,7 @@ impl Herder {
     /// Validates a configuration without writing it. Works before the worker has started.
     pub fn validate(&self, config: &Config) -> ConfigInfos {
         let stored =
-            config.get(crate::config::connector::NAME).and_then(|name| self.entry(name).ok());
+            config.get(crate::definitions::connector::NAME).and_then(|name| self.entry(name).ok());
         let stored = stored.as_ref().map(|entry| &*entry.config);
         let mut infos = validate_change(&self.plugins, &self.settings, config, stored);
         let outside = self.files.as_ref().map(|files| files.problems(&self.plugins, config));
@@ -141,8 +143,12 @@ impl Herder {
         let started = self.started()?;
         let tasks = started.progress.lock().clone();
         let of_tasks =
-            |registry: &mut _| crate::runtime::metrics::register(registry, &self.settings, &tasks);
-        Ok(metrics::render(&started.machine.lock(), &started.skipped, of_tasks))
+            |registry: &mut _| crate::tasks::metrics::register(registry, &self.settings, &tasks);
+        let machine = started.machine.lock();
+        let is_local = |id: &TaskId| machine.other_owner(&StatusKey::Task(id.clone())).is_none();
+        let statuses = machine.all_task_statuses().filter(|(id, _)| is_local(id));
+        let states = statuses.map(|(id, status)| (id.connector.as_str(), status.state.name()));
+        Ok(metrics::render(states, &started.skipped, of_tasks))
     }
 
     /// Returns all connector names.

@@ -9,7 +9,7 @@
 use serde_json::{Value as Json, json};
 
 use super::names::{State, TaskId};
-pub use crate::runtime::event::TopicUse;
+pub use crate::tasks::event::TopicUse;
 
 /// The connector or task that a status belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

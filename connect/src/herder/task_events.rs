@@ -5,7 +5,7 @@ use tokio::sync::mpsc;
 
 use super::executor::Message;
 use super::machine::Event;
-use crate::runtime::event::{TaskEvent, TaskListener};
+use crate::tasks::event::{TaskEvent, TaskListener};
 
 impl TaskListener for mpsc::Sender<Message> {
     fn report(&self, event: TaskEvent) -> BoxFuture<'_, ()> {

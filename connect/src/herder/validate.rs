@@ -1,11 +1,14 @@
 //! Validates a connector's common, plugin, converter and transformation keys.
 
-use crate::config::connector::{CONNECTOR_CLASS, NAME, source_def};
-use crate::config::{Config, ConfigDef, ConfigInfos, ConfigProblem, WorkerSettings};
+use crate::api::config::{Config, ConfigDef, ConfigProblem};
+use crate::definitions::connector::{CONNECTOR_CLASS, NAME, source_def};
+use crate::definitions::info::ConfigInfos;
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
-use crate::runtime::converters::Converters;
-pub use crate::runtime::keys::full_def;
-use crate::runtime::{exactly_once, overrides, source_offsets, subscription, topic_creation};
+use crate::settings::WorkerSettings;
+use crate::tasks::converters::Converters;
+pub use crate::tasks::keys::full_def;
+use crate::tasks::sink_task::group_id;
+use crate::tasks::{exactly_once, overrides, source_offsets, subscription, topic_creation};
 use crate::transforms::{self, Chain};
 
 /// Returns the definition for a configuration, if its class is known.
@@ -77,7 +80,8 @@ fn problems(
     let reserved = &settings.tasks.reserved;
     problems.extend(reserved.check_dead_letters(&parsed).err());
     if connector.kind() == PluginKind::Sink {
-        problems.extend(reserved.check_sink(parsed.text(NAME).unwrap_or_default(), &parsed).err());
+        let group = group_id(parsed.text(NAME).unwrap_or_default());
+        problems.extend(reserved.check_sink(&group, &parsed).err());
         problems.extend(subscription::pattern(&parsed, reserved).err());
     }
     if let AnyConnector::Source(source) = connector {

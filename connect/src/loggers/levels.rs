@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     fn known() -> BTreeSet<String> {
-        ["client::fetch", "connect::life", "connect::rest"].map(str::to_owned).into()
+        ["client::fetch", "connect::lifecycle", "connect::rest"].map(str::to_owned).into()
     }
 
     fn level<'a>(levels: &Levels, name: &str) -> Option<&'a str> {
@@ -140,12 +140,12 @@ mod tests {
     fn level_applies_to_descendants() {
         let mut levels = Levels::of("connect::rest=trace,client=warn,info");
         assert_eq!(level(&levels, "client::fetch"), Some("WARN"));
-        assert_eq!(level(&levels, "connect::life"), Some("INFO"));
+        assert_eq!(level(&levels, "connect::lifecycle"), Some("INFO"));
         assert_eq!(level(&levels, "Root"), Some("INFO"));
         assert_eq!(level(&levels, "connect"), None);
 
         let changed = levels.set("connect", Level::Debug, &known(), 7);
-        assert_eq!(changed, ["connect", "connect::life", "connect::rest"]);
+        assert_eq!(changed, ["connect", "connect::lifecycle", "connect::rest"]);
         assert_eq!(levels.directives(), "info,client=warn,connect=debug");
         let shown = LoggerLevel { level: "DEBUG", last_modified: Some(7) };
         assert_eq!(levels.get("connect::rest", &known()), Some(shown));

@@ -1,6 +1,6 @@
 //! Log levels, which the REST API reads and changes as in Kafka Connect.
 //!
-//! A logger is a `tracing` target, which is a module path such as `connect::runtime::task`. As in
+//! A logger is a `tracing` target, which is a module path such as `connect::tasks::sink_task`. As in
 //! Java, it becomes known when its first log statement is reached.
 //!
 //! * `level`: Kafka's names of levels.

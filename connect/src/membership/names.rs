@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 
 use crc_fast::CrcAlgorithm;
 
-use crate::config::group::GroupSettings;
-use crate::worker::WorkerConfig;
+use crate::settings::WorkerConfig;
+use crate::settings::group::GroupSettings;
 
 const INSTANCE_PREFIX: &str = "vltava-";
 /// Prefix of an explicitly configured name.

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use crate::herder::cluster::SessionKeys;
 use crate::kafka::LogRecord;
-use crate::worker::WorkerConfig;
+use crate::settings::WorkerConfig;
 
 /// A config topic's dedicated group, and whether its workers have moved to it.
 #[derive(Clone, Debug)]

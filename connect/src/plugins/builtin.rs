@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use super::binary_data::BinaryDataPlugin;
 use super::converters::{BYTE_ARRAY_CONVERTER, JSON_CONVERTER, STRING_CONVERTER};
-use super::{AnyConnector, Plugins};
+use super::{AnyConnector, Plugins, config_providers};
 use crate::api::ConverterPlugin;
 use crate::connectors::file::{
     FileStreamSinkConnector, FileStreamSourceConnector, FinishedFileSourceConnector,
@@ -35,7 +36,7 @@ impl Plugins {
         plugins.add_connector("org.apache.kafka.connect.file.FileStreamSinkConnector", || {
             AnyConnector::Sink(Box::new(FileStreamSinkConnector))
         });
-        plugins.add_converter(BINARY_DATA, Arc::new(crate::converters::BinaryDataPlugin));
+        plugins.add_converter(BINARY_DATA, Arc::new(BinaryDataPlugin));
         plugins.add_converter(STRING_CONVERTER, Arc::new(StringPlugin));
         plugins.add_converter(JSON_CONVERTER, Arc::new(JsonPlugin));
         plugins.add_converter(BYTE_ARRAY_CONVERTER, Arc::new(ByteArrayPlugin));
@@ -52,7 +53,7 @@ impl Plugins {
             plugins.add_converter(class, plugin);
         }
         plugins.add(connect_transforms::plugins());
-        plugins.add(crate::providers::plugins());
+        plugins.add(config_providers::plugins());
         plugins
     }
 }

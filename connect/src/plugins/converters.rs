@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::lookup::answers_to;
 use super::{PluginKind, Plugins};
+use crate::api::config::Config;
 use crate::api::{Converter, ConverterPlugin, DataError, HeaderConverter, Role, SchemaAndValue};
-use crate::config::Config;
 use crate::converters::SimpleHeaderConverter;
 
 /// The only converter that is limited to headers.

@@ -7,11 +7,8 @@ use super::alternatives::alternative;
 use super::builtin::BINARY_DATA;
 use super::converters::{BYTE_ARRAY_CONVERTER, SIMPLE_HEADER_CONVERTER};
 use super::{AnyConnector, PluginInfo, PluginKind, Plugins};
-use crate::api::{ConfigProviderPlugin, PredicatePlugin, TransformationPlugin, Uses};
-use crate::config::connector::CONNECTOR_CLASS;
-use crate::config::{Config, ConfigDef};
-use crate::providers::has_reference;
-use crate::transforms::Chain;
+use crate::api::config::ConfigDef;
+use crate::api::{ConfigProviderPlugin, PredicatePlugin, TransformationPlugin};
 
 /// Vendor-specific and former class names, with the class that each stands for.
 const ALIASES: [(&str, &str); 2] = [
@@ -34,18 +31,6 @@ impl Plugins {
     pub(crate) fn not_found(&self, name: &str) -> String {
         self.how_to_get(name)
             .unwrap_or_else(|| format!("Class {name} could not be found. {}", alternative(name)))
-    }
-
-    /// Returns the statically known inputs and outputs of a connector. Topic names reflect its
-    /// transformations.
-    pub fn uses(&self, config: &Config) -> Uses {
-        let class = config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());
-        let Some((_, connector)) = self.connector(class) else { return Uses::default() };
-        let uses = connector.connector().uses(config);
-        let chain = Chain::make(self, config).ok();
-        let known = uses.topics_written.into_iter().filter(|topic| !has_reference(topic));
-        let topics_written = known.filter_map(|topic| chain.as_ref()?.route(topic)).collect();
-        Uses { topics_written, ..uses }
     }
 
     /// Looks up a transformation by class name.

@@ -5,7 +5,9 @@
 //! (`FileStreamSourceConnector`) or alias (`FileStreamSource`).
 
 pub(crate) mod alternatives;
+mod binary_data;
 mod builtin;
+mod config_providers;
 mod converters;
 mod kind;
 mod lookup;

@@ -1,6 +1,6 @@
 use super::*;
 use crate::api::Role;
-use crate::config::Config;
+use crate::api::config::Config;
 
 #[test]
 fn resolves_full_name_simple_name_and_alias() {

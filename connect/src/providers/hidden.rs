@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::api::ConnectError;
-use crate::config::ConfigProblem;
+use crate::api::config::ConfigProblem;
 
 /// A shorter value occurs in other words by chance.
 const MIN_DISTINCT_BYTES: usize = 4;
@@ -27,7 +27,7 @@ pub(crate) struct Hidden(Arc<[Secret]>);
 
 impl std::fmt::Debug for Hidden {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(crate::config::secret::HIDDEN)
+        f.write_str(crate::definitions::secret::HIDDEN)
     }
 }
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use super::hidden::Hidden;
 use super::reference::{Reference, has_reference, references};
+use crate::api::config::{Config, ConfigProblem, with_prefix};
 use crate::api::{ConfigProvider, ConnectError};
-use crate::config::{Config, ConfigProblem, with_prefix};
 use crate::plugins::Plugins;
 
 pub(crate) const PROVIDERS: &str = "config.providers";

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::*;
-use crate::config::Config;
+use crate::api::config::Config;
 use crate::plugins::Plugins;
 
 fn config(pairs: &[(&str, &str)]) -> Config {

@@ -4,7 +4,7 @@ use axum::body::Bytes;
 use serde_json::{Map, Value as Json};
 
 use super::RestError;
-use crate::config::{Config, ConfigProblem};
+use crate::api::config::{Config, ConfigProblem};
 use crate::herder::HerderError;
 
 pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {

@@ -12,8 +12,8 @@ use serde_json::{Map, Value, json};
 use super::access::Redacted;
 use super::internal::{Forwarding, for_sender};
 use super::{RestError, body};
-use crate::config::Config;
-use crate::config::connector::NAME;
+use crate::api::config::Config;
+use crate::definitions::connector::NAME;
 use crate::herder::cluster::connector_path;
 use crate::herder::{
     ConnectorInfo, ConnectorStatus, Herder, Put, PutMode, TargetState, TaskId, TaskInfo, TaskState,

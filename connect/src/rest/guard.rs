@@ -14,7 +14,7 @@ use axum::response::{IntoResponse, Response};
 use http_server::Forbidden;
 
 use super::RestError;
-use crate::config::WorkerSettings;
+use crate::settings::WorkerSettings;
 
 /// The cross-site request policy of a worker's API.
 #[derive(Debug)]

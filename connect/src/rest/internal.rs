@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 
 use super::RestError;
-use crate::config::Config;
+use crate::api::config::Config;
 use crate::herder::cluster::{Forward, Signature};
 use crate::herder::{Herder, HerderError, TaskId};
 

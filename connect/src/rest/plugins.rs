@@ -8,8 +8,8 @@ use axum::extract::{Path, Query, State};
 use serde_json::{Value, json};
 
 use super::{RestError, body};
-use crate::config::connector::CONNECTOR_CLASS;
-use crate::config::{ConfigInfos, ConfigKeyInfo};
+use crate::definitions::connector::CONNECTOR_CLASS;
+use crate::definitions::info::{ConfigInfos, ConfigKeyInfo};
 use crate::herder::Herder;
 use crate::herder::validate::def_of;
 use crate::plugins::{PluginKind, VERSION};

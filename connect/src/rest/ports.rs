@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::access::GroupAccess;
 use super::{Guard, admin, finish};
-use crate::config::WorkerSettings;
 use crate::herder::Herder;
-use crate::worker::WorkerConfig;
+use crate::settings::WorkerConfig;
+use crate::settings::WorkerSettings;
 
 /// Per-port limits, sized for admin tools and the operator, which use few connections.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(30) };

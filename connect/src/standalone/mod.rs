@@ -12,15 +12,15 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use self::offset_file::OffsetFile;
-use crate::config::{ConfigDef, ConfigKey, ConfigType, Validator};
+use crate::api::config::{ConfigDef, ConfigKey, ConfigType, Validator};
 use crate::herder::cluster::Role;
 use crate::herder::machine::Machine;
 use crate::herder::service::Phase;
 use crate::kafka::topic_log::Save;
 use crate::kafka::{OffsetStore, TopicLog};
-use crate::life::{self, Life};
-use crate::runtime::overrides;
-use crate::start::{Assembly, Running, Stores};
+use crate::lifecycle::assembly::{Assembly, Running, Stores};
+use crate::lifecycle::{self, Life};
+use crate::tasks::overrides;
 use crate::worker::{Mode, StartError, Worker, WorkerConfig, WorkerHandle};
 
 pub use java_map::FormatError;
@@ -83,7 +83,7 @@ async fn run(life: Life, file: OffsetFile, stop: CancellationToken) {
         running.close().await;
     }
     life.phase.send_replace(Phase::Closed);
-    life::close(&producer).await;
+    lifecycle::close(&producer).await;
     file.lock().close();
 }
 

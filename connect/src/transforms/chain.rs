@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::keys::{MAX_ALIASES, NEGATE, PREDICATE, TYPE, aliases, common, def};
+use crate::api::config::{Config, ConfigProblem, with_prefix};
 use crate::api::{DataError, Predicate, Transformation};
-use crate::config::connector::{PREDICATES, TRANSFORMS};
-use crate::config::{Config, ConfigProblem, with_prefix};
+use crate::definitions::connector::{PREDICATES, TRANSFORMS};
 use crate::plugins::Plugins;
 
 /// The transformations of one task, in order.
 #[derive(Debug, Default)]
-pub(crate) struct Chain(pub(super) Vec<Link>);
+pub(crate) struct Chain(pub(crate) Vec<Link>);
 
 #[derive(Debug)]
-pub(super) struct Link {
+pub(crate) struct Link {
     pub alias: String,
     pub class: &'static str,
     pub transformation: Box<dyn Transformation>,

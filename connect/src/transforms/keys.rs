@@ -1,7 +1,7 @@
 //! The configuration keys of the transformations and predicates that a connector names.
 
-use crate::config::connector::{PREDICATES, TRANSFORMS};
-use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Width};
+use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Width};
+use crate::definitions::connector::{PREDICATES, TRANSFORMS};
 use crate::plugins::Plugins;
 
 pub(super) const TYPE: &str = "type";

@@ -2,11 +2,11 @@
 //! `predicates`.
 //!
 //! * `keys`: configuration keys of the selected classes.
-//! * `chain`: builds the chain. `apply`: applies it to a record.
+//! * `chain`: builds the chain. `uses`: derives the output topics from it.
 
-mod apply;
 mod chain;
 mod keys;
+mod uses;
 
-pub(crate) use chain::Chain;
+pub(crate) use chain::{Chain, Link};
 pub(crate) use keys::def;

@@ -88,7 +88,7 @@ fn reference_lists_every_metric() -> Result<()> {
         ("vltava_broker_", "broker/src/metrics/quotas.rs"),
         ("vltava_broker_", "broker/src/metrics/state.rs"),
         ("vltava_connect_", "connect/src/metrics.rs"),
-        ("vltava_connect_", "connect/src/runtime/metrics.rs"),
+        ("vltava_connect_", "connect/src/tasks/metrics.rs"),
         ("vltava_connect_", "connect/connectors/mirror/src/source/partition/status.rs"),
         ("", "streams/src/runtime/metrics.rs"),
         ("vltava_operator_", "operator/src/metrics.rs"),

@@ -2,12 +2,12 @@
 
 use client::{ClientConfig, SecurityProtocol};
 
-use crate::config::worker::topics::{
+use crate::config::{Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
+use crate::settings::WorkerConfig;
+use crate::settings::topics::{
     CONFIG_TOPIC, GROUP_ID, OFFSET_PARTITIONS, OFFSET_TOPIC, PREFIXES, REPLICATION_FACTOR,
     STATUS_PARTITIONS, STATUS_TOPIC,
 };
-use crate::config::{Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
-use crate::worker::WorkerConfig;
 
 pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(super) const DEFAULT_BOOTSTRAP: &str = "localhost:9092";

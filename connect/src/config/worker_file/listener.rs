@@ -6,8 +6,8 @@
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 
 use super::Mode;
-use crate::config::worker::ADMIN_LISTENERS;
 use crate::config::{ConfigDef, ConfigKey, ConfigProblem, ConfigType, Parsed, Validator};
+use crate::settings::worker::ADMIN_LISTENERS;
 
 const LISTENERS: &str = "listeners";
 /// Kafka's legacy predecessor of `listeners`.

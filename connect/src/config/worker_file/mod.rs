@@ -18,8 +18,8 @@ use super::worker::worker_def;
 use super::{Config, ConfigProblem, Parsed, WorkerSettings};
 use crate::plugins::Plugins;
 use crate::providers::{Providers, Resolved};
-use crate::runtime::overrides::{policy, security};
-use crate::worker::WorkerConfig;
+use crate::settings::WorkerConfig;
+use crate::tasks::overrides::{policy, security};
 
 /// A worker configuration file. Paths are relative to the current directory.
 #[derive(Debug)]

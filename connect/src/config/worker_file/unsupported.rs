@@ -8,11 +8,11 @@ use client::{ClientSecurity, ConsumerConfig, ProducerConfig};
 use super::Mode;
 use super::keys::{BOOTSTRAP, DEFAULT_BOOTSTRAP};
 use super::listener::NO_TLS;
-use crate::config::group::group_def;
-use crate::config::worker::topics::is_topic_config;
 use crate::config::{Config, ConfigDef, ConfigProblem};
-use crate::runtime::overrides::policy::{ALLOWLIST, POLICY};
-use crate::runtime::overrides::{SettingError, set_consumer, set_producer};
+use crate::settings::group::group_def;
+use crate::settings::topics::is_topic_config;
+use crate::tasks::overrides::policy::{ALLOWLIST, POLICY};
+use crate::tasks::overrides::{SettingError, set_consumer, set_producer};
 
 const UNKNOWN_SECURITY: &str = "this worker has no such security setting";
 const BY_KEY: &str = "this worker's producers choose a record's partition by its key";

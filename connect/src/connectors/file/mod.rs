@@ -13,6 +13,7 @@
 //! * [`sink`]: the sink connector and its task.
 
 pub mod changes;
+mod compat;
 pub mod format;
 pub mod identity;
 pub mod journal;
@@ -26,14 +27,16 @@ pub mod text_reader;
 mod writers;
 
 #[allow(deprecated)]
-pub use crate::compat::reader;
+pub use compat::reader;
 pub use sink::FileStreamSinkConnector;
 pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};
+
+use crate::api::config::Config;
 
 /// The key for the file path, relative to the worker's file directory.
 pub const FILE: &str = "file";
 
-fn named(config: &crate::config::Config, key: &str) -> Vec<String> {
+fn named(config: &Config, key: &str) -> Vec<String> {
     let value = config.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
     value.map(str::to_owned).into_iter().collect()
 }

@@ -16,11 +16,11 @@ use super::format::LineFormat;
 use super::journal::{JournalError, JournaledFile};
 use super::writers::Writer;
 use super::{FILE, check_file, named};
+use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use crate::api::{
     ConnectError, Connector, OpenedPartition, SinkConnector, SinkOffsets, SinkRecord, SinkTask,
     SinkTaskContext, TopicPartition, Uses,
 };
-use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
 const LINE_FORMAT: &str = "line.format";
 

@@ -12,10 +12,10 @@ use super::offset::FileOffset;
 use super::source_task::FileStreamSourceTask;
 use super::text;
 use super::{FILE, check_file, named};
+use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use crate::api::{
     ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask, Uses,
 };
-use crate::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const BATCH_SIZE: &str = "batch.size";

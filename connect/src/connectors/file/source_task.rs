@@ -15,11 +15,11 @@ use super::offset::FileOffset;
 use super::source::{BATCH_SIZE, ENCODING, FILENAME, FileStreamSourceConnector, TOPIC};
 use super::text;
 use super::text_reader::{Line, Seen, TextReader};
+use crate::api::config::Config;
 use crate::api::{
     ConnectError, ConnectRecord, Connector, OffsetMap, Schema, SchemaAndValue, SourceBatch,
     SourceOffsets, SourceRecord, SourceTask, SourceTaskContext, Value,
 };
-use crate::config::Config;
 
 #[derive(Debug)]
 pub(super) struct FileStreamSourceTask {

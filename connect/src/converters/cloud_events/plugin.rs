@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use super::{CloudEventsConverter, Layout, Mapping};
-use crate::api::{Converter, ConverterPlugin, DataError, Role};
-use crate::config::connector::{is_word, one_of_any_case};
-use crate::config::{
+use crate::api::config::{
     Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Importance, Parsed, Validator,
     with_prefix,
 };
+use crate::api::{Converter, ConverterPlugin, DataError, Role};
 use crate::converters::json::{DecimalFormat, JsonConverter, JsonPlugin};
+use crate::definitions::connector::{is_word, one_of_any_case};
 
 pub(crate) const CLASS: &str = "io.debezium.converters.CloudEventsConverter";
 pub(crate) const AVRO_CLASS: &str = "io.confluent.connect.avro.AvroConverter";

@@ -25,12 +25,12 @@ use self::direct::Decoder;
 use self::envelope::Envelopes;
 use self::schemaless::Schemaless;
 use self::text::TextReader;
+use crate::api::config::{
+    Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Importance, Validator,
+};
 use crate::api::json::Encoder;
 use crate::api::{
     Converter, ConverterPlugin, DataError, HeaderConverter, Role, Schema, SchemaAndValue,
-};
-use crate::config::{
-    Config, ConfigDef, ConfigKey, ConfigProblem, ConfigType, Importance, Validator,
 };
 
 const SCHEMAS_ENABLE: &str = "schemas.enable";

@@ -10,7 +10,7 @@ use security::acl::CONNECT_LEADER_PREFIX;
 use super::{Forward, Request, TaskCounts, connector_path, rebalancing};
 use crate::herder::HerderError;
 use crate::herder::service::Started;
-use crate::runtime::fencing::fence_tasks;
+use crate::tasks::fencing::fence_tasks;
 
 /// Transaction timeout on the config topic. A lone worker killed mid-transaction waits this long on
 /// restart.

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use tokio::time::{Instant, timeout};
 
 use super::{Leader, SessionKeys};
-use crate::config::Config;
+use crate::api::config::Config;
 use crate::herder::HerderError;
 use crate::herder::service::Started;
 

@@ -10,7 +10,7 @@ use crate::api::ConnectError;
 use crate::herder::machine::TaskSpec;
 use crate::herder::service::Started;
 use crate::herder::{HerderError, TaskId};
-use crate::runtime::owner::TaskOwner;
+use crate::tasks::owner::TaskOwner;
 
 /// The worker's side of one run of a task.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use super::{Leader, Lease, Role};
 use crate::kafka::topic_log::{LeasedProducer, Permit};
-use crate::runtime::overrides::patient_producer;
+use crate::tasks::overrides::patient_producer;
 
 /// Writes source offsets.
 pub(crate) fn owners_producer(client: &Client, roles: watch::Receiver<Role>) -> LeasedProducer {

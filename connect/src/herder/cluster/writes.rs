@@ -9,7 +9,7 @@ use tokio::sync::{MutexGuard, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Forward, Leader, Lease, REBALANCE_WAIT, Request, connector_path, rebalancing};
-use crate::config::Config;
+use crate::api::config::Config;
 use crate::herder::config_record::ConfigRecord;
 use crate::herder::executor::Message;
 use crate::herder::machine::{Event, Share};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use super::super::config_record::ConfigRecord;
 use super::super::names::TaskId;
 use super::super::status_record::{StatusRecord, TopicUse};
-use crate::config::Config;
+use crate::api::config::Config;
 
-pub use crate::runtime::event::{Epoch, TaskSpec};
+pub use crate::tasks::event::{Epoch, TaskSpec};
 
 /// An input to the state machine.
 #[derive(Clone, Debug)]

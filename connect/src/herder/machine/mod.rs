@@ -24,7 +24,7 @@ use super::config_record::ConfigRecord;
 use super::config_state::ConfigState;
 use super::names::{State, TaskId};
 use super::status_record::{Status, StatusKey, StatusRecord, TopicUse};
-use crate::config::Config;
+use crate::api::config::Config;
 
 pub use message::{Command, Epoch, Event, TaskSpec};
 

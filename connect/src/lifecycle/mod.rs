@@ -1,0 +1,133 @@
+//! Lifecycle of a distributed worker: read the topics, join, run the assignment, leave.
+
+pub(crate) mod assembly;
+mod in_group;
+
+use std::time::Duration;
+
+use client::{Client, Producer};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use self::assembly::{Assembly, Running, Stores};
+use crate::herder::cluster::Role;
+use crate::herder::machine::Machine;
+use crate::herder::service::Phase;
+use crate::kafka::topic_log::Reader;
+use crate::kafka::{OffsetStore, StoreError, TopicLog, TopicSpec};
+use crate::membership::{Names, OwnGroup};
+use crate::settings::WorkerConfig;
+use crate::settings::WorkerSettings;
+use crate::settings::topics::{CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE};
+use crate::tasks::overrides;
+
+/// Backoff between startup attempts, such as while no broker is available.
+const START_BACK_OFF: Duration = Duration::from_secs(1);
+
+/// Timeout for the final flush on shutdown, since brokers may be unavailable.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// State that lasts for the worker's lifetime.
+pub(crate) struct Life {
+    pub(crate) config: WorkerConfig,
+    pub(crate) settings: WorkerSettings,
+    pub(crate) client: Client,
+    pub(crate) names: Names,
+    pub(crate) to_peers: http_login::PeerClient,
+    pub(crate) phase: watch::Sender<Phase>,
+    pub(crate) changes: watch::Sender<u64>,
+    /// Cancelled once connectors may run.
+    pub(crate) may_run: CancellationToken,
+}
+
+impl Life {
+    pub(crate) async fn run_in_group(self, stop: CancellationToken) {
+        let client = self.client.clone();
+        let producer = Producer::new(&client, overrides::patient_producer());
+        let own_group = OwnGroup::new(&self.config);
+        let started = self.keep_trying(|| self.start(&client, &producer, &own_group));
+        let membership = match stop.run_until_cancelled(started).await {
+            Some(running) => self.serve(running, &own_group, &stop).await,
+            None => None,
+        };
+        self.phase.send_replace(Phase::Closed);
+        let left = async {
+            if let Some(membership) = membership {
+                membership.leave().await;
+            }
+        };
+        tokio::join!(close(&producer), left);
+    }
+
+    /// Retries a startup step until it succeeds, publishing each error.
+    pub(crate) async fn keep_trying<T, E: ToString, F: Future<Output = Result<T, E>>>(
+        &self,
+        step: impl Fn() -> F,
+    ) -> T {
+        loop {
+            match step().await {
+                Ok(done) => return done,
+                Err(error) => self.show_waiting(&error.to_string()),
+            }
+            tokio::time::sleep(START_BACK_OFF).await;
+        }
+    }
+
+    fn show_waiting(&self, why: &str) {
+        tracing::warn!(why, "the worker does not run connectors yet; trying again");
+        if !matches!(*self.phase.borrow(), Phase::Started(_)) {
+            self.phase.send_replace(Phase::Starting(format!("Worker is still starting up: {why}")));
+        }
+    }
+
+    /// Reads the three topics and starts the executor.
+    async fn start(
+        &self,
+        client: &Client,
+        producer: &Producer,
+        own_group: &OwnGroup,
+    ) -> Result<Running, StoreError> {
+        let config = &self.config;
+        let cluster_id = client.admin().describe_cluster().await?.cluster_id.unwrap_or_default();
+        let spec = |keys, name, partitions| {
+            self.settings
+                .topic_spec(keys, TopicSpec::internal(name, partitions, config.replication_factor))
+        };
+        let machine = Machine::in_group(self.names.worker_id());
+        let mut assembly = Assembly::new(machine, Role::not_joined());
+        let skipped = assembly.skipped.of(&config.offset_topic);
+        let of_statuses = assembly.status_reader(&config.status_topic);
+        let mut to_herder = assembly.config_reader(&config.config_topic);
+        let own_group = own_group.clone();
+        let of_configs: Reader = Box::new(move |record| match own_group.take(&record) {
+            true => Box::pin(std::future::ready(())),
+            false => to_herder(record),
+        });
+        let opening = async {
+            let of_offsets = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
+            let offsets = OffsetStore::open(client, producer, &of_offsets, skipped).await?;
+            // Read configs first, so that deleting an earlier connector of the same name removes no
+            // statuses.
+            let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
+            let configs = TopicLog::start(client, producer, &configs, of_configs).await?;
+            configs.check_single_partition()?;
+            let statuses = spec(STATUS_STORAGE, &config.status_topic, config.status_partitions);
+            let statuses = Some(TopicLog::start(client, producer, &statuses, of_statuses).await?);
+            let (client, producer) = (client.clone(), producer.clone());
+            Ok::<_, StoreError>(Stores { client, producer, cluster_id, offsets, configs, statuses })
+        };
+        let stores = assembly.while_reading(opening).await?;
+        Ok(assembly.launch(self, stores))
+    }
+}
+
+/// Flushes pending records if the brokers are available.
+pub(crate) async fn close(producer: &Producer) {
+    match tokio::time::timeout(CLOSE_TIMEOUT, producer.close()).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => tracing::warn!(%error, "the last statuses may not be written"),
+        Err(_) => {
+            tracing::warn!("the last statuses are not written: no broker has taken them in time");
+        }
+    }
+}

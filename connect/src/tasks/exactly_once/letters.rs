@@ -1,0 +1,14 @@
+//! Dead letters in a transaction.
+
+use client::ProducerRecord;
+
+use crate::tasks::letter::Letter;
+use crate::tasks::source_task::pipeline::check_size;
+
+/// Replaces an oversized dead letter up front, since a rejected record fails the transaction.
+pub(super) fn fit(Letter { whole, summary }: Letter, max_record_bytes: usize) -> ProducerRecord {
+    match check_size(&whole, max_record_bytes) {
+        Ok(()) => whole,
+        Err(refusal) => summary.into_record(&whole.topic, &refusal),
+    }
+}

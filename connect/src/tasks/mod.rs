@@ -1,0 +1,48 @@
+//! The task runtime. Each task is a tokio task supervised by [`task::supervise_for`]. Independent
+//! of the herder.
+//!
+//! * [`event`], [`reporting`], [`owner`]: communication with the worker.
+//! * [`source_task`], `sent_run`, [`committer`], `acknowledgements`: poll → transform → convert →
+//!   produce → commit.
+//! * `exactly_once`, [`fencing`]: transactional sources. [`source_offsets`]: offset store
+//!   selection.
+//! * [`sink_task`]: consume → convert → transform → put → flush → commit. `subscription`: topic
+//!   selection.
+//! * [`conversion`]: between Kafka's bytes and Connect's values, record by record.
+//! * `transform`: applies a connector's transformations to a record.
+//! * `fetching`: conversions that need a schema first.
+//! * [`tolerance`], [`dead_letters`], `letter`, `source_letter`: record error handling.
+//! * `supervision`, [`progress`], `stall`: lease checks and progress tracking.
+
+mod acknowledgements;
+pub mod client_settings;
+pub mod committer;
+pub mod conversion;
+pub mod converters;
+pub mod dead_letters;
+pub mod event;
+pub(crate) mod exactly_once;
+pub(crate) mod failure;
+pub mod fencing;
+mod fetching;
+pub(crate) mod keys;
+mod letter;
+pub(crate) mod metrics;
+pub mod overrides;
+pub mod owner;
+mod pending_offsets;
+pub mod progress;
+pub mod reporting;
+mod sent_run;
+pub(crate) mod shared;
+pub(crate) mod sink_task;
+mod source_letter;
+pub mod source_offsets;
+pub(crate) mod source_task;
+mod stall;
+pub(crate) mod subscription;
+mod supervision;
+pub(crate) mod task;
+pub mod tolerance;
+pub mod topic_creation;
+mod transform;

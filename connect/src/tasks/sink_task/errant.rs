@@ -1,0 +1,41 @@
+//! Receives records that a sink task cannot write.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+use crate::api::{ConnectError, ErrantRecordReporter, SinkRecord};
+use crate::providers::Hidden;
+use crate::tasks::tolerance::{Concerned, ErrorHandler, Stage};
+
+#[derive(Debug)]
+pub(super) struct Errant {
+    pub(super) errors: Arc<ErrorHandler>,
+    pub(super) class: String,
+    /// Stored here because a task may report from another thread.
+    pub(super) hidden: Hidden,
+}
+
+impl ErrantRecordReporter for Errant {
+    fn report<'a>(
+        &'a self,
+        record: &'a SinkRecord,
+        error: ConnectError,
+    ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        let concerned = Concerned {
+            stage: Stage::TaskPut,
+            class: &self.class,
+            topic: &record.record.topic,
+            consumed: Some((&record.original, record.offset, &record.raw)),
+        };
+        let concerned = concerned.written_at(record.record.timestamp_ms);
+        Box::pin(self.hidden.clone().around(self.errors.give_up(concerned, error)))
+    }
+
+    fn flush(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
+        match &self.errors.dead_letters {
+            Some(letters) => Box::pin(self.hidden.clone().around(letters.flush())),
+            None => Box::pin(std::future::ready(Ok(()))),
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Hands a source's records to the producer in runs, and the runs to the committer, in order.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use client::Producer;
+use tokio::sync::{Semaphore, mpsc, watch};
+
+use super::in_flight::{InFlight, cost_of};
+use super::pipeline::{Forwarded, Output, Position};
+use super::polling::{Polling, Writer};
+use crate::api::ConnectError;
+use crate::tasks::acknowledgements::Acknowledgements;
+use crate::tasks::sent_run::{Origins, SentRun};
+use crate::tasks::supervision::Supervision;
+use crate::tasks::tolerance::ErrorHandler;
+
+/// Maximum number of records awaiting the committer.
+pub(super) const MAX_UNACKNOWLEDGED: usize = 20_000;
+
+/// Maximum records per run, including skipped ones.
+const MAX_RUN_RECORDS: usize = 256;
+
+pub(super) struct Submitter {
+    producer: Producer,
+    errors: Arc<ErrorHandler>,
+    supervision: Supervision,
+    in_flight: InFlight,
+    origins: Origins,
+    /// Closed runs that the committer does not have yet.
+    closed: VecDeque<SentRun>,
+    /// From a poll's first dead letter on, the committer gets nothing until the letters are
+    /// written.
+    has_letters: bool,
+    places: Arc<Semaphore>,
+    submit: mpsc::Sender<SentRun>,
+    committed: watch::Receiver<u64>,
+    acknowledgements: Option<Acknowledgements>,
+}
+
+impl Submitter {
+    pub(super) fn new(
+        task: &Polling,
+        producer: Producer,
+        submit: mpsc::Sender<SentRun>,
+        committed: watch::Receiver<u64>,
+    ) -> Submitter {
+        Submitter {
+            producer,
+            errors: Arc::clone(&task.errors),
+            supervision: task.supervision.clone(),
+            in_flight: InFlight::new(task.supervision.budget.share()),
+            origins: Origins::default(),
+            closed: VecDeque::new(),
+            has_letters: false,
+            places: Arc::new(Semaphore::new(MAX_UNACKNOWLEDGED)),
+            submit,
+            committed,
+            acknowledgements: task.feedback.acknowledgements.clone(),
+        }
+    }
+
+    /// Drops records from the first unsent one on, after the loop exits. They remain in the source.
+    pub(super) async fn give_up_unsent(&mut self) {
+        self.close_run();
+        self.submit_closed().await;
+    }
+
+    /// Closes the committer's input. The returned values must outlive the committer.
+    pub(super) fn close(self) -> (Producer, InFlight) {
+        (self.producer, self.in_flight)
+    }
+
+    async fn send_gathered(&mut self) -> Result<(), ConnectError> {
+        while let Some((records, taken)) = self.in_flight.unsent() {
+            self.supervision.check_ownership().await;
+            let Err(error) = self.producer.send_all(records, taken).await else { break };
+            let topic = self.in_flight.skip_one().map(|record| record.topic).unwrap_or_default();
+            if let Err(error) = self.errors.not_produced(&topic, &error) {
+                self.close_run();
+                return Err(error);
+            }
+            self.origins.skip_after(self.in_flight.taken());
+        }
+        Ok(())
+    }
+
+    /// The run ends before the first record that the producer has not taken.
+    fn close_run(&mut self) {
+        if self.origins.records() == 0 {
+            return;
+        }
+        self.origins.truncate_after(self.in_flight.taken());
+        let (origins, deliveries) = (std::mem::take(&mut self.origins), self.in_flight.close_run());
+        let to_acknowledge = self.acknowledgements.clone().map(|to| (Arc::clone(&deliveries), to));
+        let failures = Box::pin(async move { deliveries.failures().await });
+        self.closed.push_back(SentRun { origins, failures, places: None, to_acknowledge });
+    }
+
+    /// Cancel safe.
+    async fn submit_closed(&mut self) {
+        while !self.has_letters
+            && let Some(records) = self.closed.front().map(|run| run.origins.records())
+        {
+            let records = u32::try_from(records.min(MAX_UNACKNOWLEDGED)).unwrap_or(u32::MAX);
+            let places = Arc::clone(&self.places).acquire_many_owned(records).await.ok();
+            let slot = self.submit.reserve().await;
+            // If the committer has exited, the loop ends too.
+            if let (Some(mut run), Ok(slot)) = (self.closed.pop_front(), slot) {
+                run.places = places;
+                slot.send(run);
+            }
+        }
+    }
+}
+
+impl Writer for Submitter {
+    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError> {
+        let records = at.in_batch..at.in_batch + 1;
+        match output {
+            Output::Record(record) => {
+                let bytes = cost_of(&record);
+                if !self.in_flight.fits(bytes) {
+                    Box::pin(self.hand_over()).await?;
+                    Box::pin(self.in_flight.wait_for_space(bytes)).await;
+                }
+                self.origins.push(at.batch, records, Some(&record.topic));
+                self.in_flight.gather(record, bytes);
+            }
+            Output::Letter(letter) => {
+                Box::pin(self.hand_over()).await?;
+                self.has_letters = true;
+                if let Some(letters) = &self.errors.dead_letters {
+                    Box::pin(letters.send_letter(*letter)).await?;
+                }
+                self.origins.push(at.batch, records, None);
+            }
+            Output::Nothing => self.origins.push(at.batch, records, None),
+        }
+        if self.origins.records() >= MAX_RUN_RECORDS {
+            Box::pin(self.hand_over()).await?;
+        }
+        Ok(())
+    }
+
+    async fn forward(&mut self, batch: Forwarded<'_>) -> Result<(), ConnectError> {
+        let topic = &batch.target.topic;
+        let taken = self.in_flight.begin_forwarding(batch.cost).await;
+        self.origins.push(batch.offsets, 0..batch.count, Some(topic));
+        self.supervision.check_ownership().await;
+        let sent = self.producer.forward(batch.target, batch.records, taken).await;
+        self.close_run();
+        // The pipeline has checked the records, so an error here is never tolerable.
+        sent.map_err(|error| {
+            ConnectError::fatal(format!("cannot produce to the topic {topic}: {error}"))
+        })?;
+        self.submit_closed().await;
+        Ok(())
+    }
+
+    async fn hand_over(&mut self) -> Result<(), ConnectError> {
+        self.send_gathered().await?;
+        self.close_run();
+        self.submit_closed().await;
+        Ok(())
+    }
+
+    async fn end_batch(&mut self) -> Result<(), ConnectError> {
+        if let Some(letters) = &self.errors.dead_letters {
+            letters.flush().await?;
+        }
+        self.has_letters = false;
+        self.submit_closed().await;
+        self.in_flight.release_finished();
+        Ok(())
+    }
+
+    async fn pause(&mut self) -> Result<(), ConnectError> {
+        self.in_flight.wait_for_all().await;
+        Ok(())
+    }
+
+    fn take_committed(&mut self) -> bool {
+        let has_changed = self.committed.has_changed().unwrap_or(false);
+        if has_changed {
+            self.committed.mark_unchanged();
+        }
+        has_changed
+    }
+}

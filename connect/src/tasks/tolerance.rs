@@ -1,0 +1,151 @@
+//! Record error handling (Kafka's `RetryWithToleranceOperator`).
+
+mod incident;
+mod policy;
+
+use client::ProduceError;
+use tokio::time::Instant;
+
+pub use self::incident::{Concerned, Incident, Stage};
+pub use self::policy::ErrorPolicy;
+use super::dead_letters::DeadLetters;
+use crate::api::{ConnectError, DataError};
+use crate::definitions::connector::ERRORS_LOG_INCLUDE_MESSAGES;
+use crate::providers::Hidden;
+use connect_group::TaskId;
+
+/// The error handler of one task.
+#[derive(Debug)]
+pub struct ErrorHandler {
+    pub id: TaskId,
+    pub policy: ErrorPolicy,
+    pub dead_letters: Option<DeadLetters>,
+}
+
+impl ErrorHandler {
+    /// Runs an operation on a record, retrying as configured.
+    ///
+    /// # Errors
+    /// Returns the last error if all attempts fail.
+    pub async fn retry<T, E: Into<ConnectError>>(
+        &self,
+        mut operation: impl FnMut() -> Result<T, E>,
+    ) -> Result<T, ConnectError> {
+        self.retry_async(|| std::future::ready(operation())).await
+    }
+
+    pub(super) async fn retry_async<T, E: Into<ConnectError>, F: Future<Output = Result<T, E>>>(
+        &self,
+        mut operation: impl FnMut() -> F,
+    ) -> Result<T, ConnectError> {
+        let mut error: ConnectError = match operation().await {
+            Ok(value) => return Ok(value),
+            Err(error) => error.into(),
+        };
+        let start = Instant::now();
+        let mut failed = 1;
+        while error.is_retriable() {
+            let Some(delay) = self.policy.delay(failed, start.elapsed()) else { break };
+            tokio::time::sleep(delay).await;
+            failed += 1;
+            error = match operation().await {
+                Ok(value) => return Ok(value),
+                Err(error) => error.into(),
+            };
+        }
+        Err(error)
+    }
+
+    /// Reports a failed record to the log and the dead-letter topic.
+    ///
+    /// # Errors
+    /// If errors are not tolerated or the dead letter cannot be written. The task must then fail.
+    pub async fn give_up(
+        &self,
+        concerned: impl Into<Incident<'_>>,
+        error: ConnectError,
+    ) -> Result<(), ConnectError> {
+        let (concerned, error) = (concerned.into(), Hidden::of_task().in_error(error));
+        let error = self.log_and_tolerate(concerned, error)?;
+        match &self.dead_letters {
+            // Boxed to keep the per-record future small.
+            Some(letters) => Box::pin(letters.send(&self.id, concerned, &error)).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the error for the dead letter, which includes any detail that quotes the record.
+    fn log_and_tolerate(
+        &self,
+        concerned: Incident<'_>,
+        error: ConnectError,
+    ) -> Result<ConnectError, ConnectError> {
+        let (public, full) = match &error {
+            ConnectError::Data(data) => data.detail().map(|detail| {
+                let hint = format!("{data} ({ERRORS_LOG_INCLUDE_MESSAGES}=true logs the details)");
+                let full = format!("{data}: {}", Hidden::of_task().in_message(detail));
+                (DataError::new(hint).into(), DataError::new(full).into())
+            }),
+            _ => None,
+        }
+        .unzip();
+        let full = full.unwrap_or(error);
+        let public = public.as_ref().unwrap_or(&full);
+        if self.policy.log || !self.policy.tolerate {
+            self.log(concerned, if self.policy.log_details { &full } else { public });
+        }
+        self.tolerate(concerned, public)?;
+        Ok(full)
+    }
+
+    /// Handles a produce failure. Only errors caused by the record are tolerated, not availability
+    /// or authorization errors. The bytes are gone, so the failure is always logged and has no dead
+    /// letter.
+    pub(super) fn not_produced(
+        &self,
+        topic: &str,
+        error: &ProduceError,
+    ) -> Result<(), ConnectError> {
+        if !error.is_about_record() {
+            return Err(ConnectError::fatal(format!(
+                "cannot produce to the topic {topic}: {error}"
+            )));
+        }
+        let error = Hidden::of_task().in_error(ConnectError::fatal(error.to_string()));
+        let concerned = Incident::of_producer(topic);
+        self.log(concerned, &error);
+        self.tolerate(concerned, &error)
+    }
+
+    fn tolerate(&self, concerned: Incident<'_>, error: &ConnectError) -> Result<(), ConnectError> {
+        if self.policy.tolerate {
+            return Ok(());
+        }
+        Err(ConnectError::fatal(format!(
+            "Tolerance exceeded in error handler: {}{}: {error}",
+            concerned.stage,
+            which_record(concerned),
+        )))
+    }
+
+    fn log(&self, concerned: Incident<'_>, error: &ConnectError) {
+        let record = if self.policy.log_details { which_record(concerned) } else { String::new() };
+        let record = Hidden::of_task().in_message(record);
+        tracing::error!(
+            task = %self.id,
+            stage = concerned.stage,
+            class = concerned.class,
+            "a record cannot be handled{record}: {error}"
+        );
+    }
+}
+
+fn which_record(concerned: Incident<'_>) -> String {
+    match concerned.consumed {
+        Some((partition, offset, _)) => format!(" (record {partition} at offset {offset})"),
+        None => format!(" (record for topic {})", concerned.topic),
+    }
+}
+
+#[cfg(test)]
+mod tests;
