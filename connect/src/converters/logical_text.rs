@@ -1,13 +1,15 @@
 //! Decimals, dates and times as text, as Java writes them.
 
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
+
 use crate::api::logical::{DATE, TIME, TIMESTAMP, decimal_scale};
 use crate::api::number_text::decimal;
 use crate::api::{Schema, Value};
 
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
-const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+const MS_PER_400_YEARS: i64 = 146_097 * MS_PER_DAY;
+const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
 /// The text format of timestamps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,37 +33,20 @@ pub fn to_string(schema: &Schema, value: &Value, dates: Dates) -> Option<String>
 }
 
 fn time(ms: i64, dates: Dates, type_: &str) -> String {
-    let (day, ms) = (ms.div_euclid(MS_PER_DAY), ms.rem_euclid(MS_PER_DAY));
-    let (year, month, day_of_month) = date(day);
-    let (seconds, ms) = (ms / 1000, ms % 1000);
-    let clock = format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60);
+    // Java's years exceed jiff's range, but dates and weekdays repeat every 400 years.
+    let (cycle, ms) = (ms.div_euclid(MS_PER_400_YEARS), ms.rem_euclid(MS_PER_400_YEARS));
+    let time = EPOCH.saturating_add(SignedDuration::from_millis(ms));
+    let year = i64::from(time.year()) + 400 * cycle;
     if dates == Dates::Java {
-        let weekday = DAYS[day.rem_euclid(7) as usize];
-        let month = MONTHS[month - 1];
-        return format!("{weekday} {month} {day_of_month:02} {clock} UTC {year}");
+        return format!("{} UTC {year}", time.strftime("%a %b %d %H:%M:%S"));
     }
-    let date = format!("{year:04}-{month:02}-{day_of_month:02}");
+    let date = format!("{year:04}-{:02}-{:02}", time.month(), time.day());
+    let clock = time.time();
     match type_ {
         DATE => date,
-        TIME => format!("{clock}.{ms:03}Z"),
-        _ => format!("{date}T{clock}.{ms:03}Z"),
+        TIME => format!("{clock:.3}Z"),
+        _ => format!("{date}T{clock:.3}Z"),
     }
-}
-
-/// Year, month and day of a number of days since 1970-01-01. Years are counted from March, so that
-/// a leap day is their last.
-fn date(day: i64) -> (i64, usize, i64) {
-    const DAYS_TO_1970: i64 = 719_468;
-    const DAYS_PER_400_YEARS: i64 = 146_097;
-    let day = day + DAYS_TO_1970;
-    let (era, day) = (day.div_euclid(DAYS_PER_400_YEARS), day.rem_euclid(DAYS_PER_400_YEARS));
-    let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
-    let day_of_year = day - (365 * year + year / 4 - year / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day_of_month = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let is_next_year = month_from_march >= 10;
-    let month = if is_next_year { month_from_march - 9 } else { month_from_march + 3 };
-    (era * 400 + year + i64::from(is_next_year), month as usize, day_of_month)
 }
 
 #[cfg(test)]
@@ -103,6 +88,12 @@ mod tests {
                 Value::Int64(-1),
                 "Wed Dec 31 23:59:59 UTC 1969",
                 "1969-12-31T23:59:59.999Z",
+            ),
+            (
+                TIMESTAMP,
+                Value::Int64(i64::MAX),
+                "Sun Aug 17 07:12:55 UTC 292278994",
+                "292278994-08-17T07:12:55.807Z",
             ),
             (DATE, Value::Int32(11_016), "Tue Feb 29 00:00:00 UTC 2000", "2000-02-29"),
             (DATE, Value::Int32(0), "Thu Jan 01 00:00:00 UTC 1970", "1970-01-01"),

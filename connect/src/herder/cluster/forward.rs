@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::http::{Method, StatusCode, header};
 use http_login::{PeerClient, SettingsError};
 use parking_lot::Mutex;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::Str;
 use serde_json::Value as Json;
 use tokio::time::{Instant, timeout};
@@ -54,13 +55,9 @@ impl Request {
 }
 
 pub(crate) fn connector_path(name: &str, rest: &str) -> String {
-    let escape = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-            char::from(byte).to_string()
-        }
-        other => format!("%{other:02X}"),
-    };
-    format!("/connectors/{}{rest}", name.bytes().map(escape).collect::<String>())
+    const ESCAPED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    format!("/connectors/{}{rest}", utf8_percent_encode(name, ESCAPED))
 }
 
 pub(crate) fn rebalancing() -> HerderError {

@@ -7,7 +7,6 @@ use ring::digest::{SHA256, digest};
 
 use super::Chunk;
 use super::partial::PartialRow;
-use crate::mapping::hex;
 use crate::position::Place;
 use crate::selection::TableName;
 use crate::table::Table;
@@ -115,5 +114,5 @@ impl Window {
 fn identify(table: &Table, row: &[Value]) -> String {
     table
         .identity(row)
-        .unwrap_or_else(|| hex(digest(&SHA256, format!("{row:?}").as_bytes()).as_ref()))
+        .unwrap_or_else(|| hex::encode(digest(&SHA256, format!("{row:?}").as_bytes())))
 }

@@ -3,11 +3,10 @@
 mod decimal;
 pub(crate) mod time;
 
-use std::fmt::Write;
-
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE, Engine as _};
 use bytes::Bytes;
 use connect_api::config::ConfigProblem;
-use connect_api::{Schema, SchemaBuilder, Struct, Type, Value, base64};
+use connect_api::{Schema, SchemaBuilder, Struct, Type, Value};
 use connect_databases::keys::Values;
 use protocol::Str;
 
@@ -67,29 +66,12 @@ impl Binary {
     pub(crate) fn value(self, bytes: Bytes) -> Value {
         let text = match self {
             Binary::Bytes => return Value::Bytes(bytes),
-            Binary::Base64 => base64::encode(&bytes),
-            Binary::Base64Url => base64::encode(&bytes).replace('+', "-").replace('/', "_"),
-            Binary::Hex => hex(&bytes),
+            Binary::Base64 => BASE64_STANDARD.encode(bytes),
+            Binary::Base64Url => BASE64_URL_SAFE.encode(bytes),
+            Binary::Hex => hex::encode(bytes),
         };
         Value::String(text.into())
     }
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(2 * bytes.len());
-    // Writing to a string cannot fail.
-    bytes.iter().try_for_each(|byte| write!(text, "{byte:02x}")).ok();
-    text
-}
-
-pub(crate) fn unhex(digits: &[u8]) -> Option<Vec<u8>> {
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    let (pairs, []) = digits.as_chunks() else { return None };
-    let mut bytes = Vec::with_capacity(pairs.len());
-    for [high, low] in pairs {
-        bytes.push((digit(*high)? << 4 | digit(*low)?) as u8);
-    }
-    Some(bytes)
 }
 
 /// A semantic type of Debezium, such as `time.Date`.

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use connect_api::{SchemaBuilder, Type, Value, logical};
 use connect_databases::time::{DAY_US, SECOND_US, civil};
+use jiff::civil::Date;
 
 use super::semantic;
 
@@ -86,11 +87,13 @@ impl TimeMode {
 
 /// Returns days since the Unix epoch for any year, or `None` for a zero month or day.
 pub(crate) fn days(year: i64, month: i64, day: i64) -> Option<i64> {
-    const BEFORE_MONTH: [i64; 12] = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
-    let before = BEFORE_MONTH.get(usize::try_from(month - 1).ok()?).filter(|_| day > 0)?;
-    let leap_days = |year: i64| year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
-    let last_february = if month > 2 { year } else { year - 1 };
-    Some((year - 1970) * 365 + leap_days(last_february) - leap_days(1969) + before + day - 1)
+    const EPOCH: Date = Date::constant(1970, 1, 1);
+    const DAYS_PER_400_YEARS: i64 = 146_097;
+    // PostgreSQL's years exceed jiff's range, but the calendar repeats every 400 years. The day is
+    // added afterwards, because MySQL can store one that its month lacks.
+    let first = Date::new(year.rem_euclid(400) as i16, month.try_into().ok()?, 1).ok()?;
+    let in_cycle = first.duration_since(EPOCH).as_hours() / 24 + day - 1;
+    (day > 0).then_some(year.div_euclid(400) * DAYS_PER_400_YEARS + in_cycle)
 }
 
 fn three_numbers(text: &str, separator: u8) -> Option<[i64; 3]> {

@@ -5,7 +5,6 @@ use super::declared::{self, arguments};
 use super::field::{Description, Field, Kind};
 use super::session::{Session, quote_table};
 use crate::error::Failure;
-use crate::mapping::hex;
 use crate::selection::TableName;
 
 pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<TableName>, Failure> {
@@ -24,7 +23,7 @@ pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<Tab
 
 /// Returns the SQL condition that selects the table in `information_schema`.
 pub(super) fn is_table(table: &TableName) -> String {
-    let [namespace, name] = [&table.namespace, &table.name].map(|name| hex(name.as_bytes()));
+    let [namespace, name] = [&table.namespace, &table.name].map(hex::encode);
     format!("TABLE_SCHEMA = _utf8mb4 x'{namespace}' AND TABLE_NAME = _utf8mb4 x'{name}'")
 }
 

@@ -128,7 +128,7 @@ impl Options {
             return Err(ConfigProblem::invalid(PUBLICATION, "give a name of up to 63 bytes"));
         }
         let placeholder = match placeholder.strip_prefix("hex:") {
-            Some(digits) => crate::mapping::unhex(digits.as_bytes()).ok_or_else(|| {
+            Some(digits) => hex::decode(digits).map_err(|_| {
                 ConfigProblem::invalid(
                     PLACEHOLDER,
                     "pairs of hexadecimal digits have to follow hex:",

@@ -9,7 +9,6 @@ use ring::digest;
 
 use super::Column;
 use crate::error::Failure;
-use crate::mapping::hex;
 use crate::selection::{Patterns, TableName};
 use crate::settings::{Database, Settings};
 
@@ -197,7 +196,7 @@ impl Rewrite {
             (Mask::Hash { algorithm, salt, is_v2 }, Value::String(text)) => {
                 let input = if *is_v2 { str::as_bytes(text) } else { &java_serialized(text) };
                 let mut hash =
-                    hex(digest::digest(algorithm, &[salt.0.as_bytes(), input].concat()).as_ref());
+                    hex::encode(digest::digest(algorithm, &[salt.0.as_bytes(), input].concat()));
                 hash.truncate(capacity);
                 Value::String(hash.into())
             }

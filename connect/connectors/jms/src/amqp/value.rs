@@ -41,12 +41,8 @@ impl Amqp {
     }
 }
 
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 pub(super) fn uuid(id: &[u8; 16]) -> String {
-    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex(&id[part])).join("-")
+    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(&id[part])).join("-")
 }
 
 /// An entry of a map, with its key as text.

@@ -105,8 +105,7 @@ impl Adapter {
 
 /// Returns the digest from the request's first signature. The signer cannot hash a chunked body.
 fn body_sha256(request: &HttpRequest) -> Option<Vec<u8>> {
-    let hex = request.headers().get("x-amz-content-sha256")?.as_bytes();
-    hex.chunks(2).map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()).collect()
+    hex::decode(request.headers().get("x-amz-content-sha256")?).ok()
 }
 
 #[async_trait]

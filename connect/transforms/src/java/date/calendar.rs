@@ -1,5 +1,5 @@
 //! Days since 1970-01-01 and their dates. As in Java, the calendar is the Julian before 15
-//! October 1582.
+//! October 1582. jiff has neither that calendar nor years after 9999.
 //!
 //! Calculations start years in March, so that the leap day comes last. Year 0 is 1 BC.
 

@@ -6,6 +6,9 @@ use super::*;
 fn parses_range_boundaries() {
     assert_eq!(read_date("0001-12-31 BC"), read_date("0001-01-01").map(|day| day - 1));
     assert_eq!(read_date("0000-00-00"), None);
+    assert_eq!(read_date("2023-02-31"), read_date("2023-03-03"));
+    assert_eq!(read_date("4714-11-24 BC"), Some(-2_440_588));
+    assert_eq!(read_date("5874897-12-31"), Some(2_145_042_905));
     assert_eq!(read_time("-838:59:59.5"), Some(-3_020_399_500_000));
     assert_eq!(read_time("24:00:00"), Some(DAY_US));
     assert_eq!(zoned(1_500_000, 3), Some(Value::string("1970-01-01T00:00:01.500Z")));

@@ -47,7 +47,7 @@ impl Field {
                 let number = u64::from_str_radix(text.trim_matches(['b', '\'']), 2).ok()?;
                 number.to_be_bytes()[8_usize.checked_sub(bits.div_ceil(8))?..].to_vec()
             }
-            (Kind::Binary { .. }, Some(digits)) => mapping::unhex(digits.as_bytes())?,
+            (Kind::Binary { .. }, Some(digits)) => hex::decode(digits).ok()?,
             _ => text.into(),
         };
         self.read_text(form, bytes.into())

@@ -2,7 +2,6 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::*;
-use crate::mapping::unhex;
 
 fn quoted(item: &Option<String>) -> String {
     let quote = |text: &String| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
@@ -33,8 +32,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_and_intervals_round_trip(bytes: Vec<u8>, counts: [i32; 5], us in -59_999_999i64..60_000_000) {
-        prop_assert_eq!(unhex(crate::mapping::hex(&bytes).as_bytes()), Some(bytes));
+    fn intervals_round_trip(counts: [i32; 5], us in -59_999_999i64..60_000_000) {
         let [a, b, c, d, e] = counts.map(i64::from);
         let interval = Interval([a, b, c, d, e, us]);
         prop_assert_eq!(Interval::read(&interval.to_string()), Some(interval));

@@ -47,7 +47,7 @@ impl Decoder {
             Decoder::Text | Decoder::Uuid => mapping::text(bytes),
             Decoder::Unknown(binary) => Some(binary.value(bytes)),
             Decoder::Bytes(binary) => {
-                Some(binary.value(mapping::unhex(bytes.strip_prefix(b"\\x")?)?.into()))
+                Some(binary.value(hex::decode(bytes.strip_prefix(b"\\x")?).ok()?.into()))
             }
             _ => self.parse(str::from_utf8(&bytes).ok()?),
         }

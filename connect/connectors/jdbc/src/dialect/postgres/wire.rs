@@ -129,10 +129,10 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
         Cell::Float64(bits) => write!(out, "{}", f64::from_bits(*bits)),
         Cell::Text(text) => out.write_str(text),
         Cell::Bytes(bytes) => {
-            let digit = |half: u8| b"0123456789abcdef"[usize::from(half)];
             out.put_slice(b"\\x");
-            out.extend(bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]));
-            Ok(())
+            let start = out.len();
+            out.resize(start + 2 * bytes.len(), 0);
+            hex::encode_to_slice(bytes, &mut out[start..]).map_err(|_| std::fmt::Error)
         }
         Cell::Date(days) if *days == INFINITE_DAYS.0 => out.write_str("-infinity"),
         Cell::Date(days) if *days == INFINITE_DAYS.1 => out.write_str("infinity"),

@@ -8,7 +8,7 @@ mod tests;
 use bytes::Bytes;
 use connect_api::Value;
 
-use super::value::{Amqp, entry, hex, uuid};
+use super::value::{Amqp, entry, uuid};
 use super::{DESTINATION_KIND, MESSAGE_TYPE, REPLY_TO_KIND};
 use crate::error::Failure;
 use crate::message::{DEFAULT_PRIORITY, Destination, Incoming, Kind};
@@ -77,7 +77,7 @@ fn id_text(id: &Amqp, prefix: &str) -> Option<String> {
         Amqp::Ulong(number) => format!("ID:AMQP_ULONG:{number}"),
         Amqp::Uuid(id) => format!("ID:AMQP_UUID:{}", uuid(id)),
         Amqp::Plain(Value::Bytes(bytes)) => {
-            format!("ID:AMQP_BINARY:{}", hex(bytes).to_ascii_uppercase())
+            format!("ID:AMQP_BINARY:{}", hex::encode_upper(bytes))
         }
         other => {
             let text = other.text()?;
