@@ -99,14 +99,23 @@ pub fn unescape(part: &str) -> String {
     text
 }
 
+/// An invalid directory in a configuration.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DirectoryError {
+    #[error("no part of a directory may be . or ..")]
+    DotSegment,
+    #[error("a directory may have no control character")]
+    ControlCharacter,
+}
+
 /// Normalizes a user-supplied directory by removing empty segments.
-pub(crate) fn folder(text: &str) -> Result<String, &'static str> {
+pub(crate) fn folder(text: &str) -> Result<String, DirectoryError> {
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     if parts.iter().any(|part| matches!(*part, "." | "..")) {
-        return Err("no part of a directory may be . or ..");
+        return Err(DirectoryError::DotSegment);
     }
     if text.contains(|c: char| c.is_ascii_control()) {
-        return Err("a directory may have no control character");
+        return Err(DirectoryError::ControlCharacter);
     }
     Ok(parts.join("/"))
 }

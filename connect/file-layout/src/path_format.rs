@@ -9,6 +9,21 @@ use crate::names;
 const MAX_PATTERN_BYTES: usize = 200;
 const LETTERS: &str = "YyxwMDdeEaHkKhmsSZ";
 
+/// An invalid `path.format`.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PatternError {
+    #[error("it may have at most {MAX_PATTERN_BYTES} bytes")]
+    TooLong,
+    #[error("Z may stand at most twice in a row")]
+    ZoneId,
+    #[error("the letter {0} is not supported; put text in single quotes")]
+    UnsupportedLetter(char),
+    #[error("TimeBasedPartitioner needs a pattern")]
+    Empty,
+    #[error(transparent)]
+    Directory(#[from] names::DirectoryError),
+}
+
 #[derive(Clone, Debug)]
 enum Part {
     Text(char),
@@ -21,9 +36,9 @@ enum Part {
 pub(crate) struct PathFormat(Vec<Vec<Part>>);
 
 impl PathFormat {
-    pub(crate) fn new(pattern: &str) -> Result<PathFormat, String> {
+    pub(crate) fn new(pattern: &str) -> Result<PathFormat, PatternError> {
         if pattern.len() > MAX_PATTERN_BYTES {
-            return Err(format!("it may have at most {MAX_PATTERN_BYTES} bytes"));
+            return Err(PatternError::TooLong);
         }
         // Unlike Java's own formats, Joda-Time lets the last quote stay open.
         let (mut parts, mut is_quoted) = (Vec::new(), false);
@@ -34,12 +49,10 @@ impl PathFormat {
                 '\'' => is_quoted = !is_quoted,
                 _ if is_quoted || !c.is_ascii_alphabetic() => parts.push(Part::Text(c)),
                 _ => match 1 + std::iter::from_fn(|| chars.next_if_eq(&c)).count() {
-                    3.. if c == 'Z' => return Err("Z may stand at most twice in a row".to_owned()),
+                    3.. if c == 'Z' => return Err(PatternError::ZoneId),
                     count if LETTERS.contains(c) => parts.push(Part::Field(c, count)),
                     _ => {
-                        return Err(format!(
-                            "the letter {c} is not supported; put text in single quotes"
-                        ));
+                        return Err(PatternError::UnsupportedLetter(c));
                     }
                 },
             }
@@ -48,7 +61,7 @@ impl PathFormat {
         let format = PathFormat(folders.filter(|f| !f.is_empty()).map(<[_]>::to_vec).collect());
         // Fields always produce digits or letters, so checking one timestamp is enough.
         if names::folder(&format.write(&Zoned::default()))?.is_empty() {
-            return Err("TimeBasedPartitioner needs a pattern".to_owned());
+            return Err(PatternError::Empty);
         }
         Ok(format)
     }

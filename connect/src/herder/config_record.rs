@@ -28,7 +28,26 @@ pub enum ConfigRecord {
 #[error("the record {key} of the config topic is not in Kafka's format: {why}")]
 pub struct ConfigRecordError {
     key: String,
-    why: &'static str,
+    why: FormatError,
+}
+
+/// The way in which a record deviates from Kafka's format.
+#[derive(Debug, thiserror::Error)]
+enum FormatError {
+    #[error("its value is not JSON")]
+    NotJson,
+    #[error("it has no value")]
+    NoValue,
+    #[error("it names no task")]
+    NoTaskId,
+    #[error("it has no number of tasks")]
+    NoTaskCount,
+    #[error("it has no known state")]
+    UnknownState,
+    #[error("it has no properties")]
+    NoProperties,
+    #[error("a property is not a string")]
+    PropertyNotString,
 }
 
 const CONNECTOR: &str = "connector-";
@@ -51,14 +70,14 @@ impl ConfigRecord {
         let json: Option<Json> = match value {
             None => None,
             Some(bytes) => {
-                Some(serde_json::from_slice(bytes).map_err(|_| wrong("its value is not JSON"))?)
+                Some(serde_json::from_slice(bytes).map_err(|_| wrong(FormatError::NotJson))?)
             }
         };
         let record = if let Some(name) = key.strip_prefix(TARGET_STATE) {
             let state = json.as_ref().map(target_state).transpose().map_err(wrong)?;
             ConfigRecord::TargetState { name: name.to_owned(), state }
         } else if let Some(name) = key.strip_prefix(RESTART) {
-            let json = json.ok_or_else(|| wrong("it has no value"))?;
+            let json = json.ok_or_else(|| wrong(FormatError::NoValue))?;
             ConfigRecord::Restart {
                 name: name.to_owned(),
                 include_tasks: json["include-tasks"].as_bool().unwrap_or(false),
@@ -68,17 +87,17 @@ impl ConfigRecord {
             let config = json.as_ref().map(properties).transpose().map_err(wrong)?;
             ConfigRecord::Connector { name: name.to_owned(), config }
         } else if let Some(id) = key.strip_prefix(TASK) {
-            let (name, task) = id.rsplit_once('-').ok_or_else(|| wrong("it names no task"))?;
-            let task = task.parse().map_err(|_| wrong("it names no task"))?;
-            let json = json.ok_or_else(|| wrong("it has no value"))?;
+            let (name, task) = id.rsplit_once('-').ok_or_else(|| wrong(FormatError::NoTaskId))?;
+            let task = task.parse().map_err(|_| wrong(FormatError::NoTaskId))?;
+            let json = json.ok_or_else(|| wrong(FormatError::NoValue))?;
             ConfigRecord::Task {
                 id: TaskId::new(name, task),
                 config: properties(&json).map_err(wrong)?,
             }
         } else if let Some(name) = key.strip_prefix(COMMIT) {
-            let json = json.ok_or_else(|| wrong("it has no value"))?;
+            let json = json.ok_or_else(|| wrong(FormatError::NoValue))?;
             let tasks = json["tasks"].as_u64().and_then(|tasks| u32::try_from(tasks).ok());
-            let tasks = tasks.ok_or_else(|| wrong("it has no number of tasks"))?;
+            let tasks = tasks.ok_or_else(|| wrong(FormatError::NoTaskCount))?;
             ConfigRecord::Commit { name: name.to_owned(), tasks }
         } else {
             return Ok(None);
@@ -129,21 +148,21 @@ impl ConfigRecord {
     }
 }
 
-fn target_state(json: &Json) -> Result<TargetState, &'static str> {
+fn target_state(json: &Json) -> Result<TargetState, FormatError> {
     let word = json["state.v2"].as_str().or_else(|| json["state"].as_str());
-    word.and_then(TargetState::parse).ok_or("it has no known state")
+    word.and_then(TargetState::parse).ok_or(FormatError::UnknownState)
 }
 
-fn properties(json: &Json) -> Result<Config, &'static str> {
+fn properties(json: &Json) -> Result<Config, FormatError> {
     let Json::Object(properties) = &json["properties"] else {
-        return Err("it has no properties");
+        return Err(FormatError::NoProperties);
     };
     properties
         .iter()
         .filter(|(_, value)| !value.is_null())
         .map(|(key, value)| match value {
             Json::String(value) => Ok((key.clone(), value.clone())),
-            _ => Err("a property is not a string"),
+            _ => Err(FormatError::PropertyNotString),
         })
         .collect()
 }

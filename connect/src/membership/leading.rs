@@ -18,6 +18,17 @@ use crate::herder::HerderError;
 
 const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// An error computing the assignment of a generation.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum AssignError {
+    #[error("the protocol was not offered")]
+    UnknownProtocol,
+    #[error("the leader is not among the members")]
+    LeaderMissing,
+    #[error(transparent)]
+    Wire(#[from] connect_group::WireError),
+}
+
 impl Shared {
     /// Returns the members that share this config topic, and records their IDs.
     pub(super) fn peers<'a>(&self, members: &'a [JoinedMember]) -> Vec<&'a JoinedMember> {
@@ -36,20 +47,19 @@ impl Shared {
         &self,
         protocol: &str,
         members: &[JoinedMember],
-    ) -> Result<Vec<(Str, Bytes)>, String> {
-        let protocol = Protocol::from_name(protocol).ok_or("the protocol was not offered")?;
+    ) -> Result<Vec<(Str, Bytes)>, AssignError> {
+        let protocol = Protocol::from_name(protocol).ok_or(AssignError::UnknownProtocol)?;
         let mut peers = self.peers(members);
         let refused = addresses::take_unreachable(&self.names, &mut peers);
         let leader = peers.iter().find(|peer| self.names.is_this(peer.instance_id.as_deref()));
-        let leader = leader.ok_or("the leader is not among the members")?;
+        let leader = leader.ok_or(AssignError::LeaderMissing)?;
         let has_session_key = self.prepare_to_assign(&peers).await;
         self.compare_offsets_of(&peers);
         let states = peers.iter().map(|peer| (&*peer.member_id, &*peer.metadata));
         let rebalance = Rebalance { protocol, leader: &leader.member_id, has_session_key };
-        let assigned = self.update(|member, now| member.assign(rebalance, states, now));
-        let mut assigned = assigned.map_err(|error| error.to_string())?;
+        let mut assigned = self.update(|member, now| member.assign(rebalance, states, now))?;
         for (peer, refusal) in refused {
-            assigned.push((&peer.member_id, refusal.encode(protocol).map_err(|e| e.to_string())?));
+            assigned.push((&peer.member_id, refusal.encode(protocol)?));
         }
         Ok(assigned.into_iter().map(|(id, bytes)| (Str::copy(id), bytes.into())).collect())
     }

@@ -214,7 +214,7 @@ impl GroupProtocol for Shared {
         Box::pin(async move {
             let code = ErrorCode::INCONSISTENT_GROUP_PROTOCOL;
             let assigned = self.assign_to(protocol, members).await;
-            assigned.map_err(|why| ApiError { code, message: Some(why) }.into())
+            assigned.map_err(|error| ApiError { code, message: Some(error.to_string()) }.into())
         })
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::hidden::Hidden;
 use super::reference::{Reference, has_reference, references};
 use crate::api::config::{Config, ConfigProblem, with_prefix};
-use crate::api::{ConfigProvider, ConnectError};
+use crate::api::{ConfigProvider, ConnectError, DataError};
 use crate::plugins::Plugins;
 
 pub(crate) const PROVIDERS: &str = "config.providers";
@@ -14,6 +14,30 @@ pub(crate) const PROVIDERS: &str = "config.providers";
 /// Limits on the number of references per configuration and their resolved size.
 const MAX_REFERENCES: usize = 1000;
 const MAX_RESOLVED_BYTES: usize = 4 << 20;
+
+/// An error creating a config provider or resolving a reference.
+#[derive(Debug, thiserror::Error)]
+enum ProviderError {
+    #[error("the config provider needs a class, such as EnvVarConfigProvider")]
+    NoClass,
+    #[error("{hint}")]
+    UnknownClass { hint: String },
+    #[error("{class} has no parameter {name}")]
+    UnknownParameter { class: String, name: String },
+    #[error("{}", .0.message)]
+    InvalidParameter(ConfigProblem),
+    #[error(transparent)]
+    Create(DataError),
+    #[error(
+        "a configuration has at most {MAX_REFERENCES} references, for {MAX_RESOLVED_BYTES} \
+         bytes in all"
+    )]
+    LimitExceeded,
+    #[error("the config provider has no value for {reference}")]
+    NoValue { reference: String },
+    #[error("cannot replace {reference}: {error}")]
+    Lookup { reference: String, error: DataError },
+}
 
 /// A worker's providers, by configured name.
 #[derive(Clone, Debug, Default)]
@@ -111,15 +135,13 @@ impl Providers {
         &self,
         text: &str,
         given: &mut Vec<(String, String)>,
-    ) -> Result<String, String> {
+    ) -> Result<String, ProviderError> {
         let (mut out, mut done) = (String::new(), 0);
         for (at, reference) in references(text) {
             let Some(provider) = self.by_name.get(reference.provider) else { continue };
             let bytes: usize = given.iter().map(|(_, value)| value.len()).sum();
             if given.len() >= MAX_REFERENCES || bytes > MAX_RESOLVED_BYTES {
-                return Err(format!(
-                    "a configuration has at most {MAX_REFERENCES} references, for {MAX_RESOLVED_BYTES} bytes in all"
-                ));
+                return Err(ProviderError::LimitExceeded);
             }
             let value = get(&**provider, reference)?;
             out.extend([&text[done..at], &value]);
@@ -134,11 +156,11 @@ impl Providers {
 fn get(
     provider: &dyn ConfigProvider,
     Reference { text, path, key, .. }: Reference,
-) -> Result<String, String> {
+) -> Result<String, ProviderError> {
     match provider.get(path, key) {
         Ok(Some(value)) => Ok(value.trim().to_owned()),
-        Ok(None) => Err(format!("the config provider has no value for {text}")),
-        Err(error) => Err(format!("cannot replace {text}: {error}")),
+        Ok(None) => Err(ProviderError::NoValue { reference: text.to_owned() }),
+        Err(error) => Err(ProviderError::Lookup { reference: text.to_owned(), error }),
     }
 }
 
@@ -147,19 +169,23 @@ fn make(
     properties: &Config,
     name: &str,
     class: Option<&String>,
-) -> Result<Arc<dyn ConfigProvider>, String> {
-    let class =
-        class.ok_or("the config provider needs a class, such as EnvVarConfigProvider")?.trim();
-    let (_, plugin) = plugins.provider(class).ok_or_else(|| plugins.not_found(class))?;
+) -> Result<Arc<dyn ConfigProvider>, ProviderError> {
+    let class = class.ok_or(ProviderError::NoClass)?.trim();
+    let (_, plugin) = plugins
+        .provider(class)
+        .ok_or_else(|| ProviderError::UnknownClass { hint: plugins.not_found(class) })?;
     let config = with_prefix(properties, &format!("{PROVIDERS}.{name}.param."));
     let def = plugin.config_def();
     // A misspelt restriction would allow everything.
     if let Some(unknown) = config.keys().find(|key| def.key(key).is_none()) {
-        return Err(format!("{class} has no parameter {unknown}"));
+        return Err(ProviderError::UnknownParameter {
+            class: class.to_owned(),
+            name: unknown.clone(),
+        });
     }
     match def.parse(&config).1.into_iter().next() {
-        Some(problem) => Err(problem.message),
-        None => plugin.make(&config).map_err(|error| error.to_string()),
+        Some(problem) => Err(ProviderError::InvalidParameter(problem)),
+        None => plugin.make(&config).map_err(ProviderError::Create),
     }
 }
 

@@ -35,21 +35,28 @@ struct Plan {
     targets: Vec<Option<Type>>,
 }
 
+/// An invalid value of `spec`.
+#[derive(Debug, thiserror::Error)]
+enum SpecError {
+    #[error("cannot cast to {0:?}; the types are {types}", types = TARGETS.map(Type::name).join(", "))]
+    UnknownType(String),
+    #[error("expected one type alone, or field:type,field:type")]
+    Malformed,
+}
+
 impl Spec {
-    fn parse(text: &str) -> Result<Spec, String> {
+    fn parse(text: &str) -> Result<Spec, SpecError> {
         let target = |name: &str| {
             let name = name.trim();
             let found = TARGETS.into_iter().find(|type_| type_.name().eq_ignore_ascii_case(name));
-            let known = || TARGETS.map(Type::name).join(", ");
-            found.ok_or_else(|| format!("cannot cast to {name:?}; the types are {}", known()))
+            found.ok_or_else(|| SpecError::UnknownType(name.to_owned()))
         };
         if !text.contains([':', ',']) {
             return target(text).map(Spec::Whole);
         }
         let mut fields: Vec<(String, Type)> = Vec::new();
         for item in text.split(',') {
-            let (name, type_) =
-                item.split_once(':').ok_or("expected one type alone, or field:type,field:type")?;
+            let (name, type_) = item.split_once(':').ok_or(SpecError::Malformed)?;
             fields.retain(|(known, _)| known != name.trim());
             fields.push((name.trim().to_owned(), target(type_)?));
         }
@@ -60,7 +67,9 @@ impl Spec {
 impl Configured for Cast {
     fn def() -> ConfigDef {
         let doc = "Fields and their new types, as id:int64,price:float64; or one type for the whole key or value.";
-        let check = Validator::Custom(|text| Spec::parse(text).map(drop));
+        let check = Validator::Custom(|text| {
+            Spec::parse(text).map(drop).map_err(|error| error.to_string())
+        });
         ConfigDef::new().define(keys::names(SPEC, doc).check(check)).define(Nulls::key())
     }
 

@@ -27,10 +27,14 @@ pub(crate) struct ReplaceField {
     selections: Cache<Schema, Selection>,
 }
 
-fn renames(text: &str) -> Result<HashMap<String, String>, String> {
+#[derive(Debug, thiserror::Error)]
+#[error("expected old:new, found {0:?}")]
+struct InvalidRename(String);
+
+fn renames(text: &str) -> Result<HashMap<String, String>, InvalidRename> {
     let pair = |item: &str| match item.split(':').map(str::trim).collect::<Vec<_>>()[..] {
         [old, new] if !new.is_empty() => Ok((old.to_owned(), new.to_owned())),
-        _ => Err(format!("expected old:new, found {item:?}")),
+        _ => Err(InvalidRename(item.to_owned())),
     };
     text.split_terminator(',').map(pair).collect()
 }
@@ -40,7 +44,8 @@ impl Configured for ReplaceField {
         let list = |name, doc| {
             ConfigKey::with_default(name, ConfigType::List, "").doc(Importance::Medium, doc)
         };
-        let check = Validator::Custom(|text| renames(text).map(drop));
+        let check =
+            Validator::Custom(|text| renames(text).map(drop).map_err(|error| error.to_string()));
         ConfigDef::new()
             .define(list(EXCLUDE, "The fields to leave out, also when they are in 'include'."))
             .define(list(INCLUDE, "The fields to keep. Empty: all."))

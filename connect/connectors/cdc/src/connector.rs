@@ -89,7 +89,7 @@ impl SourceConnector for CaptureConnector {
                 )));
             }
             if table.is_none() {
-                Position::read(self.0, offset).map_err(ConnectError::Fatal)?;
+                Position::read(self.0, offset)?;
             } else if postgres::key::read(offset).is_none() {
                 return Err(ConnectError::fatal(format!(
                     "the partition of a table has only its key; the log position is in the partition {}",

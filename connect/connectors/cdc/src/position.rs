@@ -1,6 +1,6 @@
 //! The delivery position and its source offset encoding.
 
-use connect_api::OffsetMap;
+use connect_api::{ConnectError, OffsetMap};
 use serde_json::Value as Json;
 
 use crate::incremental::Progress;
@@ -8,6 +8,25 @@ use crate::settings::Product;
 
 /// Limited because every offset lists them. An evicted one is treated as predating the first start.
 const MAX_XA_PREPARED: usize = 1000;
+
+/// A stored or submitted offset that is not a valid position.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum OffsetError {
+    #[error("the offset has no \"{0}\"")]
+    Missing(&'static str),
+    #[error("\"{0}\" of the offset is not an integer")]
+    NotInteger(&'static str),
+    #[error("\"{0}\" of the offset is not a list of numbers")]
+    NotList(&'static str),
+    #[error("\"incremental\" of the offset is invalid; remove it")]
+    InvalidIncremental,
+}
+
+impl From<OffsetError> for ConnectError {
+    fn from(error: OffsetError) -> ConnectError {
+        ConnectError::Fatal(error.to_string())
+    }
+}
 
 /// A log position. All earlier transactions have been delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -126,23 +145,29 @@ impl Position {
     }
 
     /// Parses a Vltava or Debezium offset. The latter resumes at the start of its transaction.
-    pub(crate) fn read(product: Product, offset: &OffsetMap) -> Result<Position, String> {
-        let number = |key: &str| match offset.get(key) {
+    pub(crate) fn read(product: Product, offset: &OffsetMap) -> Result<Position, OffsetError> {
+        let number = |key: &'static str| match offset.get(key) {
             None | Some(Json::Null) => Ok(None),
             Some(value) => (value.as_u64().or_else(|| value.as_str()?.trim().parse().ok()))
                 .map(Some)
-                .ok_or_else(|| format!("\"{key}\" of the offset is not an integer")),
+                .ok_or(OffsetError::NotInteger(key)),
         };
-        let lacks = |key: &str| format!("the offset has no \"{key}\"");
         let place = if product == Product::Postgres {
-            Place::Lsn(number("lsn_commit")?.or(number("lsn")?).ok_or_else(|| lacks("lsn_commit"))?)
+            Place::Lsn(
+                number("lsn_commit")?
+                    .or(number("lsn")?)
+                    .ok_or(OffsetError::Missing("lsn_commit"))?,
+            )
         } else {
             let file = offset.get("file").and_then(Json::as_str).map(str::trim);
             Place::Binlog {
                 server: number("server")?,
-                file: file.filter(|file| !file.is_empty()).ok_or_else(|| lacks("file"))?.to_owned(),
+                file: file
+                    .filter(|file| !file.is_empty())
+                    .ok_or(OffsetError::Missing("file"))?
+                    .to_owned(),
                 created: number("created")?,
-                pos: number("pos")?.ok_or_else(|| lacks("pos"))?,
+                pos: number("pos")?.ok_or(OffsetError::Missing("pos"))?,
             }
         };
         let is_set = |key: &str| match offset.get(key) {
@@ -154,14 +179,14 @@ impl Position {
             is_set("snapshot") && !is_set("snapshot_completed") && !is_set("last_snapshot_record");
         let tables = offset.get("tables").and_then(Json::as_str).filter(|_| in_snapshot);
         let tables = serde_json::from_str(tables.unwrap_or("[]"))
-            .map_err(|_| "\"tables\" of the offset is not a list of numbers")?;
+            .map_err(|_| OffsetError::NotList("tables"))?;
         let is_xa_unknown = is_set("xa_unknown");
         let prepared = offset.get("xa_prepared").and_then(Json::as_str).filter(|_| is_xa_unknown);
         let xa_prepared = serde_json::from_str(prepared.unwrap_or("[]"))
-            .map_err(|_| "\"xa_prepared\" of the offset is not a list of numbers")?;
+            .map_err(|_| OffsetError::NotList("xa_prepared"))?;
         let incremental = offset.get("incremental").and_then(Json::as_str);
         if incremental.is_some_and(|text| Progress::decode(text).is_none()) {
-            return Err("\"incremental\" of the offset is invalid; remove it".to_owned());
+            return Err(OffsetError::InvalidIncremental);
         }
         Ok(Position {
             place,

@@ -17,7 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::error::Failure;
 use crate::output::Output;
-use crate::position::Position;
+use crate::position::{OffsetError, Position};
 use crate::reader;
 use crate::settings::{Product, Settings, SnapshotMode};
 
@@ -59,7 +59,7 @@ impl Shared {
         }
     }
 
-    pub(crate) fn stored(&self) -> Result<Option<Position>, String> {
+    pub(crate) fn stored(&self) -> Result<Option<Position>, OffsetError> {
         let offset = self.stored_offset(&self.settings.partition());
         offset.map(|offset| Position::read(self.settings.product, &offset)).transpose()
     }
@@ -137,7 +137,7 @@ impl SourceTask for CaptureTask {
                 *file = context.connector.file(&file.to_string_lossy());
             }
             let shared = Arc::new(Shared::new(settings, context.offsets));
-            let position = shared.stored().map_err(ConnectError::Fatal)?;
+            let position = shared.stored()?;
             if position.is_none() && shared.settings.snapshot == SnapshotMode::Recovery {
                 return Err(ConnectError::fatal(
                     "snapshot.mode=recovery needs a stored offset, and there is none; use initial or no_data",

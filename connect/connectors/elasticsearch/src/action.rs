@@ -90,7 +90,7 @@ impl<'a> Action<'a> {
         let timestamp = self.settings.stream.as_ref().map(|stream| &stream.timestamp);
         let written =
             Document { body, uses_schema, compact_maps }.write(&self.record.record, timestamp);
-        written.map_err(|why| (Kind::Malformed, why))
+        written.map_err(|error| (Kind::Malformed, error.to_string()))
     }
 
     fn write_head(&self, body: &mut Vec<u8>) {

@@ -8,8 +8,8 @@ use reqwest::Method;
 use serde_json::Value as Json;
 
 use crate::bulk::Answer;
-use crate::http::Servers;
-use crate::settings::{Id, Naming, Settings};
+use crate::http::{RequestError, Servers};
+use crate::settings::{Id, NameError, Naming, Settings};
 use crate::{mapping, template};
 
 /// A transformation can generate unboundedly many topic names.
@@ -26,7 +26,7 @@ pub(crate) struct Index {
 
 impl Index {
     /// Fails if the topic maps to no valid index.
-    pub(crate) fn of(settings: &Settings, topic: &str) -> Result<Index, String> {
+    pub(crate) fn of(settings: &Settings, topic: &str) -> Result<Index, NameError> {
         let (id, uses_schema) = (settings.writing.id(topic), settings.writing.uses_schema(topic));
         Ok(Index {
             name: settings.naming.name(topic)?,
@@ -40,14 +40,18 @@ impl Index {
 
 /// By topic.
 #[derive(Debug, Default)]
-pub(crate) struct Indexes(HashMap<Str, Result<Index, String>>);
+pub(crate) struct Indexes(HashMap<Str, Result<Index, NameError>>);
 
 pub(crate) fn same_topic(one: &SinkRecord, other: &SinkRecord) -> bool {
     one.record.topic == other.record.topic
 }
 
 impl Indexes {
-    pub(crate) fn get(&mut self, settings: &Settings, topic: &Str) -> &mut Result<Index, String> {
+    pub(crate) fn get(
+        &mut self,
+        settings: &Settings,
+        topic: &Str,
+    ) -> &mut Result<Index, NameError> {
         if self.0.len() >= MAX_REMEMBERED {
             self.0.clear();
         }
@@ -61,7 +65,7 @@ impl Indexes {
         settings: &Settings,
         servers: &Servers,
         records: &[SinkRecord],
-    ) -> Result<(), String> {
+    ) -> Result<(), RequestError> {
         for records in records.chunk_by(same_topic) {
             let mut documents = records
                 .iter()
@@ -76,7 +80,10 @@ impl Indexes {
             let name = &index.name;
             if !index.exists {
                 let created = create(settings, servers, name).await;
-                created.map_err(|why| format!("failed to find or create {name}: {why}"))?;
+                created.map_err(|error| RequestError::CreateIndex {
+                    name: name.clone(),
+                    error: error.into(),
+                })?;
                 index.exists = true;
             }
             if !index.is_mapped
@@ -87,7 +94,10 @@ impl Indexes {
                 let mapped = map(servers, name, schema, settings.writing.compact_maps).await;
                 // It may have been deleted meanwhile.
                 index.exists = mapped.is_ok();
-                mapped.map_err(|why| format!("failed to give {name} a mapping: {why}"))?;
+                mapped.map_err(|error| RequestError::PutMapping {
+                    name: name.clone(),
+                    error: error.into(),
+                })?;
                 index.is_mapped = true;
             }
         }
@@ -95,11 +105,11 @@ impl Indexes {
     }
 }
 
-pub(crate) fn succeeded(answer: Answer) -> Result<Answer, String> {
-    if answer.status == 200 { Ok(answer) } else { Err(answer.to_string()) }
+pub(crate) fn succeeded(answer: Answer) -> Result<Answer, RequestError> {
+    if answer.status == 200 { Ok(answer) } else { Err(RequestError::Status(answer)) }
 }
 
-async fn exists(servers: &Servers, name: &str) -> Result<bool, String> {
+async fn exists(servers: &Servers, name: &str) -> Result<bool, RequestError> {
     match servers.ask(Method::HEAD, &[name], None).await? {
         Answer { status: 404, .. } => Ok(false),
         answer => succeeded(answer).map(|_| true),
@@ -107,16 +117,14 @@ async fn exists(servers: &Servers, name: &str) -> Result<bool, String> {
 }
 
 /// Fails unless there is an index, an alias or a data stream of this name.
-pub(crate) async fn require(servers: &Servers, name: &str) -> Result<(), String> {
+pub(crate) async fn require(servers: &Servers, name: &str) -> Result<(), RequestError> {
     match exists(servers, name).await? {
         true => Ok(()),
-        false => {
-            Err(format!("{name} does not exist, and the connector is not configured to create it"))
-        }
+        false => Err(RequestError::NotFound { name: name.to_owned() }),
     }
 }
 
-async fn create(settings: &Settings, servers: &Servers, name: &str) -> Result<(), String> {
+async fn create(settings: &Settings, servers: &Servers, name: &str) -> Result<(), RequestError> {
     if let Naming::Listed { .. } = settings.naming {
         return require(servers, name).await;
     }
@@ -141,11 +149,11 @@ async fn map(
     name: &str,
     schema: &Schema,
     compact_maps: bool,
-) -> Result<(), String> {
+) -> Result<(), RequestError> {
     let path = [name, "_mapping"];
     let answer = succeeded(servers.ask(Method::GET, &path, None).await?)?;
     let indexes: HashMap<String, Json> =
-        serde_json::from_slice(&answer.body).map_err(|_| "the response is not a mapping")?;
+        serde_json::from_slice(&answer.body).map_err(|_| RequestError::NotMapping)?;
     if indexes
         .values()
         .any(|index| index["mappings"].as_object().is_some_and(|mapping| !mapping.is_empty()))

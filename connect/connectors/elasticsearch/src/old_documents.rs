@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use crate::action::Action;
 use crate::bulk::Answer;
 use crate::comparison::is_another;
-use crate::http::Servers;
+use crate::http::{RequestError, Servers};
 use crate::indexes::{Index, Indexes, same_topic};
 use crate::keys::ON_CONFLICT;
 use crate::rejected::Reaction;
@@ -57,7 +57,7 @@ impl NewPartitions {
                 new.flat_map(|records| records.iter().filter(has_value).take(SAMPLE)).collect();
             for records in sample.chunks(REQUEST_RECORDS) {
                 let taken = taken_id(settings, servers, index, records).await;
-                if let Some(id) = taken.map_err(ConnectError::Retriable)? {
+                if let Some(id) = taken? {
                     react(settings, &index.name, &id)?;
                 }
             }
@@ -105,7 +105,7 @@ async fn taken_id(
     servers: &Servers,
     index: &Index,
     records: &[&SinkRecord],
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>, RequestError> {
     let (mut own, mut id) = (HashMap::<String, Vec<u8>>::new(), Vec::new());
     for record in records {
         let mut document = Vec::new();
@@ -120,7 +120,7 @@ async fn taken_id(
     let bytes = own.values().map(Vec::len).sum();
     let answer = servers.read(&[&index.name, "_search"], &query, bytes).await?;
     if must_ask_again(&answer, &index.name) {
-        return Err(format!("failed to query {}: {answer}", index.name));
+        return Err(RequestError::Search { name: index.name.clone(), response: answer });
     }
     let found: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     Ok(found["hits"]["hits"].as_array().into_iter().flatten().find_map(|hit| {

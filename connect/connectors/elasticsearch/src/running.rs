@@ -89,7 +89,7 @@ impl Running {
 
     async fn prepare(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
         let Running { settings, servers, indexes, new_partitions, .. } = self;
-        indexes.prepare(settings, servers, records).await.map_err(ConnectError::Retriable)?;
+        indexes.prepare(settings, servers, records).await?;
         new_partitions.check(settings, servers, indexes, records).await
     }
 
@@ -99,7 +99,7 @@ impl Running {
         for records in records.chunk_by(same_topic) {
             let index = &*self.indexes.get(&self.settings, &records[0].record.topic);
             for record in records {
-                let index = index.as_ref().map_err(|why| (Kind::Invalid, why.clone()));
+                let index = index.as_ref().map_err(|error| (Kind::Invalid, error.to_string()));
                 let added = index.and_then(|index| {
                     let Some(action) = Action::new(&self.settings, index, record, &mut id)? else {
                         return Ok(());

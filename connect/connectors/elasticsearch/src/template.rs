@@ -4,7 +4,7 @@ use reqwest::Method;
 use serde_json::{Value as Json, json};
 
 use crate::bulk::Answer;
-use crate::http::Servers;
+use crate::http::{RequestError, Servers};
 use crate::indexes::succeeded;
 use crate::settings::{TIMESTAMP, Template};
 
@@ -34,7 +34,7 @@ pub(crate) async fn prepare(
     servers: &Servers,
     template: &Template,
     stream: &str,
-) -> Result<(), String> {
+) -> Result<(), RequestError> {
     let own = format!("{stream}-connector-data-stream-template");
     let path = ["_index_template", template.name.as_ref().unwrap_or(&own)];
     let body = match servers.ask(Method::GET, &path, None).await? {

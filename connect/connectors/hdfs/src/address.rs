@@ -10,18 +10,33 @@ pub(crate) struct Address {
     pub(crate) path: String,
 }
 
+/// An invalid URL or path.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum AddressError {
+    #[error("it must begin with {0}://")]
+    WrongScheme(&'static str),
+    #[error("it must name one server, or a name service from hadoop.conf.dir")]
+    MultipleServers,
+    #[error("its port is not a number up to 65535")]
+    InvalidPort,
+    #[error("it has no valid host name")]
+    InvalidHost,
+    #[error("no part of a path in HDFS may be . or .., or have a colon")]
+    InvalidPath,
+}
+
 impl Address {
-    pub(crate) fn parse(scheme: &str, url: &str) -> Result<Address, String> {
+    pub(crate) fn parse(scheme: &'static str, url: &str) -> Result<Address, AddressError> {
         let parts =
             url.trim().split_once("://").filter(|(given, _)| given.eq_ignore_ascii_case(scheme));
-        let (_, rest) = parts.ok_or_else(|| format!("it must begin with {scheme}://"))?;
+        let (_, rest) = parts.ok_or(AddressError::WrongScheme(scheme))?;
         let (server, path) = rest.split_once('/').unwrap_or((rest, ""));
         if server.contains(',') {
-            return Err("it must name one server, or a name service from hadoop.conf.dir".into());
+            return Err(AddressError::MultipleServers);
         }
         let (host, port) = match server.rsplit_once(':').filter(|_| !server.ends_with(']')) {
             Some((host, port)) => {
-                (host, Some(port.parse().map_err(|_| "its port is not a number up to 65535")?))
+                (host, Some(port.parse().map_err(|_| AddressError::InvalidPort)?))
             }
             None => (server, None),
         };
@@ -30,7 +45,7 @@ impl Address {
             None => host.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)),
         };
         if !is_valid || (host.is_empty() && port.is_some()) {
-            return Err("it has no valid host name".into());
+            return Err(AddressError::InvalidHost);
         }
         Ok(Address { host: host.to_owned(), port, path: absolute(path)? })
     }
@@ -41,10 +56,10 @@ impl Address {
 }
 
 /// Validates an HDFS path and normalizes its slashes.
-pub(crate) fn absolute(path: &str) -> Result<String, String> {
+pub(crate) fn absolute(path: &str) -> Result<String, AddressError> {
     let parts = path.split('/').filter(|part| !part.is_empty());
     if parts.clone().any(|part| matches!(part, "." | "..") || part.contains(':')) {
-        return Err("no part of a path in HDFS may be . or .., or have a colon".into());
+        return Err(AddressError::InvalidPath);
     }
     Ok(parts.flat_map(|part| ["/", part]).collect())
 }

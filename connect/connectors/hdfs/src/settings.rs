@@ -50,12 +50,12 @@ impl Settings {
 
     /// `/topics/orders`.
     pub(crate) fn topic_folder(&self, topic: &str) -> Result<String, Failure> {
-        self.folders.files(topic).map_err(Failure::Fatal)
+        self.folders.files(topic).map_err(|error| Failure::Fatal(error.to_string()))
     }
 
     /// `/logs/orders`.
     pub(crate) fn logs_dir(&self, topic: &str) -> Result<String, Failure> {
-        self.folders.logs(topic).map_err(Failure::Fatal)
+        self.folders.logs(topic).map_err(|error| Failure::Fatal(error.to_string()))
     }
 
     /// Rejects values that would produce a different kind of file.
@@ -93,7 +93,8 @@ fn cluster(
 ) -> Result<Cluster, ConfigProblem> {
     let invalid = |why: &str| ConfigProblem::invalid(url_key, why);
     let url = given(parsed, url_key).ok_or_else(|| invalid("it or store.url must be given"))?;
-    let address = Address::parse("hdfs", url).map_err(|why| invalid(&why))?;
+    let address =
+        Address::parse("hdfs", url).map_err(|error| ConfigProblem::invalid(url_key, error))?;
     let conf_dir = given(parsed, keys::CONF_DIR).map(&file);
     if address.host.is_empty() && conf_dir.is_none() {
         return Err(invalid("it needs a host, or hadoop.conf.dir with fs.defaultFS"));

@@ -3,7 +3,7 @@
 use connect_api::config::{ConfigProblem, Parsed};
 use regex::Regex;
 
-use crate::address::absolute;
+use crate::address::{AddressError, absolute};
 use crate::keys::{self, given};
 
 #[derive(Debug)]
@@ -11,6 +11,15 @@ pub(crate) struct TopicFolders {
     files: String,
     logs: String,
     groups: Option<Regex>,
+}
+
+/// A topic that maps to no directory.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TopicError {
+    #[error("the topic {topic} does not match {}", keys::TOPIC_GROUPS)]
+    NoMatch { topic: String },
+    #[error("the topic {topic} has no valid directory: {error}")]
+    InvalidPath { topic: String, error: AddressError },
 }
 
 impl TopicFolders {
@@ -41,30 +50,30 @@ impl TopicFolders {
         Ok(TopicFolders { files: checked(keys::TOPICS_DIR, topics_dir)?, logs, groups })
     }
 
-    pub(crate) fn files(&self, topic: &str) -> Result<String, String> {
+    pub(crate) fn files(&self, topic: &str) -> Result<String, TopicError> {
         self.below(&self.files, topic)
     }
 
-    pub(crate) fn logs(&self, topic: &str) -> Result<String, String> {
+    pub(crate) fn logs(&self, topic: &str) -> Result<String, TopicError> {
         self.below(&self.logs, topic)
     }
 
-    fn below(&self, dir: &str, topic: &str) -> Result<String, String> {
+    fn below(&self, dir: &str, topic: &str) -> Result<String, TopicError> {
         let groups: Vec<&str> = match self.groups.as_ref().map(|groups| groups.captures(topic)) {
             None => Vec::new(),
             Some(Some(found)) => {
                 found.iter().map(|group| group.map_or("", |group| group.as_str())).collect()
             }
             Some(None) => {
-                return Err(format!("the topic {topic} does not match {}", keys::TOPIC_GROUPS));
+                return Err(TopicError::NoMatch { topic: topic.to_owned() });
             }
         };
         fill(dir, topic, &groups)
-            .map_err(|why| format!("the topic {topic} has no valid directory: {why}"))
+            .map_err(|error| TopicError::InvalidPath { topic: topic.to_owned(), error })
     }
 }
 
-fn fill(dir: &str, topic: &str, groups: &[&str]) -> Result<String, String> {
+fn fill(dir: &str, topic: &str, groups: &[&str]) -> Result<String, AddressError> {
     let mut dir = dir.replace("${topic}", topic);
     for (number, text) in groups.iter().enumerate() {
         dir = dir.replace(&format!("${{{number}}}"), text);

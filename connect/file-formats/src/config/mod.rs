@@ -71,7 +71,14 @@ pub(crate) fn parse(
     if values.problems.is_empty() { Ok((kind, extension, settings)) } else { Err(values.problems) }
 }
 
-fn kind_of(class: &str) -> Result<FormatKind, String> {
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the format {0} is not supported; the name of the class must end in AvroFormat, \
+     ParquetFormat, JsonFormat, ByteArrayFormat or StringFormat"
+)]
+struct UnsupportedFormat(String);
+
+fn kind_of(class: &str) -> Result<FormatKind, UnsupportedFormat> {
     let name = class.rsplit('.').next().unwrap_or(class).to_ascii_lowercase();
     let name = name.strip_prefix("cloudstorage").unwrap_or(&name);
     match name.strip_suffix("format").unwrap_or(name) {
@@ -80,10 +87,7 @@ fn kind_of(class: &str) -> Result<FormatKind, String> {
         "json" => Ok(FormatKind::Json),
         "bytearray" => Ok(FormatKind::Bytes),
         "string" => Ok(FormatKind::Text),
-        _ => Err(format!(
-            "the format {class} is not supported; the name of the class must end in AvroFormat, \
-             ParquetFormat, JsonFormat, ByteArrayFormat or StringFormat"
-        )),
+        _ => Err(UnsupportedFormat(class.to_owned())),
     }
 }
 
@@ -105,7 +109,12 @@ struct Values {
 }
 
 impl Values {
-    fn or_problem<T>(&mut self, key: &str, value: Result<T, String>, otherwise: T) -> T {
+    fn or_problem<T>(
+        &mut self,
+        key: &str,
+        value: Result<T, impl std::error::Error>,
+        otherwise: T,
+    ) -> T {
         value.unwrap_or_else(|why| {
             self.problems.push(ConfigProblem::invalid(key, why));
             otherwise

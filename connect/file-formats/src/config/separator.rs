@@ -2,20 +2,27 @@
 
 const MAX_BYTES: usize = 256;
 
+/// An invalid separator.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SeparatorError {
+    #[error("a backslash must be followed by n, r, t, a backslash, or u and four hex digits")]
+    InvalidEscape,
+    #[error("it is longer than {MAX_BYTES} bytes")]
+    TooLong,
+}
+
 /// Resolves Java escapes. Trims whitespace unless the value consists only of whitespace.
-pub(super) fn parse(text: &str) -> Result<Vec<u8>, String> {
+pub(super) fn parse(text: &str) -> Result<Vec<u8>, SeparatorError> {
     let text = if text.trim().is_empty() { text } else { text.trim() };
     let (mut separator, mut rest) = (String::new(), text.chars());
     while let Some(character) = rest.next() {
         separator.push(match character {
-            '\\' => escaped(&mut rest).ok_or(
-                "a backslash must be followed by n, r, t, a backslash, or u and four hex digits",
-            )?,
+            '\\' => escaped(&mut rest).ok_or(SeparatorError::InvalidEscape)?,
             other => other,
         });
     }
     if separator.len() > MAX_BYTES {
-        return Err(format!("it is longer than {MAX_BYTES} bytes"));
+        return Err(SeparatorError::TooLong);
     }
     Ok(separator.into_bytes())
 }

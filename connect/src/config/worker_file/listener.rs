@@ -19,6 +19,17 @@ const ADVERTISED_PORT: &str = "rest.advertised.port";
 const ADVERTISED_LISTENER: &str = "rest.advertised.listener";
 pub(super) const NO_TLS: &str = "the REST API requires TLS only with rest.authentication=cluster and listeners.https.ssl.* or ssl.*";
 
+/// An invalid entry of `listeners` or `admin.listeners`.
+#[derive(Debug, thiserror::Error)]
+enum ListenerError {
+    #[error("a listener is http://HOST:PORT")]
+    Malformed,
+    #[error("{NO_TLS}")]
+    TlsNotConfigured,
+    #[error("the protocol is http or https")]
+    UnknownProtocol,
+}
+
 pub(super) struct Rest {
     pub listen: SocketAddr,
     pub advertised_url: Option<String>,
@@ -99,22 +110,22 @@ fn all<'a>(parsed: &'a Parsed, key: &str) -> Result<Vec<(&'a str, u16)>, ConfigP
     listeners.collect::<Result<_, _>>().map_err(|why| ConfigProblem::invalid(key, why))
 }
 
-fn host_and_port<'a>(parsed: &Parsed, listener: &'a str) -> Result<(&'a str, u16), &'static str> {
-    const FORM: &str = "a listener is http://HOST:PORT";
-    let (protocol, address) = listener.split_once("://").ok_or(FORM)?;
+fn host_and_port<'a>(parsed: &Parsed, listener: &'a str) -> Result<(&'a str, u16), ListenerError> {
+    let (protocol, address) = listener.split_once("://").ok_or(ListenerError::Malformed)?;
     check_protocol(parsed, protocol)?;
-    let (host, port) = address.trim_end_matches('/').rsplit_once(':').ok_or(FORM)?;
-    Ok((host, port.parse().map_err(|_| FORM)?))
+    let (host, port) =
+        address.trim_end_matches('/').rsplit_once(':').ok_or(ListenerError::Malformed)?;
+    Ok((host, port.parse().map_err(|_| ListenerError::Malformed)?))
 }
 
 /// A secured port uses TLS regardless of the configured protocol.
-fn check_protocol(parsed: &Parsed, protocol: &str) -> Result<(), &'static str> {
+fn check_protocol(parsed: &Parsed, protocol: &str) -> Result<(), ListenerError> {
     let authentication = parsed.text(http_login::AUTHENTICATION).unwrap_or_default();
     match protocol.to_ascii_lowercase().as_str() {
         "http" => Ok(()),
         "https" if authentication.eq_ignore_ascii_case("cluster") => Ok(()),
-        "https" => Err(NO_TLS),
-        _ => Err("the protocol is http or https"),
+        "https" => Err(ListenerError::TlsNotConfigured),
+        _ => Err(ListenerError::UnknownProtocol),
     }
 }
 

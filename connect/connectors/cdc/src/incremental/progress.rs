@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use connect_api::config::ConfigProblem;
 use serde::{Deserialize, Serialize};
 
 use crate::selection::{Patterns, TableName};
@@ -23,13 +24,17 @@ impl TablePattern {
     }
 }
 
-impl TryFrom<String> for TablePattern {
-    type Error = String;
+#[derive(Debug, thiserror::Error)]
+#[error("{}", .0.message)]
+pub(crate) struct InvalidPattern(ConfigProblem);
 
-    fn try_from(text: String) -> Result<TablePattern, String> {
+impl TryFrom<String> for TablePattern {
+    type Error = InvalidPattern;
+
+    fn try_from(text: String) -> Result<TablePattern, InvalidPattern> {
         let text = text.replace('"', "");
         let patterns = Patterns::new("data-collections", &text.replace(',', "\\,"));
-        Ok(TablePattern(text, Arc::new(patterns.map_err(|problem| problem.message)?)))
+        Ok(TablePattern(text, Arc::new(patterns.map_err(InvalidPattern)?)))
     }
 }
 

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn read(product: Product, json: &str) -> Result<Position, String> {
+fn read(product: Product, json: &str) -> Result<Position, OffsetError> {
     Position::read(product, &serde_json::from_str(json).unwrap())
 }
 
@@ -17,8 +17,13 @@ fn parses_debezium_and_hand_written_offsets() {
     ] {
         assert_eq!(read(Product::Postgres, json), expected, "{json}");
     }
-    assert!(read(Product::Postgres, r#"{"lsn_commit":-1}"#).unwrap_err().contains("lsn_commit"));
-    assert!(read(Product::MySql, r#"{"pos":4}"#).unwrap_err().contains("file"));
+    assert!(
+        read(Product::Postgres, r#"{"lsn_commit":-1}"#)
+            .unwrap_err()
+            .to_string()
+            .contains("lsn_commit")
+    );
+    assert!(read(Product::MySql, r#"{"pos":4}"#).unwrap_err().to_string().contains("file"));
 }
 
 #[test]

@@ -46,7 +46,8 @@ impl From<Json> for Text {
 pub(super) async fn send(servers: &Servers, request: Request) -> Outcome {
     let (body, records) = (request.body.clone(), request.records);
     let answer = servers.bulk(request).await;
-    let mut outcome = answer.map_or_else(Outcome::Failed, |answer| answer.outcome(records));
+    let mut outcome = answer
+        .map_or_else(|error| Outcome::Failed(error.to_string()), |answer| answer.outcome(records));
     if let Outcome::Items(answers) = &mut outcome
         && answers.iter().any(|answer| answer.status == 409)
     {

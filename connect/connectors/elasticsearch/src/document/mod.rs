@@ -14,6 +14,20 @@ pub(crate) fn json(body: &mut Vec<u8>, value: &(impl Serialize + ?Sized)) {
     serde_json::to_writer(body, value).ok();
 }
 
+/// A value that cannot be written as a document.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DocumentError {
+    #[error("a document must be a JSON object, and the value is a scalar or an array")]
+    NotJsonObject,
+    #[error(
+        "a document must be a struct or a map with text as keys, and the value is of the type \
+         {0}: is value.converter right?"
+    )]
+    WrongType(&'static str),
+    #[error("a decimal is empty or too long")]
+    InvalidDecimal,
+}
+
 pub(crate) struct Document<'a> {
     pub(crate) body: &'a mut Vec<u8>,
     /// If not, decimals and maps are written as the JSON converter writes them.
@@ -26,14 +40,11 @@ impl Document<'_> {
         &mut self,
         record: &ConnectRecord,
         timestamp: Option<&Timestamp>,
-    ) -> Result<(), String> {
+    ) -> Result<(), DocumentError> {
         let (value, schema) = (&record.value.value, record.value.schema.as_ref());
         if let Some(text) = connect_api::json::as_text(schema, value) {
             if !text.starts_with(b"{") {
-                return Err(
-                    "a document must be a JSON object, and the value is a scalar or an array"
-                        .to_owned(),
-                );
+                return Err(DocumentError::NotJsonObject);
             }
             self.body.extend_from_slice(text);
             return Ok(());
@@ -44,10 +55,7 @@ impl Document<'_> {
             Value::Map(pairs) if self.is_object(pairs, schema) => {
                 self.top(entries(pairs, schema), timestamp, &time)
             }
-            _ => Err(format!(
-                "a document must be a struct or a map with text as keys, and the value is of the type {}: is value.converter right?",
-                value.type_().map_or("null", Type::name)
-            )),
+            _ => Err(DocumentError::WrongType(value.type_().map_or("null", Type::name))),
         }
     }
 
@@ -56,7 +64,7 @@ impl Document<'_> {
         members: impl Iterator<Item = Member<'a>> + Clone,
         timestamp: Option<&Timestamp>,
         of_record: &'a Value,
-    ) -> Result<(), String> {
+    ) -> Result<(), DocumentError> {
         let find = |wanted: &str| {
             members.clone().find(|(name, value, _)| *name == wanted && !value.is_null())
         };
@@ -77,7 +85,10 @@ impl Document<'_> {
         }
     }
 
-    fn object<'a>(&mut self, members: impl IntoIterator<Item = Member<'a>>) -> Result<(), String> {
+    fn object<'a>(
+        &mut self,
+        members: impl IntoIterator<Item = Member<'a>>,
+    ) -> Result<(), DocumentError> {
         self.sequence(*b"{}", members, |this, (name, value, schema)| {
             json(this.body, name);
             this.body.push(b':');
@@ -89,8 +100,8 @@ impl Document<'_> {
         &mut self,
         [open, close]: [u8; 2],
         items: impl IntoIterator<Item = T>,
-        write: impl Fn(&mut Self, T) -> Result<(), String>,
-    ) -> Result<(), String> {
+        write: impl Fn(&mut Self, T) -> Result<(), DocumentError>,
+    ) -> Result<(), DocumentError> {
         self.body.push(open);
         for (place, item) in items.into_iter().enumerate() {
             if place > 0 {
@@ -102,7 +113,7 @@ impl Document<'_> {
         Ok(())
     }
 
-    fn value(&mut self, value: &Value, schema: Option<&Schema>) -> Result<(), String> {
+    fn value(&mut self, value: &Value, schema: Option<&Schema>) -> Result<(), DocumentError> {
         let default = || schema?.default_value();
         match if value.is_null() { default().unwrap_or(value) } else { value } {
             Value::Null => self.body.extend_from_slice(b"null"),
@@ -120,7 +131,7 @@ impl Document<'_> {
                 match schema.filter(|_| self.uses_schema).and_then(logical::decimal_scale) {
                     Some(scale) => {
                         let digits = logical::decimal_to_string(bytes, scale)
-                            .ok_or("a decimal is empty or too long")?;
+                            .ok_or(DocumentError::InvalidDecimal)?;
                         self.body.extend_from_slice(digits.as_bytes());
                     }
                     None => json(self.body, &base64::encode(bytes)),
@@ -144,7 +155,11 @@ impl Document<'_> {
             && pairs.iter().all(|(key, _)| matches!(key, Value::String(_)))
     }
 
-    fn map(&mut self, pairs: &[(Value, Value)], schema: Option<&Schema>) -> Result<(), String> {
+    fn map(
+        &mut self,
+        pairs: &[(Value, Value)],
+        schema: Option<&Schema>,
+    ) -> Result<(), DocumentError> {
         if self.is_object(pairs, schema) {
             return self.object(entries(pairs, schema));
         }

@@ -8,30 +8,31 @@ use flate2::{Compression, write::GzEncoder};
 use reqwest::RequestBuilder;
 use url::Url;
 
+use super::RequestError;
 use crate::bulk::Answer;
 
-pub(super) async fn gzip(body: Bytes) -> Result<Vec<u8>, String> {
+pub(super) async fn gzip(body: Bytes) -> Result<Vec<u8>, RequestError> {
     let compressed = tokio::task::spawn_blocking(move || {
         let mut encoder = GzEncoder::new(Vec::with_capacity(body.len() / 4), Compression::fast());
         encoder.write_all(&body)?;
         encoder.finish()
     });
     let compressed = compressed.await.unwrap_or_else(|error| Err(error.into()));
-    compressed.map_err(|error| format!("failed to compress a request: {error}"))
+    compressed.map_err(RequestError::Compress)
 }
 
 pub(super) async fn exchange(
     request: RequestBuilder,
     url: &Url,
     most: usize,
-) -> Result<Answer, String> {
+) -> Result<Answer, RequestError> {
     let server = || url.origin().ascii_serialization();
-    let failed = |error: reqwest::Error| format!("no answer from {}: {}", server(), cause(&error));
+    let failed = |error| RequestError::Transport { server: server(), error };
     let mut response = request.send().await.map_err(failed)?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
         if body.len() + chunk.len() > most {
-            return Err(format!("the response from {} is longer than {most} bytes", server()));
+            return Err(RequestError::TooLong { server: server(), max_bytes: most });
         }
         body.extend_from_slice(&chunk);
     }

@@ -1,6 +1,7 @@
 //! Requests to the servers. They follow no redirect and use no proxy, so credentials go to the
 //! configured URLs only.
 
+mod error;
 mod exchange;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,6 +14,7 @@ use reqwest::{Client, ClientBuilder, Method, redirect};
 use serde_json::Value as Json;
 use url::Url;
 
+pub(crate) use self::error::RequestError;
 use self::exchange::{cause, exchange, gzip};
 use crate::bulk::{Answer, Request};
 use crate::keys::URL;
@@ -69,7 +71,7 @@ impl Servers {
         method: Method,
         path: &[&str],
         body: Option<&Json>,
-    ) -> Result<Answer, String> {
+    ) -> Result<Answer, RequestError> {
         self.ask_each(method, path, body, MAX_ANSWER_BYTES).await
     }
 
@@ -79,7 +81,7 @@ impl Servers {
         path: &[&str],
         query: &Json,
         bytes: usize,
-    ) -> Result<Answer, String> {
+    ) -> Result<Answer, RequestError> {
         self.ask_each(Method::POST, path, Some(query), MAX_ANSWER_BYTES + 4 * bytes).await
     }
 
@@ -90,7 +92,7 @@ impl Servers {
         path: &[&str],
         body: Option<&Json>,
         most: usize,
-    ) -> Result<Answer, String> {
+    ) -> Result<Answer, RequestError> {
         let mut untried = self.urls.len();
         loop {
             let url = self.url(self.preferred.load(Ordering::Relaxed), path);
@@ -108,7 +110,7 @@ impl Servers {
         }
     }
 
-    pub(crate) async fn bulk(&self, bulk: Request) -> Result<Answer, String> {
+    pub(crate) async fn bulk(&self, bulk: Request) -> Result<Answer, RequestError> {
         let mut url = self.url(bulk.server, &["_bulk"]);
         url.set_query(Some(BULK_QUERY));
         let most = MAX_ANSWER_BYTES + bulk.records * ANSWER_BYTES_PER_RECORD + 4 * bulk.body.len();

@@ -62,15 +62,25 @@ impl Connection {
     }
 }
 
-/// The error does not quote the text, which may have a password.
-fn url(text: &str) -> Result<Url, String> {
+/// An invalid URL. No message quotes it, since it may contain a password.
+#[derive(Debug, thiserror::Error)]
+enum UrlError {
+    #[error("is not like http://host:9200 or https://host:9200")]
+    Malformed,
+    #[error("has a user or a password: give them as {USER} and {PASSWORD}")]
+    Credentials,
+    #[error("has a query or a fragment")]
+    QueryOrFragment,
+}
+
+fn url(text: &str) -> Result<Url, UrlError> {
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    let url = url.ok_or("is not like http://host:9200 or https://host:9200")?;
+    let url = url.ok_or(UrlError::Malformed)?;
     if !url.username().is_empty() || url.password().is_some() {
-        return Err(format!("has a user or a password: give them as {USER} and {PASSWORD}"));
+        return Err(UrlError::Credentials);
     }
     if url.query().is_some() || url.fragment().is_some() {
-        return Err("has a query or a fragment".to_owned());
+        return Err(UrlError::QueryOrFragment);
     }
     Ok(url)
 }

@@ -110,7 +110,7 @@ fn pairs(values: &Values, key: &str) -> Result<BTreeMap<String, String>, ConfigP
         let (topic, name) =
             pair.split_once(':').ok_or_else(|| wrong(format!("{pair:?} is not topic:name")))?;
         let (topic, name) = (topic.trim(), name.trim());
-        check(name).map_err(wrong)?;
+        check(name).map_err(|error| ConfigProblem::invalid(key, error))?;
         if names.insert(topic.to_owned(), name.to_owned()).is_some() {
             return Err(wrong(format!("the topic {topic} is listed twice")));
         }

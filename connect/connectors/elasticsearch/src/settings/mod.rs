@@ -10,7 +10,7 @@ use std::time::Duration;
 use connect_api::config::{Config, ConfigProblem};
 
 pub(crate) use connection::Connection;
-pub(crate) use naming::{Naming, Stream, TIMESTAMP, Template, Timestamp};
+pub(crate) use naming::{NameError, Naming, Stream, TIMESTAMP, Template, Timestamp};
 pub(crate) use writing::{Id, OnNull, Version, Writing};
 
 use crate::bulk::Limits;

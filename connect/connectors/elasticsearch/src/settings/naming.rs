@@ -41,8 +41,17 @@ pub(crate) enum Timestamp {
     Fields(Vec<String>),
 }
 
+/// A topic that maps to no valid index.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NameError {
+    #[error("{key} lacks the topic {topic}")]
+    Unlisted { key: &'static str, topic: String },
+    #[error("{0:?} is not a valid index name")]
+    Invalid(String),
+}
+
 impl Naming {
-    pub(crate) fn name(&self, topic: &str) -> Result<String, String> {
+    pub(crate) fn name(&self, topic: &str) -> Result<String, NameError> {
         let name = match self {
             Naming::Topic { prefix, renamed, vendor } => {
                 let name = renamed.get(topic).map_or(topic, String::as_str);
@@ -52,9 +61,10 @@ impl Naming {
                 let namespace = namespace.replace("${topic}", &topic.to_lowercase());
                 format!("{prefix}{}", cut(&namespace, MAX_NAMESPACE_BYTES))
             }
-            Naming::Listed { key, names } => {
-                names.get(topic).ok_or_else(|| format!("{key} lacks the topic {topic}"))?.clone()
-            }
+            Naming::Listed { key, names } => names
+                .get(topic)
+                .ok_or_else(|| NameError::Unlisted { key, topic: topic.to_owned() })?
+                .clone(),
         };
         check(&name).map(|()| name)
     }
@@ -78,10 +88,10 @@ fn index_name(topic: &str, vendor: Vendor) -> String {
 
 /// The servers' rules. In a path, a name such as `*`, `a,b` or `_all` would stand for other
 /// indexes.
-pub(super) fn check(name: &str) -> Result<(), String> {
+pub(super) fn check(name: &str) -> Result<(), NameError> {
     let is_wrong = matches!(name, "" | "." | "..")
         || name.len() > MAX_NAME_BYTES
         || name.starts_with(['-', '_', '+'])
         || name.contains(|c: char| c.is_control() || "\\/*?\"<>| ,#:".contains(c));
-    if is_wrong { Err(format!("{name:?} is not a valid index name")) } else { Ok(()) }
+    if is_wrong { Err(NameError::Invalid(name.to_owned())) } else { Ok(()) }
 }

@@ -3,7 +3,7 @@
 use connect_file_layout::unescape;
 
 use super::columns::Columns;
-use super::table::{LOCATION, STORAGE, Table, is_at};
+use super::table::{EvolveError, LOCATION, STORAGE, Table, is_at};
 use super::thrift::{Struct, Value};
 
 // Thrift field ids of a partition.
@@ -35,20 +35,22 @@ impl Table<'_> {
     /// Adds the table's columns to `partition`, since Hive reads files by partition schema.
     ///
     /// # Errors
-    /// If queries would not find the files. The text completes a sentence about the table.
+    /// If queries would not find the files.
     pub(super) fn evolved_partition(
         &self,
         partition: Struct,
         table: &Struct,
         folder: &str,
-    ) -> Result<Struct, String> {
+    ) -> Result<Struct, EvolveError> {
         let (storage, path) =
             (partition.child(PARTITION_STORAGE), format!("{}/{folder}", self.folder));
         let location = storage.text(LOCATION);
         if !is_at(location, &path) {
-            return Err(format!(
-                "has its partition {folder} in {location}; move those files to {path}, and set that as the partition's location"
-            ));
+            return Err(EvolveError::WrongLocation {
+                partition: folder.to_owned(),
+                location: location.to_owned(),
+                path,
+            });
         }
         let storage = Columns::of_table(table).added_to(storage, self.partition_columns);
         Ok(partition.with(PARTITION_STORAGE, storage))

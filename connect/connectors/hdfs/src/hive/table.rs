@@ -49,6 +49,23 @@ pub(super) fn is_at(location: &str, folder: &str) -> bool {
     location.splitn(4, '/').nth(3).unwrap_or_default().trim_matches('/') == folder.trim_matches('/')
 }
 
+/// A table that queries could not read. The message completes a sentence about the table.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum EvolveError {
+    #[error("or a file has an Avro schema that is not that of a record")]
+    NotAvroRecord,
+    #[error(
+        "{conflict}; convert the field with a transformation such as Cast, or choose another \
+         topics.dir and hive.table.name"
+    )]
+    TypeConflict { conflict: String },
+    #[error(
+        "has its partition {partition} in {location}; move those files to {path}, and set that \
+         as the partition's location"
+    )]
+    WrongLocation { partition: String, location: String, path: String },
+}
+
 impl Table<'_> {
     /// The task resumes automatically once the table is fixed.
     pub(super) fn failure(&self, why: &str) -> Failure {
@@ -109,26 +126,23 @@ impl Table<'_> {
     /// `table` with the columns that it has had before, and with those of `file`.
     ///
     /// # Errors
-    /// If queries could not read the file. The text completes a sentence about the table.
+    /// If queries could not read the file.
     pub(super) fn evolved(
         &self,
         mut table: Struct,
         earlier: &[Columns],
         file: &Columns,
-    ) -> Result<Struct, String> {
+    ) -> Result<Struct, EvolveError> {
         for columns in earlier.iter().chain([file]) {
             let storage = columns.added_to(table.child(STORAGE), self.partition_columns);
             table = table.with(STORAGE, storage);
             if let Some(schema) = columns.avro.as_ref().filter(|_| self.is_avro) {
                 let merged = self.with_avro_schema(table, schema);
-                table =
-                    merged.ok_or("or a file has an Avro schema that is not that of a record")?;
+                table = merged.ok_or(EvolveError::NotAvroRecord)?;
             }
         }
         match Columns::of_table(&table).conflict(file) {
-            Some(conflict) => Err(format!(
-                "{conflict}; convert the field with a transformation such as Cast, or choose another topics.dir and hive.table.name"
-            )),
+            Some(conflict) => Err(EvolveError::TypeConflict { conflict }),
             None => Ok(table),
         }
     }

@@ -50,7 +50,8 @@ fn evolution_adds_columns_and_keeps_unknown_fields() {
 fn rejects_field_of_unrelated_type() {
     let table = table(&[]);
     let stored = table.evolved(table.empty(), &[], &file(&[("id", Schema::int32())])).unwrap();
-    let why = table.evolved(stored, &[], &file(&[("ID", Schema::string())])).unwrap_err();
+    let why =
+        table.evolved(stored, &[], &file(&[("ID", Schema::string())])).unwrap_err().to_string();
     assert!(why.contains("column id as int, and a record has it as string"), "{why}");
 }
 

@@ -63,7 +63,7 @@ impl Update<'_> {
                 continue;
             };
             let wanted = self.table.evolved_partition(stored.clone(), &table, folder);
-            let wanted = wanted.map_err(|why| self.table.failure(&why))?;
+            let wanted = wanted.map_err(|error| self.table.failure(&error.to_string()))?;
             if wanted == stored {
                 return Ok(());
             }
@@ -112,6 +112,8 @@ impl Update<'_> {
     }
 
     fn evolved(&self, table: Struct, copies: &Copies, file: &Columns) -> Result<Struct, Failure> {
-        self.table.evolved(table, &copies.columns, file).map_err(|why| self.table.failure(&why))
+        self.table
+            .evolved(table, &copies.columns, file)
+            .map_err(|error| self.table.failure(&error.to_string()))
     }
 }

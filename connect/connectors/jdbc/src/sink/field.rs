@@ -41,6 +41,22 @@ pub(super) struct Field {
     default: Option<Value>,
 }
 
+/// A value that its column cannot store. The message completes a sentence about the value.
+#[derive(Debug, thiserror::Error)]
+enum ValueError {
+    #[error("does not fit its schema")]
+    SchemaMismatch,
+    #[error("is out of range")]
+    OutOfRange,
+    #[error(
+        "is a number without a unit, but its column stores dates or times; convert it with \
+         TimestampConverter"
+    )]
+    NumberAsTime,
+    #[error("is a date or time that its column cannot store; change the column's type")]
+    IncompatibleTime,
+}
+
 impl Field {
     pub(super) fn new(
         settings: &Settings,
@@ -98,14 +114,14 @@ impl Field {
     }
 
     /// Converts a value for its column. Rejects combinations whose meaning the server would guess.
-    fn convert(&self, settings: &Settings, value: &Value) -> Result<Cell, &'static str> {
+    fn convert(&self, settings: &Settings, value: &Value) -> Result<Cell, ValueError> {
         if let Value::Array(items) = value {
             let cells = items.iter().map(|item| self.convert(settings, item));
             return cells.collect::<Result<_, _>>().map(Cell::Array);
         }
-        let mut cell = self.scalar(value).ok_or("does not fit its schema")?;
+        let mut cell = self.scalar(value).ok_or(ValueError::SchemaMismatch)?;
         if let Some(semantic) = self.semantic {
-            cell = semantic.decode(cell, self.target).ok_or("is out of range")?;
+            cell = semantic.decode(cell, self.target).ok_or(ValueError::OutOfRange)?;
         }
         let is_number = match cell {
             Cell::Text(_) => matches!(self.type_, SqlType::Decimal(_)),
@@ -113,16 +129,14 @@ impl Field {
         };
         let zone = &settings.database.zone;
         match (cell, self.target) {
-            (_, target) if is_number && target.is_temporal() => Err(
-                "is a number without a unit, but its column stores dates or times; convert it with TimestampConverter",
-            ),
+            (_, target) if is_number && target.is_temporal() => Err(ValueError::NumberAsTime),
             (Cell::Date(_), Target::Number | Target::Time | Target::Interval)
             | (
                 Cell::Time(_),
                 Target::Number | Target::Date | Target::WallClock | Target::Instant,
             )
             | (Cell::WallClock(_) | Cell::Instant(_), Target::Number | Target::Interval) => {
-                Err("is a date or time that its column cannot store; change the column's type")
+                Err(ValueError::IncompatibleTime)
             }
             (Cell::Boolean(bit), Target::BitString) => Ok(Cell::Int(bit.into())),
             (cell, Target::Instant) => Ok(zone.fit(cell, SqlType::Instant)),

@@ -46,7 +46,9 @@ impl Connection {
             .with_some("login", broker.login.as_ref().map(|(user, _)| user))
             .with_some("passcode", broker.login.as_ref().map(|(_, password)| password))
             .with_some("client-id", client_id);
-        socket.write_all(&hello.encode().map_err(Failure::Passing)?).await?;
+        socket
+            .write_all(&hello.encode().map_err(|error| Failure::Passing(error.to_string()))?)
+            .await?;
         socket.flush().await?;
         let mut reader = FramedRead::new(&mut socket, Codec::default());
         let answer = checked(reader.next().await).map_err(Failure::to("log in by STOMP"))?;
@@ -96,7 +98,9 @@ impl Connection {
 
     pub(super) fn send(&self, frame: &Frame) -> Result<(), Failure> {
         // If the connection is closed, `receive` reports the cause.
-        self.outgoing.send(frame.encode().map_err(Failure::Message)?).ok();
+        self.outgoing
+            .send(frame.encode().map_err(|error| Failure::Message(error.to_string()))?)
+            .ok();
         Ok(())
     }
 

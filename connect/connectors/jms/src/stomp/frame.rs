@@ -20,6 +20,13 @@ pub(super) fn has_escapes(command: &str) -> bool {
     !matches!(command, "CONNECT" | "CONNECTED")
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("STOMP cannot carry the byte {byte} in the header {name:?}")]
+pub(super) struct InvalidHeader {
+    name: String,
+    byte: u8,
+}
+
 impl Frame {
     pub(super) fn new(command: &str) -> Frame {
         Frame { command: command.to_owned(), ..Frame::default() }
@@ -49,7 +56,7 @@ impl Frame {
     }
 
     /// Fails if a header has a character that STOMP cannot carry there.
-    pub(super) fn encode(&self) -> Result<Vec<u8>, String> {
+    pub(super) fn encode(&self) -> Result<Vec<u8>, InvalidHeader> {
         let mut out = Vec::with_capacity(256 + self.body.len());
         out.extend(self.command.as_bytes());
         out.push(b'\n');
@@ -63,9 +70,7 @@ impl Frame {
                         b':' if escapes => out.extend(b"\\c"),
                         b'\\' if escapes => out.extend(b"\\\\"),
                         0 | b'\n' | b'\r' => {
-                            return Err(format!(
-                                "STOMP cannot carry the byte {byte} in the header {name:?}"
-                            ));
+                            return Err(InvalidHeader { name: name.to_string(), byte });
                         }
                         _ => out.push(byte),
                     }

@@ -2,10 +2,12 @@
 //! have a password in it.
 
 mod endpoint;
+mod error;
 #[cfg(test)]
 mod tests;
 
 use endpoint::{read_endpoint, read_scheme};
+use error::UrlError;
 
 const MAX_ENDPOINTS: usize = 32;
 const SCHEMES: &str = "amqp://, amqps://, stomp:// or stomp+ssl://";
@@ -46,7 +48,7 @@ pub(crate) struct Url {
 }
 
 impl Url {
-    pub(crate) fn parse(text: &str) -> Result<Url, String> {
+    pub(crate) fn parse(text: &str) -> Result<Url, UrlError> {
         let (list, options) = split_list(text.trim_start_matches('\u{feff}').trim())?;
         let mut url: Option<Url> = None;
         for item in list.split(',').map(str::trim).filter(|item| !item.is_empty()) {
@@ -57,22 +59,21 @@ impl Url {
             let url =
                 url.get_or_insert(Url { protocol, has_tls, endpoints, client_id, virtual_host });
             if (url.protocol, url.has_tls) != (protocol, has_tls) {
-                return Err("all brokers of a list must have the same scheme".to_owned());
+                return Err(UrlError::MixedSchemes);
             }
             url.endpoints.push(read_endpoint(authority, port)?);
             url.take_options(options)?;
         }
-        let mut url =
-            url.ok_or_else(|| format!("it names no broker; write {SCHEMES} and a host"))?;
+        let mut url = url.ok_or(UrlError::NoBrokers)?;
         if url.endpoints.len() > MAX_ENDPOINTS {
-            return Err(format!("it names more than {MAX_ENDPOINTS} brokers"));
+            return Err(UrlError::TooManyBrokers);
         }
         url.take_options(options)?;
         Ok(url)
     }
 
     /// All other options tune a Java client. Artemis has `;` between them.
-    fn take_options(&mut self, options: &str) -> Result<(), String> {
+    fn take_options(&mut self, options: &str) -> Result<(), UrlError> {
         for (name, value) in options.split(['&', ';']).filter_map(|option| option.split_once('=')) {
             let name = name.trim().to_ascii_lowercase();
             let value = percent_encoding::percent_decode_str(value.trim()).decode_utf8_lossy();
@@ -84,9 +85,7 @@ impl Url {
             } else if let Some((part, instead)) =
                 REJECTED_OPTIONS.iter().find(|(part, _)| name.contains(part))
             {
-                return Err(format!(
-                    "an option with \"{part}\" in its name is not supported; {instead}"
-                ));
+                return Err(UrlError::UnsupportedOption { part, instead });
             }
         }
         Ok(())
@@ -94,7 +93,7 @@ impl Url {
 }
 
 /// The brokers of `failover:(a,b)?options`, and the options. All but the brokers may be missing.
-fn split_list(text: &str) -> Result<(&str, &str), String> {
+fn split_list(text: &str) -> Result<(&str, &str), UrlError> {
     let text = match text.split_once(':') {
         Some((word, rest)) if word.eq_ignore_ascii_case("failover") => {
             rest.trim_start_matches('/').trim_start()
@@ -102,9 +101,9 @@ fn split_list(text: &str) -> Result<(&str, &str), String> {
         _ => text,
     };
     let Some(inner) = text.strip_prefix('(') else { return Ok((text, "")) };
-    let (list, rest) = inner.split_once(')').ok_or("the list of brokers has no closing bracket")?;
+    let (list, rest) = inner.split_once(')').ok_or(UrlError::UnclosedList)?;
     match rest.trim() {
         "" => Ok((list, "")),
-        rest => Ok((list, rest.strip_prefix('?').ok_or("only ?options may follow the list")?)),
+        rest => Ok((list, rest.strip_prefix('?').ok_or(UrlError::TrailingText)?)),
     }
 }

@@ -50,7 +50,7 @@ fn errors_suggest_a_fix_and_hide_passwords() {
         ("amqp://a/orders", "no path"),
         ("amqp://a b", "a host must be"),
     ] {
-        let error = Url::parse(text).unwrap_err();
+        let error = Url::parse(text).unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("hunter2"), "{text}: {error}");
     }
 }

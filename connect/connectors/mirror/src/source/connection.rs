@@ -18,12 +18,21 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 /// The id and the number of partitions of each topic that the source shows.
 type Shapes = BTreeMap<String, (Uuid, usize)>;
 
+/// The reason that a source partition cannot be fetched.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum Unavailable {
+    #[error("it does not exist")]
+    NotFound,
+    #[error(transparent)]
+    Metadata(client::ApiError),
+}
+
 pub(super) struct Opened {
     /// It has no metadata of before.
     pub(super) client: Client,
     pub(super) cluster_id: String,
     /// For each partition its log, or why the source does not show it.
-    pub(super) logs: Vec<Result<Log, String>>,
+    pub(super) logs: Vec<Result<Log, Unavailable>>,
     pub(super) watch: Watch,
 }
 
@@ -54,9 +63,7 @@ pub(super) async fn open(
     for (partition, position) in &partitions {
         let Some((topic_id, info)) = find(partition) else {
             let error = topics.get(partition.topic.as_str()).and_then(|it| it.error.as_ref());
-            logs.push(Err(
-                error.map_or_else(|| "it does not exist".to_owned(), ToString::to_string)
-            ));
+            logs.push(Err(error.cloned().map_or(Unavailable::NotFound, Unavailable::Metadata)));
             continue;
         };
         let bounds = match bounds.remove(partition).transpose() {

@@ -9,6 +9,7 @@ use connect_api::{ConnectError, Header, OffsetMap, OffsetReader, SourceBatch, So
 use protocol::records::{EncodedRecord, EncodedRecords};
 use protocol::{Str, Uuid};
 
+use super::connection::Unavailable;
 use super::position::{Loss, Position, source_partition};
 use super::settings::Settings;
 use crate::formats::bytes_value;
@@ -23,7 +24,7 @@ pub(super) struct Partition {
     pub(super) copy_id: Uuid,
     pub(super) position: Position,
     /// Why the source does not show it.
-    pub(super) absence: Option<String>,
+    pub(super) absence: Option<Unavailable>,
     /// Records that were polled and that the target does not have yet.
     pub(super) unacknowledged: i64,
     /// From the timestamp of the last record to its acknowledgement.

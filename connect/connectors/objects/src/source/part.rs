@@ -99,5 +99,5 @@ impl Part {
 }
 
 fn parse(path: &str) -> Result<Path, Failure> {
-    object_key::to_path(path).map_err(Failure::Content)
+    object_key::to_path(path).map_err(|error| Failure::Content(error.to_string()))
 }

@@ -10,12 +10,23 @@ pub(super) struct Rules {
     pub(super) expressions: Vec<(Regex, usize)>,
 }
 
+/// An invalid `topic.regex.list`.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RulesError {
+    #[error("it needs mode=GENERIC")]
+    NotGenericMode,
+    #[error("with mode=GENERIC it must be like orders:.*\\.json")]
+    Malformed,
+    #[error("the expression for {topic}: {error}")]
+    Regex { topic: String, error: regex::Error },
+}
+
 pub(super) fn is_topic(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
 }
 
 /// Splits only at commas followed by `topic:`, so that patterns may contain `{1,3}`.
-pub(super) fn parse(list: &str) -> Result<Rules, String> {
+pub(super) fn parse(list: &str) -> Result<Rules, RulesError> {
     let mut entries: Vec<(&str, String)> = Vec::new();
     for piece in list.trim_end_matches([',', ' ']).split(',') {
         match (piece.split_once(':'), entries.last_mut()) {
@@ -24,7 +35,7 @@ pub(super) fn parse(list: &str) -> Result<Rules, String> {
             }
             (_, Some((_, regex))) => regex.extend([",", piece]),
             (_, None) => {
-                return Err("with mode=GENERIC it must be like orders:.*\\.json".to_owned());
+                return Err(RulesError::Malformed);
             }
         }
     }
@@ -32,7 +43,7 @@ pub(super) fn parse(list: &str) -> Result<Rules, String> {
     for (topic, regex) in entries {
         let whole =
             Regex::new(regex.trim()).and_then(|_| Regex::new(&format!("^(?:{})$", regex.trim())));
-        let whole = whole.map_err(|error| format!("the expression for {topic}: {error}"))?;
+        let whole = whole.map_err(|error| RulesError::Regex { topic: topic.to_owned(), error })?;
         let index = topics.iter().position(|known| *known == topic).unwrap_or_else(|| {
             topics.push(Str::copy(topic));
             topics.len() - 1

@@ -58,7 +58,7 @@ impl Selection {
             (false, "") => {
                 Ok(Names::OfSink(Box::new(layout), text(keys::FILE_DELIMITER).to_owned()))
             }
-            (false, _) => Err("it needs mode=GENERIC".to_owned()),
+            (false, _) => Err(rules::RulesError::NotGenericMode),
             (true, list) => rules::parse(list).map(Names::Any),
         };
         let number = |key: &str| config.get(key).and_then(|text| text.parse::<usize>().ok());

@@ -14,13 +14,22 @@ const ESCAPE_IN_URL: &str = "%EF%B7%90";
 const URL_PATH: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
+/// A key that cannot be requested.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KeyError {
+    #[error("a key with a . or .. segment cannot be requested")]
+    DotSegment,
+    #[error(transparent)]
+    Path(#[from] object_store::path::Error),
+}
+
 /// Returns the path with which to request a key.
-pub(crate) fn to_path(key: &str) -> Result<Path, String> {
+pub(crate) fn to_path(key: &str) -> Result<Path, KeyError> {
     // The HTTP client would normalize the URL and request another object.
     if key.split('/').any(|segment| matches!(segment, "." | "..")) {
-        return Err("a key with a . or .. segment cannot be requested".to_owned());
+        return Err(KeyError::DotSegment);
     }
-    Path::parse(escape(key)).map_err(|error| error.to_string())
+    Ok(Path::parse(escape(key))?)
 }
 
 /// Returns the key of a listed path.

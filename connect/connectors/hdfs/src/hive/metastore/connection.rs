@@ -18,8 +18,25 @@ pub(super) struct Connection {
     stream: Option<TcpStream>,
 }
 
-/// A method's result, or the message of its expected exception.
-type Returned = Result<Struct, String>;
+/// An exception that the caller expects, such as `NoSuchObjectException`.
+pub(super) struct Exception {
+    pub(super) message: String,
+}
+
+/// A failed exchange with one server.
+#[derive(Debug, thiserror::Error)]
+enum TransportError {
+    #[error("it does not take the connection")]
+    ConnectTimeout,
+    #[error("it has closed the connection; it may ask for SASL or TLS, which are not supported")]
+    Closed,
+    #[error("no response within {} s", DEADLINE.as_secs())]
+    Timeout,
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error(transparent)]
+    Decode(ReadError),
+}
 
 impl Connection {
     pub(super) fn new(servers: Vec<String>) -> Connection {
@@ -36,22 +53,20 @@ impl Connection {
         method: &str,
         arguments: Struct,
         expected: i16,
-    ) -> Result<Returned, Failure> {
+    ) -> Result<Result<Struct, Exception>, Failure> {
         let (request, mut causes) = (thrift::call(method, &arguments), Vec::new());
         for server in self.servers.clone() {
             let refused = |why: &str| {
                 Failure::Passing(format!("the metastore {server} rejected {method}: {why}"))
             };
             let reply = tokio::time::timeout(DEADLINE, self.exchange(&server, &request)).await;
-            match reply
-                .unwrap_or_else(|_| Err(format!("no answer within {} s", DEADLINE.as_secs())))
-            {
+            match reply.unwrap_or(Err(TransportError::Timeout)) {
                 Ok(Reply::Failed(why)) => return Err(refused(&why)),
                 Ok(Reply::Result(fields)) => {
                     return match fields.0.keys().next().copied().unwrap_or(0) {
                         0 => Ok(Ok(fields.child(0))),
                         field if field == expected => {
-                            Ok(Err(fields.child(field).text(1).to_owned()))
+                            Ok(Err(Exception { message: fields.child(field).text(1).to_owned() }))
                         }
                         field => Err(refused(fields.child(field).text(1))),
                     };
@@ -63,28 +78,26 @@ impl Connection {
         Err(Failure::Passing(format!("cannot reach the metastore ({})", causes.join("; "))))
     }
 
-    async fn exchange(&mut self, server: &str, request: &[u8]) -> Result<Reply, String> {
+    async fn exchange(&mut self, server: &str, request: &[u8]) -> Result<Reply, TransportError> {
         // Take the stream so that a failed or cancelled call leaves no stale response.
         let mut connection = match self.stream.take() {
             Some(connection) => connection,
             None => {
                 let connected =
                     tokio::time::timeout(CONNECT_DEADLINE, TcpStream::connect(server)).await;
-                connected
-                    .map_err(|_| "it does not take the connection")?
-                    .map_err(|error| error.to_string())?
+                connected.map_err(|_| TransportError::ConnectTimeout)??
             }
         };
-        connection.write_all(request).await.map_err(|error| error.to_string())?;
+        connection.write_all(request).await?;
         let mut answer = Vec::new();
         loop {
             answer.reserve(READ_BYTES);
-            if connection.read_buf(&mut answer).await.map_err(|error| error.to_string())? == 0 {
-                return Err("it has closed the connection; it may ask for SASL or TLS, which are not supported".into());
+            if connection.read_buf(&mut answer).await? == 0 {
+                return Err(TransportError::Closed);
             }
             match thrift::read_reply(&answer) {
                 Err(ReadError::Incomplete) => {}
-                Err(error) => return Err(error.to_string()),
+                Err(error) => return Err(TransportError::Decode(error)),
                 Ok(reply) => {
                     self.stream = Some(connection);
                     return Ok(reply);

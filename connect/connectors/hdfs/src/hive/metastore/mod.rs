@@ -62,7 +62,7 @@ impl Metastore {
         // partition.
         let altered =
             self.0.call("alter_table_with_cascade", arguments.with(4, true), INVALID_OPERATION);
-        Ok(altered.await?.err())
+        Ok(altered.await?.err().map(|exception| exception.message))
     }
 
     /// Does nothing if it exists.

@@ -42,7 +42,8 @@ fn rejects_malformed_or_oversized_frames() {
 
 #[test]
 fn a_header_cannot_end_its_frame_or_its_line() {
-    let error = Frame::new("CONNECT").with("passcode", "secret\nhost:b").encode().unwrap_err();
+    let error =
+        Frame::new("CONNECT").with("passcode", "secret\nhost:b").encode().unwrap_err().to_string();
     assert!(error.contains("passcode") && !error.contains("secret"), "{error}");
     assert!(Frame::new("SEND").with("a", "\0").encode().is_err());
 }

@@ -71,13 +71,25 @@ pub(in crate::store) struct Federation {
     http: reqwest::Client,
 }
 
+/// An invalid credentials file. No message quotes it.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::store) enum CredentialsError {
+    #[error("the file is not JSON")]
+    NotJson,
+    #[error(
+        "an external_account needs audience, subject_token_type, token_url, and a \
+         credential_source with the file or url of an OIDC or SAML token"
+    )]
+    Incomplete,
+}
+
 impl Federation {
     /// Parses a credentials file. Returns `None` unless it describes an external account.
     pub(in crate::store) fn parse(
         file: &str,
         connections: &Connections,
-    ) -> Result<Option<Federation>, &'static str> {
-        let file: Json = serde_json::from_str(file).map_err(|_| "the file is not JSON")?;
+    ) -> Result<Option<Federation>, CredentialsError> {
+        let file: Json = serde_json::from_str(file).map_err(|_| CredentialsError::NotJson)?;
         if file["type"] != "external_account" {
             return Ok(None);
         }
@@ -85,8 +97,7 @@ impl Federation {
             Ok(account) if account.credential_source.environment_id.is_none() => {
                 Ok(Some(Federation { account, http: connections.0.clone() }))
             }
-            _ => Err("an external_account needs audience, subject_token_type, token_url, and a \
-                      credential_source with the file or url of an OIDC or SAML token"),
+            _ => Err(CredentialsError::Incomplete),
         }
     }
 

@@ -105,7 +105,9 @@ fn worker_credentials(
     let connections = Connections::for_credentials(environment)?;
     if let Some(path) = environment(KEY_VARIABLE) {
         let key = read_key(KEY_VARIABLE, Path::new(&path))?;
-        if let Some(federation) = Federation::parse(&key, &connections).map_err(invalid)? {
+        if let Some(federation) =
+            Federation::parse(&key, &connections).map_err(|error| invalid(&error.to_string()))?
+        {
             return Ok(Arc::new(Renewing::new(federation)));
         }
         builder = builder.with_application_credentials(path);
