@@ -1,4 +1,6 @@
 //! Reader of binary messages. Methods return `None` if the message is too short.
+//!
+//! As in [`Buf`], integers are big-endian unless the method ends in `_le`.
 
 use bytes::{Buf, Bytes};
 
@@ -22,13 +24,37 @@ impl Cursor {
         self.0.try_get_u8().ok()
     }
 
+    pub(crate) fn read_u16(&mut self) -> Option<u16> {
+        self.0.try_get_u16().ok()
+    }
+
+    pub(crate) fn read_u32(&mut self) -> Option<u32> {
+        self.0.try_get_u32().ok()
+    }
+
+    pub(crate) fn read_u64(&mut self) -> Option<u64> {
+        self.0.try_get_u64().ok()
+    }
+
+    pub(crate) fn read_u16_le(&mut self) -> Option<u16> {
+        self.0.try_get_u16_le().ok()
+    }
+
+    pub(crate) fn read_u32_le(&mut self) -> Option<u32> {
+        self.0.try_get_u32_le().ok()
+    }
+
+    pub(crate) fn read_u64_le(&mut self) -> Option<u64> {
+        self.0.try_get_u64_le().ok()
+    }
+
     /// Reads a big-endian unsigned integer of up to eight bytes.
-    pub(crate) fn big(&mut self, length: usize) -> Option<u64> {
+    pub(crate) fn read_uint(&mut self, length: usize) -> Option<u64> {
         (length <= self.0.len().min(8)).then(|| self.0.get_uint(length))
     }
 
     /// Reads a little-endian unsigned integer of up to eight bytes.
-    pub(crate) fn little(&mut self, length: usize) -> Option<u64> {
+    pub(crate) fn read_uint_le(&mut self, length: usize) -> Option<u64> {
         (length <= self.0.len().min(8)).then(|| self.0.get_uint_le(length))
     }
 
@@ -42,9 +68,9 @@ impl Cursor {
     /// Reads a MySQL length-encoded integer.
     pub(crate) fn packed(&mut self) -> Option<usize> {
         let number = match self.byte()? {
-            252 => self.little(2)?,
-            253 => self.little(3)?,
-            254 => self.little(8)?,
+            252 => self.read_uint_le(2)?,
+            253 => self.read_uint_le(3)?,
+            254 => self.read_uint_le(8)?,
             small => small.into(),
         };
         number.try_into().ok()

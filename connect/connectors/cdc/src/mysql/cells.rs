@@ -51,7 +51,7 @@ pub(super) fn cut(field: &Field, input: &mut Cursor) -> Option<Cursor> {
         Kind::DateTime(digits) => 5 + digits.div_ceil(2),
         Kind::Enum(_) | Kind::Set(_) => field.width,
         Kind::Text | Kind::Binary { .. } | Kind::Json | Kind::Geometry => {
-            input.little(field.width)? as usize
+            input.read_uint_le(field.width)? as usize
         }
     };
     input.take(length).map(Cursor)
@@ -60,26 +60,27 @@ pub(super) fn cut(field: &Field, input: &mut Cursor) -> Option<Cursor> {
 pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Value> {
     let length = cell.0.len();
     match &field.kind {
-        Kind::Integer { is_unsigned: true, .. } => form.integer(cell.little(length)?.into()),
+        Kind::Integer { is_unsigned: true, .. } => form.integer(cell.read_uint_le(length)?.into()),
         Kind::Integer { .. } => form.integer(
-            (((cell.little(length)? << (64 - 8 * length)) as i64) >> (64 - 8 * length)).into(),
+            (((cell.read_uint_le(length)? << (64 - 8 * length)) as i64) >> (64 - 8 * length))
+                .into(),
         ),
-        Kind::Float => Some(Value::Float32(f32::from_bits(cell.little(4)? as u32))),
-        Kind::Double => Some(Value::Float64(f64::from_bits(cell.little(8)?))),
+        Kind::Float => Some(Value::Float32(f32::from_bits(cell.read_u32_le()?))),
+        Kind::Double => Some(Value::Float64(f64::from_bits(cell.read_u64_le()?))),
         Kind::Decimal { precision, scale } => form.decimal(&decimal(&cell.0, *precision, *scale)?),
         Kind::Year => form
             .integer(cell.byte().map(|year| if year == 0 { 0 } else { 1900 + i128::from(year) })?),
         Kind::Date => cell
-            .little(3)
+            .read_uint_le(3)
             .map(|date| date as i64)
             .and_then(|date| field.time(form, days(date >> 9, date >> 5 & 15, date & 31))),
         Kind::Time(_) => {
-            let signed = cell.big(length)?.wrapping_sub(1 << (8 * length - 1)) as i64;
+            let signed = cell.read_uint(length)?.wrapping_sub(1 << (8 * length - 1)) as i64;
             let (clock, us) = split(signed.unsigned_abs(), length - 3)?;
             field.time(form, Some(signed.signum() * (clock_us(clock) + us)))
         }
         Kind::DateTime(_) => {
-            let (packed, us) = split(cell.big(length)? ^ 1 << (8 * length - 1), length - 5)?;
+            let (packed, us) = split(cell.read_uint(length)? ^ 1 << (8 * length - 1), length - 5)?;
             let [year, month, day] = date(packed);
             field.time(
                 form,
@@ -87,12 +88,12 @@ pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Valu
             )
         }
         Kind::Timestamp(_) => {
-            let (seconds, us) = split(cell.big(length)?, length - 4)?;
+            let (seconds, us) = split(cell.read_uint(length)?, length - 4)?;
             field.time(form, (seconds > 0).then(|| seconds * SECOND_US + us))
         }
         // Index 0 represents an invalid value.
         Kind::Enum(labels) => Some(Value::string(
-            (cell.little(length)? as usize)
+            (cell.read_uint_le(length)? as usize)
                 .checked_sub(1)
                 .map_or(Some(""), |index| labels.get(index).map(|label| &**label))?,
         )),

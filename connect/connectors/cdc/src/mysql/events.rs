@@ -63,14 +63,14 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
         // Statement-based `LOAD DATA`, which has extra fields for its file.
         18 => query(input, 13)?,
         4 => Event::Rotate {
-            pos: input.little(8)?,
+            pos: input.read_u64_le()?,
             file: String::from_utf8_lossy(&input.0).into_owned(),
         },
         FORMAT => Event::Format,
         // The byte is set for `XA COMMIT ... ONE PHASE`.
         38 if input.0.first() == Some(&0) => Event::XaPrepare,
         16 | 38 => Event::Commit,
-        19 => Event::TableMap { table: input.little(6)?, rest: input },
+        19 => Event::TableMap { table: input.read_uint_le(6)?, rest: input },
         23..=25 => rows(type_ - 23, false, input)?,
         30..=32 => rows(type_ - 30, true, input)?,
         29 => Event::RowsQuery(input.skip(1).map(|()| input)?),
@@ -80,7 +80,8 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
         // Its GTID has a tag.
         42 => Event::Begin { gtid: None, time_us: None, is_xa: false },
         162 => {
-            let (number, domain, flags) = (input.little(8)?, input.little(4)?, input.byte()?);
+            let (number, domain, flags) =
+                (input.read_u64_le()?, input.read_u32_le()?, input.byte()?);
             Event::Begin {
                 gtid: Some(format!("{domain}-{server}-{number}")),
                 time_us: None,
@@ -88,7 +89,7 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
             }
         }
         39 => Event::Unsupported {
-            table: Some(input.little(6)?),
+            table: Some(input.read_uint_le(6)?),
             what: "a partial update of JSON (binlog_row_value_options)",
         },
         40 => Event::Unsupported {
@@ -99,7 +100,7 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
             Event::Unsupported { table: None, what: "a compressed statement (log_bin_compress)" }
         }
         166..=171 => Event::Unsupported {
-            table: Some(input.little(6)?),
+            table: Some(input.read_uint_le(6)?),
             what: "compressed rows (log_bin_compress)",
         },
         172 => Event::Unsupported {
@@ -112,14 +113,14 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
 
 fn query(mut input: Cursor, extra: usize) -> Option<Event> {
     let (thread, _seconds, _database_length, _error) =
-        (input.little(4)?, input.little(4)?, input.byte()?, input.little(2)?);
-    let variables = input.little(2)?;
+        (input.read_u32_le()?, input.read_u32_le()?, input.byte()?, input.read_u16_le()?);
+    let variables = input.read_u16_le()?;
     input.skip(extra)?;
     let mode = sql_mode(Cursor(input.take(variables as usize)?)).unwrap_or(0);
     let database = input.terminated()?;
     let sql = String::from_utf8_lossy(&input.0);
     Some(Event::Query {
-        thread,
+        thread: thread.into(),
         statement: statement::read(&sql, &database, mode),
         ddl: ddl::read(&sql, &database, mode),
     })
@@ -132,27 +133,27 @@ fn sql_mode(mut variables: Cursor) -> Option<u64> {
         variables.skip(5)?;
     }
     variables.byte().filter(|code| *code == 1)?;
-    variables.little(8)
+    variables.read_u64_le()
 }
 
 fn gtid(is_named: bool, mut input: Cursor) -> Option<Event> {
-    let (_flags, id, number) = (input.byte()?, input.take(16)?, input.little(8)?);
+    let (_flags, id, number) = (input.byte()?, input.take(16)?, input.read_u64_le()?);
     let gtid = id
         .first_chunk()
         .filter(|_| is_named)
         .map(|id| format!("{}:{number}", connect_databases::uuid(id)));
     // The highest bit indicates a second timestamp.
     let time_us =
-        input.skip(17).and_then(|()| input.little(7)).map(|time| (time & !(1 << 55)) as i64);
+        input.skip(17).and_then(|()| input.read_uint_le(7)).map(|time| (time & !(1 << 55)) as i64);
     Some(Event::Begin { gtid, time_us, is_xa: false })
 }
 
 fn rows(kind: u8, has_extra: bool, mut input: Cursor) -> Option<Event> {
     let operation =
         *[Operation::Create, Operation::Update, Operation::Delete].get(usize::from(kind))?;
-    let (table, _flags) = (input.little(6)?, input.little(2)?);
+    let (table, _flags) = (input.read_uint_le(6)?, input.read_u16_le()?);
     if has_extra {
-        let length = input.little(2)?.checked_sub(2)?;
+        let length = input.read_u16_le()?.checked_sub(2)?;
         input.skip(length as usize)?;
     }
     let (columns, mut is_whole) = (input.packed()?, true);

@@ -68,13 +68,13 @@ impl Writer {
                 self.container(kind < 2, if kind & 1 == 0 { 2 } else { 4 }, &input, depth)
             }
             4 => self.put(["null", "true", "false"].get(usize::from(input.byte()?))?),
-            5 => self.put(input.little(2)? as i16),
-            6 => self.put(input.little(2)?),
-            7 => self.put(input.little(4)? as i32),
-            8 => self.put(input.little(4)?),
-            9 => self.put(input.little(8)? as i64),
-            10 => self.put(input.little(8)?),
-            11 => self.put(double(f64::from_bits(input.little(8)?))),
+            5 => self.put(input.read_u16_le()? as i16),
+            6 => self.put(input.read_u16_le()?),
+            7 => self.put(input.read_u32_le()? as i32),
+            8 => self.put(input.read_u32_le()?),
+            9 => self.put(input.read_u64_le()? as i64),
+            10 => self.put(input.read_u64_le()?),
+            11 => self.put(double(f64::from_bits(input.read_u64_le()?))),
             12 => self.string(&counted(&mut input)?),
             15 => self.opaque(input.byte()?, Cursor(counted(&mut input)?)),
             _ => None,
@@ -95,18 +95,22 @@ impl Writer {
             rest.skip(offset as usize).map(|()| rest)
         };
         let mut entries = whole.clone();
-        let (count, _size) = (entries.little(width)? as usize, entries.little(width)?);
+        let (count, _size) = (entries.read_uint_le(width)? as usize, entries.read_uint_le(width)?);
         let mut keys = Cursor(entries.take(if is_object { count * (width + 2) } else { 0 })?);
         self.put(if is_object { '{' } else { '[' })?;
         for index in 0..count {
             self.put(if index > 0 { ", " } else { "" })?;
             if is_object {
-                self.string(&at(keys.little(width)?)?.take(keys.little(2)? as usize)?)?;
+                self.string(&at(keys.read_uint_le(width)?)?.take(keys.read_u16_le()? as usize)?)?;
                 self.put(": ")?;
             }
             let (kind, mut entry) = (entries.byte()?, Cursor(entries.take(width)?));
             let is_inline = matches!((kind, width), (4..=6, _) | (7 | 8, 4));
-            self.value(kind, if is_inline { entry } else { at(entry.little(width)?)? }, depth + 1)?;
+            self.value(
+                kind,
+                if is_inline { entry } else { at(entry.read_uint_le(width)?)? },
+                depth + 1,
+            )?;
         }
         self.put(if is_object { '}' } else { ']' })
     }
@@ -122,7 +126,7 @@ impl Writer {
             return self
                 .string(format!("base64:type{column_type}:{}", lines.join("\n")).as_bytes());
         }
-        let signed = data.little(8)? as i64;
+        let signed = data.read_u64_le()? as i64;
         let (packed, us) = (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
         let [year, month, day] = cells::date(packed);
         let date = format!("{year:04}-{month:02}-{day:02}");

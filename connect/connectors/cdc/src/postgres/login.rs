@@ -106,7 +106,7 @@ async fn authenticate(connection: &mut Connection, server: &Server) -> Result<()
     let mut scram: Option<ScramSha256> = None;
     loop {
         let (tag, mut body) = connection.next(ANSWER_TIMEOUT).await?;
-        match (body.big(4).filter(|_| tag == b'R'), &mut scram) {
+        match (body.read_u32().filter(|_| tag == b'R'), &mut scram) {
             (Some(0), None) => return Ok(()),
             (Some(3), None) => {
                 let password = password()?;

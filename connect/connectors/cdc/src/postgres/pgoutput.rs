@@ -60,28 +60,24 @@ pub(super) enum Message {
     Type,
 }
 
-fn id(input: &mut Cursor) -> Option<u32> {
-    input.big(4).map(|id| id as u32)
-}
-
 pub(super) fn parse(mut input: Cursor) -> Option<Message> {
     let input = &mut input;
     Some(match input.byte()? {
         b'B' => Message::Begin {
-            commit_lsn: input.big(8)?,
-            time_us: (input.big(8)? as i64).checked_add(super::EPOCH_US)?,
-            id: id(input)?,
+            commit_lsn: input.read_u64()?,
+            time_us: (input.read_u64()? as i64).checked_add(super::EPOCH_US)?,
+            id: input.read_u32()?,
         },
-        b'C' => Message::Commit { end_lsn: input.skip(9).and_then(|()| input.big(8))? },
-        b'O' => Message::Origin { lsn: input.big(8)?, name: input.terminated()? },
+        b'C' => Message::Commit { end_lsn: input.skip(9).and_then(|()| input.read_u64())? },
+        b'O' => Message::Origin { lsn: input.read_u64()?, name: input.terminated()? },
         b'R' => Message::Relation(relation(input)?),
         b'Y' => Message::Type,
         b'T' => {
-            let (count, _options) = (input.big(4)?, input.byte()?);
-            Message::Truncate((0..count).map(|_| id(input)).collect::<Option<_>>()?)
+            let (count, _options) = (input.read_u32()?, input.byte()?);
+            Message::Truncate((0..count).map(|_| input.read_u32()).collect::<Option<_>>()?)
         }
         tag => {
-            let relation = id(input)?;
+            let relation = input.read_u32()?;
             let (old, new) = match (tag, input.byte()?) {
                 (b'I' | b'U', b'N') => (None, Some(tuple(input)?)),
                 (b'D', b'K' | b'O') => (Some(tuple(input)?), None),
@@ -103,16 +99,18 @@ impl Relation {
 }
 
 fn relation(input: &mut Cursor) -> Option<Relation> {
-    let (relation, name) =
-        (id(input)?, TableName { namespace: input.terminated()?, name: input.terminated()? });
+    let (relation, name) = (
+        input.read_u32()?,
+        TableName { namespace: input.terminated()?, name: input.terminated()? },
+    );
     let has_full_identity = input.byte()? == b'f';
-    let columns = (0..input.big(2)?).map(|_| {
+    let columns = (0..input.read_u16()?).map(|_| {
         let is_identity = input.byte()? & 1 == 1;
         Some(Attribute {
             is_identity,
             name: input.terminated()?,
-            type_id: id(input)?,
-            modifier: id(input)? as i32,
+            type_id: input.read_u32()?,
+            modifier: input.read_u32()? as i32,
         })
     });
     Some(Relation {
@@ -124,13 +122,13 @@ fn relation(input: &mut Cursor) -> Option<Relation> {
 }
 
 fn tuple(input: &mut Cursor) -> Option<Vec<Datum>> {
-    let count = input.big(2)? as usize;
+    let count = input.read_u16()? as usize;
     let mut tuple = Vec::with_capacity(count);
     for _ in 0..count {
         tuple.push(match input.byte()? {
             b'n' => Datum::Null,
             b'u' => Datum::Unchanged,
-            b't' => Datum::Text(input.big(4).and_then(|length| input.take(length as usize))?),
+            b't' => Datum::Text(input.read_u32().and_then(|length| input.take(length as usize))?),
             _ => return None,
         });
     }

@@ -134,7 +134,8 @@ impl Stream<'_> {
             }
             _ => return Ok(()),
         }
-        let (kind, lsn, length) = (body.byte(), body.big(8).ok_or_else(malformed)?, body.0.len());
+        let (kind, lsn, length) =
+            (body.byte(), body.read_u64().ok_or_else(malformed)?, body.0.len());
         self.received = self.received.max(lsn);
         if kind == Some(b'w') {
             let message =

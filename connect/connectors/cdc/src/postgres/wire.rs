@@ -146,7 +146,7 @@ impl Connection {
 
 /// Reads a row's next value, or `None` for null.
 pub(super) fn cell(row: &mut Cursor) -> Result<Option<Bytes>, Failure> {
-    match row.big(4) {
+    match row.read_u32() {
         Some(0xffff_ffff) => Ok(None),
         length => length
             .and_then(|length| row.take(length as usize))

@@ -95,7 +95,7 @@ impl Field {
             (_, Form::Struct(schema)) => {
                 let mut geometry = Cursor(bytes);
                 let srid = geometry
-                    .little(4)
+                    .read_u32_le()
                     .filter(|srid| *srid != 0)
                     .map_or(Value::Null, |srid| Value::Int32(srid as i32));
                 Struct::new(schema.clone(), vec![Value::Bytes(geometry.0), srid])
