@@ -23,7 +23,7 @@ pub(crate) struct Skipped(Family<TopicLabel, Counter>);
 
 impl Skipped {
     /// Returns a topic's counter, registering it at 0.
-    pub(crate) fn of(&self, topic: &str) -> Counter {
+    pub(crate) fn counter(&self, topic: &str) -> Counter {
         self.0.get_or_create(&TopicLabel { topic: topic.to_owned() }).clone()
     }
 }

@@ -14,8 +14,8 @@ use crate::api::config::ConfigProblem;
 use crate::herder::cluster::peer_client;
 use crate::herder::service::Phase;
 use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
-use crate::lifecycle::Life;
-use crate::membership::{Names, OwnGroup};
+use crate::lifecycle::Lifecycle;
+use crate::membership::{DedicatedGroup, WorkerIdentity};
 use crate::rest::{self, Ports};
 pub use crate::settings::WorkerConfig;
 use crate::settings::WorkerSettings;
@@ -26,18 +26,18 @@ use crate::tasks::overrides::{policy, security};
 pub enum StartError {
     #[error("REST cannot listen on {address}: {source}")]
     Listen { address: SocketAddr, source: std::io::Error },
-    #[error("the worker's configuration is invalid: {}", list(.0))]
+    #[error("the worker's configuration is invalid: {}", join_messages(.0))]
     Properties(Vec<ConfigProblem>),
     #[error("the bootstrap address is invalid: {0}")]
     Bootstrap(#[from] client::ConfigError),
 }
 
-fn list(problems: &[ConfigProblem]) -> String {
+fn join_messages(problems: &[ConfigProblem]) -> String {
     let messages: Vec<&str> = problems.iter().map(|problem| problem.message.as_str()).collect();
     messages.join("; ")
 }
 
-fn unprotected(error: http_login::SettingsError) -> StartError {
+fn security_error(error: http_login::SettingsError) -> StartError {
     StartError::Properties(vec![ConfigProblem::invalid(error.key(), error.reason())])
 }
 
@@ -73,7 +73,7 @@ impl Worker {
     /// # Errors
     /// As [`Worker::start`].
     pub async fn start_idle(config: WorkerConfig) -> Result<WorkerHandle, StartError> {
-        Self::launch(config, Mode::Distributed, Life::run_in_group).await
+        Self::launch(config, Mode::Distributed, Lifecycle::run_distributed).await
     }
 
     /// Serves REST, and spawns `live`, which starts the herder and closes it when its token is
@@ -81,7 +81,7 @@ impl Worker {
     pub(crate) async fn launch<F: Future<Output = ()> + Send + 'static>(
         config: WorkerConfig,
         mode: Mode,
-        live: impl FnOnce(Life, CancellationToken) -> F,
+        live: impl FnOnce(Lifecycle, CancellationToken) -> F,
     ) -> Result<WorkerHandle, StartError> {
         let mut settings =
             WorkerSettings::with_providers(&config.plugins, config.properties.clone())
@@ -93,16 +93,16 @@ impl Worker {
             reserved.internal_topics =
                 [config_topic, offset_topic, status_topic].map(String::clone).into();
             reserved.offset_topic.clone_from(offset_topic);
-            reserved.groups = vec![config.group_id.clone(), OwnGroup::new(&config).id];
+            reserved.groups = vec![config.group_id.clone(), DedicatedGroup::new(&config).id];
         }
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
         client_config.validate()?;
         let security = policy::allowed(&settings.properties)
-            .and_then(|_| security::of_worker(&settings.properties))
+            .and_then(|_| security::worker_security(&settings.properties))
             .map_err(|problem| StartError::Properties(vec![problem]))?;
-        let ports = Ports::new(&config, &settings).map_err(unprotected)?;
-        let to_peers = peer_client(&settings.properties).map_err(unprotected)?;
-        transport::upgrade::use_certificate_of(&settings.properties).map_err(unprotected)?;
+        let ports = Ports::new(&config, &settings).map_err(security_error)?;
+        let forward_client = peer_client(&settings.properties).map_err(security_error)?;
+        transport::upgrade::use_certificate_of(&settings.properties).map_err(security_error)?;
         let address = config.rest_listen;
         let listen = |source| StartError::Listen { address, source };
         let listener = TcpListener::bind(address).await.map_err(listen)?;
@@ -117,17 +117,18 @@ impl Worker {
             plugins: config.plugins.clone(),
             settings: settings.clone(),
             files: None,
-            checks_live: false,
-            live_checks: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
+            validates_live: false,
+            live_check_permits: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
             forward: Default::default(),
         };
         let confined = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
-        let app = rest::router(Herder { files: confined, checks_live: true, ..herder.clone() });
+        let app = rest::router(Herder { files: confined, validates_live: true, ..herder.clone() });
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         ports.serve_admin(&herder, &stop).await;
-        let life = Life {
-            names: Names::new(&config, settings.group(), rest_addr).with_tls(ports.requires_tls()),
-            to_peers,
+        let lifecycle = Lifecycle {
+            names: WorkerIdentity::new(&config, settings.group(), rest_addr)
+                .with_tls(ports.requires_tls()),
+            forward_client,
             config,
             settings,
             client: client::Client::with_security(client_config, security),
@@ -139,9 +140,9 @@ impl Worker {
         // one in the group.
         let ended = CancellationToken::new();
         let rest = ports.serve(listener, rest_addr, app, ended.clone());
-        let (life, ends_rest) = (live(life, stop.clone()), ended.drop_guard());
+        let (lifecycle, ends_rest) = (live(lifecycle, stop.clone()), ended.drop_guard());
         let worker = tokio::spawn(async move {
-            life.await;
+            lifecycle.await;
             drop(ends_rest);
         });
         let rest = tokio::spawn(rest);

@@ -26,16 +26,16 @@ pub(crate) fn unsnappy(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
 
 /// LZ4 blocks do not store their decompressed size, so the buffer doubles until it fits.
 pub(crate) fn unlz4(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
-    let mut room = (bytes.len() * 4 + 64).min(MAX_BLOCK_BYTES);
+    let mut capacity = (bytes.len() * 4 + 64).min(MAX_BLOCK_BYTES);
     loop {
-        match lz4_flex::block::decompress(bytes, room) {
+        match lz4_flex::block::decompress(bytes, capacity) {
             Err(lz4_flex::block::DecompressError::OutputTooSmall { .. }) => {}
             result => return result.map_err(FileError::damaged),
         }
-        if room == MAX_BLOCK_BYTES {
+        if capacity == MAX_BLOCK_BYTES {
             return Err(too_large());
         }
-        room = (room * 2).min(MAX_BLOCK_BYTES);
+        capacity = (capacity * 2).min(MAX_BLOCK_BYTES);
     }
 }
 

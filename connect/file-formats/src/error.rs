@@ -16,12 +16,12 @@ pub enum FileError {
 }
 
 impl FileError {
-    pub(crate) fn damaged(why: impl ToString) -> FileError {
-        FileError::Damaged(why.to_string())
+    pub(crate) fn damaged(reason: impl ToString) -> FileError {
+        FileError::Damaged(reason.to_string())
     }
 
-    pub(crate) fn unwritable(why: impl ToString) -> FileError {
-        FileError::Unwritable(why.to_string())
+    pub(crate) fn unwritable(reason: impl ToString) -> FileError {
+        FileError::Unwritable(reason.to_string())
     }
 
     pub(crate) fn too_large(what: &str, limit: usize) -> FileError {

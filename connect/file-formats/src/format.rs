@@ -8,10 +8,10 @@ use connect_api::{DataError, Schema, SchemaAndValue};
 use parking_lot::Mutex;
 
 use crate::config::{self, Settings};
-use crate::writer::Encoding;
+use crate::writer::FormatEncoder;
 use crate::{FileError, FileReader, FileWriter, Next, avro, lines, parquet};
 
-const KEPT_PLANS: usize = 16;
+const MAX_CACHED_PLANS: usize = 16;
 
 /// The format selected by `format.class`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,14 +92,14 @@ impl FileFormat {
     /// If the format does not support the schema, or requires one and none is given.
     pub fn writer(&self, schema: Option<&Schema>) -> Result<FileWriter, DataError> {
         let settings = &self.settings;
-        let encoding: Box<dyn Encoding> = match self.kind {
+        let encoding: Box<dyn FormatEncoder> = match self.kind {
             FormatKind::Avro => {
-                let plan = kept(&self.avro_plans, schema, || avro::Plan::new(settings, schema))?;
+                let plan = cached(&self.avro_plans, schema, || avro::Plan::new(settings, schema))?;
                 Box::new(avro::Writer::new(plan))
             }
             FormatKind::Parquet => {
                 let make = || parquet::Plan::new(settings, schema);
-                Box::new(parquet::Writer::new(kept(&self.parquet_plans, schema, make)?))
+                Box::new(parquet::Writer::new(cached(&self.parquet_plans, schema, make)?))
             }
             kind => Box::new(lines::Writer::new(kind, Arc::clone(settings))),
         };
@@ -111,8 +111,8 @@ impl FileFormat {
     /// # Errors
     /// When Avro cannot express the schema.
     pub fn avro_schema(&self, schema: &Schema) -> Result<String, DataError> {
-        let made = self.settings.avro.sequence_encoder(Some(schema));
-        made.map(|(text, _)| text).map_err(|error| DataError::new(error.to_string()))
+        let created = self.settings.avro.sequence_encoder(Some(schema));
+        created.map(|(text, _)| text).map_err(|error| DataError::new(error.to_string()))
     }
 
     /// Creates a reader for a file of `length` bytes. Detects compression, except for raw bytes.
@@ -143,7 +143,7 @@ impl FileFormat {
     }
 }
 
-fn kept<P>(
+fn cached<P>(
     plans: &Plans<P>,
     schema: Option<&Schema>,
     make: impl FnOnce() -> Result<P, DataError>,
@@ -154,6 +154,6 @@ fn kept<P>(
     }
     let plan = Arc::new(make()?);
     plans.insert(0, (schema.cloned(), Arc::clone(&plan)));
-    plans.truncate(KEPT_PLANS);
+    plans.truncate(MAX_CACHED_PLANS);
     Ok(plan)
 }

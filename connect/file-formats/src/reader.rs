@@ -27,14 +27,14 @@ pub enum Next {
 /// A sans-I/O file reader. It requests byte ranges, repeating a request until it is supplied.
 #[derive(Debug)]
 pub struct FileReader {
-    decoding: Box<dyn Decoding>,
-    asked: Option<Range<u64>>,
+    decoder: Box<dyn FormatDecoder>,
+    requested: Option<Range<u64>>,
     to_skip: u64,
     failure: Option<FileError>,
 }
 
 /// Format-specific decoding.
-pub(crate) trait Decoding: Debug + Send {
+pub(crate) trait FormatDecoder: Debug + Send {
     /// Reads the next value after skipping `to_skip` values, decrementing the counter.
     fn read(&mut self, to_skip: &mut u64) -> Result<Next, FileError>;
 
@@ -45,8 +45,8 @@ pub(crate) trait Decoding: Debug + Send {
 }
 
 impl FileReader {
-    pub(crate) fn new(decoding: Box<dyn Decoding>) -> FileReader {
-        FileReader { decoding, asked: None, to_skip: 0, failure: None }
+    pub(crate) fn new(decoder: Box<dyn FormatDecoder>) -> FileReader {
+        FileReader { decoder, requested: None, to_skip: 0, failure: None }
     }
 
     /// Skips `values` values. Fully skipped blocks are not decoded, and fully skipped row groups
@@ -63,12 +63,12 @@ impl FileReader {
         if let Some(failure) = &self.failure {
             return Err(failure.clone());
         }
-        if let Some(range) = &self.asked {
+        if let Some(range) = &self.requested {
             return Ok(Next::Needs(range.clone()));
         }
-        let next = self.decoding.read(&mut self.to_skip);
+        let next = self.decoder.read(&mut self.to_skip);
         match &next {
-            Ok(Next::Needs(range)) => self.asked = Some(range.clone()),
+            Ok(Next::Needs(range)) => self.requested = Some(range.clone()),
             Ok(_) => {}
             Err(failure) => self.failure = Some(failure.clone()),
         }
@@ -77,9 +77,9 @@ impl FileReader {
 
     /// Supplies the requested bytes. Any other input fails the next [`FileReader::read`].
     pub fn supply(&mut self, bytes: Bytes) {
-        match self.asked.take() {
+        match self.requested.take() {
             Some(range) if range.end - range.start == bytes.len() as u64 => {
-                self.decoding.supply(bytes);
+                self.decoder.supply(bytes);
             }
             _ => self.failure = Some(FileError::damaged("its length has changed")),
         }
@@ -88,7 +88,7 @@ impl FileReader {
     /// Returns the schema of an Avro or Parquet file. Always available once `read` has returned a
     /// value or EOF.
     pub fn schema(&self) -> Option<&Schema> {
-        self.decoding.schema()
+        self.decoder.schema()
     }
 }
 
@@ -106,9 +106,9 @@ impl Window {
         Window { bytes: Bytes::new(), position: 0, length }
     }
 
-    /// Requests a chunk, or more if needed to buffer `wanted` bytes. Returns `None` at EOF.
-    pub(crate) fn ask(&self, wanted: usize) -> Option<Next> {
-        let more = wanted.saturating_sub(self.bytes.len()).max(CHUNK_BYTES);
+    /// Requests a chunk, or more if needed to buffer `min_bytes` bytes. Returns `None` at EOF.
+    pub(crate) fn request(&self, min_bytes: usize) -> Option<Next> {
+        let more = min_bytes.saturating_sub(self.bytes.len()).max(CHUNK_BYTES);
         let end = self.position.saturating_add(more as u64).min(self.length);
         (self.position < end).then_some(Next::Needs(self.position..end))
     }

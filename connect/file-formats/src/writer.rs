@@ -11,7 +11,7 @@ use crate::FileError;
 /// [`flush`](Self::flush) and finally [`finish`](Self::finish), in call order.
 #[derive(Debug)]
 pub struct FileWriter {
-    encoding: Box<dyn Encoding>,
+    encoder: Box<dyn FormatEncoder>,
     /// Encoded bytes not yet taken.
     ready: Vec<u8>,
     records: u64,
@@ -22,7 +22,7 @@ pub struct FileWriter {
 
 /// Format-specific encoding. A block is the unit of compression: an Avro or gzip block, or a
 /// Parquet row group.
-pub(crate) trait Encoding: Debug + Send + Sync {
+pub(crate) trait FormatEncoder: Debug + Send + Sync {
     /// Adds a value to the block and returns its size. Changes nothing on error.
     fn add(&mut self, value: &SchemaAndValue) -> Result<usize, DataError>;
 
@@ -39,8 +39,8 @@ pub(crate) trait Encoding: Debug + Send + Sync {
 }
 
 impl FileWriter {
-    pub(crate) fn new(encoding: Box<dyn Encoding>) -> FileWriter {
-        FileWriter { encoding, ready: Vec::new(), records: 0, size: 0, failure: None }
+    pub(crate) fn new(encoder: Box<dyn FormatEncoder>) -> FileWriter {
+        FileWriter { encoder, ready: Vec::new(), records: 0, size: 0, failure: None }
     }
 
     /// Adds a value. It is copied, so the writer keeps no fetched batch alive.
@@ -49,9 +49,9 @@ impl FileWriter {
     /// If the format cannot represent the value, or its schema differs from the file's. The file is
     /// unchanged.
     pub fn write(&mut self, value: &SchemaAndValue) -> Result<(), DataError> {
-        self.size += self.encoding.add(value)? as u64;
+        self.size += self.encoder.add(value)? as u64;
         self.records += 1;
-        if self.encoding.is_block_full() {
+        if self.encoder.is_block_full() {
             self.end_block();
         }
         Ok(())
@@ -70,7 +70,7 @@ impl FileWriter {
     /// Returns the approximate memory usage in bytes. After [`FileWriter::flush`], only Parquet's
     /// footer metadata remains: a few hundred bytes per column and row group.
     pub fn memory(&self) -> usize {
-        self.ready.capacity() + self.encoding.memory()
+        self.ready.capacity() + self.encoder.memory()
     }
 
     /// Returns the number of bytes that [`FileWriter::take`] would return.
@@ -85,7 +85,7 @@ impl FileWriter {
     pub fn take(&mut self) -> Result<Bytes, FileError> {
         match &self.failure {
             Some(failure) => Err(failure.clone()),
-            None => Ok(exact(std::mem::take(&mut self.ready))),
+            None => Ok(into_exact_bytes(std::mem::take(&mut self.ready))),
         }
     }
 
@@ -106,19 +106,19 @@ impl FileWriter {
     pub fn finish(mut self) -> Result<Bytes, FileError> {
         self.end_block();
         self.failure.map_or(Ok(()), Err)?;
-        self.encoding.end_file(&mut self.ready)?;
-        Ok(exact(self.ready))
+        self.encoder.end_file(&mut self.ready)?;
+        Ok(into_exact_bytes(self.ready))
     }
 
     fn end_block(&mut self) {
-        if let Err(failure) = self.encoding.end_block(&mut self.ready) {
+        if let Err(failure) = self.encoder.end_block(&mut self.ready) {
             self.failure.get_or_insert(failure);
         }
     }
 }
 
 /// Converts to `Bytes` without spare capacity.
-fn exact(bytes: Vec<u8>) -> Bytes {
+fn into_exact_bytes(bytes: Vec<u8>) -> Bytes {
     bytes.into_boxed_slice().into()
 }
 

@@ -36,8 +36,8 @@ impl Compatibility {
             "FORWARD" => Ok(Compatibility::Forward),
             "FULL" => Ok(Compatibility::Full),
             _ => {
-                let why = "it must be NONE, BACKWARD, FORWARD or FULL";
-                Err(ConfigProblem::invalid(keys::COMPATIBILITY, why))
+                let reason = "it must be NONE, BACKWARD, FORWARD or FULL";
+                Err(ConfigProblem::invalid(keys::COMPATIBILITY, reason))
             }
         }
     }

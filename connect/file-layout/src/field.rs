@@ -12,16 +12,16 @@ const NO_VALUE: &str = "__HIVE_DEFAULT_PARTITION__";
 /// File system limit on the length of a directory name.
 const MAX_PART_BYTES: usize = 255;
 
-type Found<'a> = (Option<&'a Schema>, &'a Value);
+type FieldValue<'a> = (Option<&'a Schema>, &'a Value);
 
 /// Finds a field by exact name, falling back to a dotted path.
-pub(crate) fn find<'a>(value: &'a SchemaAndValue, name: &str) -> Result<Found<'a>, DataError> {
+pub(crate) fn find<'a>(value: &'a SchemaAndValue, name: &str) -> Result<FieldValue<'a>, DataError> {
     let whole = (value.schema.as_ref(), &value.value);
     let found = child(whole, name).or_else(|| name.split('.').try_fold(whole, child));
     found.ok_or_else(|| DataError::new(format!("the value has no field \"{name}\"")))
 }
 
-fn child<'a>((schema, value): Found<'a>, name: &str) -> Option<Found<'a>> {
+fn child<'a>((schema, value): FieldValue<'a>, name: &str) -> Option<FieldValue<'a>> {
     match value {
         Value::Struct(fields) => {
             let (index, schema) = fields.schema().field(name)?;
@@ -41,7 +41,7 @@ fn child<'a>((schema, value): Found<'a>, name: &str) -> Option<Found<'a>> {
 }
 
 /// `name=value`.
-pub(crate) fn folder(value: &SchemaAndValue, name: &str) -> Result<String, DataError> {
+pub(crate) fn directory(value: &SchemaAndValue, name: &str) -> Result<String, DataError> {
     let (schema, value) = find(value, name)?;
     let text = match value {
         Value::Null => Some(NO_VALUE.to_owned()),
@@ -58,13 +58,13 @@ pub(crate) fn folder(value: &SchemaAndValue, name: &str) -> Result<String, DataE
         Value::Int64(number) => Some(number.to_string()),
         _ => None,
     };
-    let wrong = || format!("the field \"{name}\" must be text, an integer, a boolean or a date");
-    let folder = format!("{}={}", escape(name), text.ok_or_else(|| DataError::new(wrong()))?);
-    if folder.len() > MAX_PART_BYTES {
-        let why = format!(
+    let invalid = || format!("the field \"{name}\" must be text, an integer, a boolean or a date");
+    let dir = format!("{}={}", escape(name), text.ok_or_else(|| DataError::new(invalid()))?);
+    if dir.len() > MAX_PART_BYTES {
+        let reason = format!(
             "the field \"{name}\" makes a directory name longer than {MAX_PART_BYTES} bytes"
         );
-        return Err(DataError::new(why));
+        return Err(DataError::new(reason));
     }
-    Ok(folder)
+    Ok(dir)
 }

@@ -25,10 +25,14 @@ pub(crate) const EXTRACTOR: &str = "timestamp.extractor";
 pub(crate) const TIMESTAMP_FIELD: &str = "timestamp.field";
 
 /// Default limit on directories with open files per Kafka partition.
-pub(crate) const MOST_OPEN_FILES: i64 = 1000;
+pub(crate) const OPEN_FILES_LIMIT: i64 = 1000;
 
 pub(crate) fn def() -> ConfigDef {
-    rotation().into_iter().chain(folders()).chain(names()).fold(ConfigDef::new(), ConfigDef::define)
+    rotation()
+        .into_iter()
+        .chain(directories())
+        .chain(names())
+        .fold(ConfigDef::new(), ConfigDef::define)
 }
 
 fn rotation() -> [ConfigKey; 8] {
@@ -62,7 +66,7 @@ fn rotation() -> [ConfigKey; 8] {
     ]
 }
 
-fn folders() -> [ConfigKey; 8] {
+fn directories() -> [ConfigKey; 8] {
     let key = ConfigKey::with_default;
     [
         key(PARTITIONER, Class, "io.confluent.connect.storage.partitioner.DefaultPartitioner").doc(
@@ -87,9 +91,9 @@ fn folders() -> [ConfigKey; 8] {
 fn names() -> [ConfigKey; 4] {
     let key = ConfigKey::with_default;
     let delimiter = |text: &str| {
-        let is_wrong = |c: char| c.is_ascii_digit() || c.is_control() || c == '/';
-        let is_right = (1..=8).contains(&text.len()) && !text.contains(is_wrong);
-        is_right
+        let is_invalid = |c: char| c.is_ascii_digit() || c.is_control() || c == '/';
+        let is_valid = (1..=8).contains(&text.len()) && !text.contains(is_invalid);
+        is_valid
             .then_some(())
             .ok_or("it must be 1 to 8 bytes without digits and slashes".to_owned())
     };

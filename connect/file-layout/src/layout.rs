@@ -46,10 +46,11 @@ impl Layout {
         }
         let read = || {
             let zone = time::zone(&parsed)?;
-            let topics_dir = names::folder(parsed.text(keys::TOPICS_DIR).unwrap_or_default());
+            let topics_dir =
+                names::normalize_dir(parsed.text(keys::TOPICS_DIR).unwrap_or_default());
             Ok(Layout {
                 topics_dir: topics_dir
-                    .map_err(|why| ConfigProblem::invalid(keys::TOPICS_DIR, why))?,
+                    .map_err(|reason| ConfigProblem::invalid(keys::TOPICS_DIR, reason))?,
                 partitioner: Partitioner::new(&parsed, &zone)?,
                 names: Names::new(&parsed),
                 limits: Arc::new(Limits::new(&parsed, zone)),
@@ -76,7 +77,10 @@ impl Layout {
     /// When the record lacks the field or the time that the partitioner needs.
     pub fn place(&self, record: &SinkRecord, now_ms: i64) -> Result<Place, DataError> {
         let location = self.partitioner.locate(record, now_ms)?;
-        Ok(Place { folder: self.partitioner.folder(record, location)?, time_ms: location.time_ms })
+        Ok(Place {
+            folder: self.partitioner.directory(record, location)?,
+            time_ms: location.time_ms,
+        })
     }
 
     /// Returns whether the partitioner reads values, and therefore cannot place tombstones.

@@ -109,7 +109,7 @@ pub(crate) enum DirectoryError {
 }
 
 /// Normalizes a user-supplied directory by removing empty segments.
-pub(crate) fn folder(text: &str) -> Result<String, DirectoryError> {
+pub(crate) fn normalize_dir(text: &str) -> Result<String, DirectoryError> {
     let parts: Vec<&str> = text.split('/').filter(|part| !part.is_empty()).collect();
     if parts.iter().any(|part| matches!(*part, "." | "..")) {
         return Err(DirectoryError::DotSegment);

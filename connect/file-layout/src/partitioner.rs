@@ -41,31 +41,33 @@ impl Partitioner {
             PACKAGES.iter().find_map(|package| class.strip_prefix(package)).unwrap_or(&class);
         let (length_ms, pattern) = match name.strip_suffix("partitioner").unwrap_or(name) {
             "" | "default" => return Ok(Partitioner::KafkaPartition),
-            "field" => return Partitioner::of_fields(parsed.list(keys::FIELDS)),
+            "field" => return Partitioner::from_fields(parsed.list(keys::FIELDS)),
             "daily" => (DAY_MS, DAILY),
             "hourly" => (HOUR_MS, HOURLY),
             "timebased" => (parsed.int(keys::DURATION).unwrap_or(0), text(keys::PATH_FORMAT)),
             _ => {
-                let why = "it must be DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, DailyPartitioner or HourlyPartitioner";
-                return Err(ConfigProblem::invalid(keys::PARTITIONER, why));
+                let reason = "it must be DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, DailyPartitioner or HourlyPartitioner";
+                return Err(ConfigProblem::invalid(keys::PARTITIONER, reason));
             }
         };
         if length_ms <= 0 {
-            let why = "TimeBasedPartitioner needs a time above 0";
-            return Err(ConfigProblem::invalid(keys::DURATION, why));
+            let reason = "TimeBasedPartitioner needs a time above 0";
+            return Err(ConfigProblem::invalid(keys::DURATION, reason));
         }
         let format = PathFormat::new(pattern);
-        let format = format.map_err(|why| ConfigProblem::invalid(keys::PATH_FORMAT, why))?;
+        let format = format.map_err(|reason| ConfigProblem::invalid(keys::PATH_FORMAT, reason))?;
         let language = text(keys::LOCALE).split(['-', '_']).next().unwrap_or_default();
-        if format.has_words() && !matches!(&*language.to_ascii_lowercase(), "" | "en" | "us") {
-            let why = "the names in path.format can be written in English only";
-            return Err(ConfigProblem::invalid(keys::LOCALE, why));
+        if format.is_locale_dependent()
+            && !matches!(&*language.to_ascii_lowercase(), "" | "en" | "us")
+        {
+            let reason = "the names in path.format can be written in English only";
+            return Err(ConfigProblem::invalid(keys::LOCALE, reason));
         }
         let extractor = Extractor::new(parsed)?;
         Ok(Partitioner::Time { extractor, length_ms, format, zone: zone.clone() })
     }
 
-    fn of_fields(names: &[String]) -> Result<Partitioner, ConfigProblem> {
+    fn from_fields(names: &[String]) -> Result<Partitioner, ConfigProblem> {
         let names: Vec<String> = names.iter().filter(|name| !name.is_empty()).cloned().collect();
         if names.is_empty() {
             return Err(ConfigProblem::invalid(keys::FIELDS, "FieldPartitioner needs a field"));
@@ -86,7 +88,7 @@ impl Partitioner {
         Ok(Location { number, time_ms })
     }
 
-    pub(crate) fn folder(
+    pub(crate) fn directory(
         &self,
         record: &SinkRecord,
         location: Location,
@@ -94,7 +96,7 @@ impl Partitioner {
         match self {
             Partitioner::KafkaPartition => Ok(format!("partition={}", record.original.partition)),
             Partitioner::Fields(names) => {
-                let parts = names.iter().map(|name| field::folder(&record.record.value, name));
+                let parts = names.iter().map(|name| field::directory(&record.record.value, name));
                 Ok(parts.collect::<Result<Vec<_>, _>>()?.join("/"))
             }
             Partitioner::Time { format, zone, .. } => {

@@ -57,25 +57,25 @@ impl PathFormat {
                 },
             }
         }
-        let folders = parts.split(|part| matches!(part, Part::Text('/')));
-        let format = PathFormat(folders.filter(|f| !f.is_empty()).map(<[_]>::to_vec).collect());
+        let dirs = parts.split(|part| matches!(part, Part::Text('/')));
+        let format = PathFormat(dirs.filter(|f| !f.is_empty()).map(<[_]>::to_vec).collect());
         // Fields always produce digits or letters, so checking one timestamp is enough.
-        if names::folder(&format.write(&Zoned::default()))?.is_empty() {
+        if names::normalize_dir(&format.write(&Zoned::default()))?.is_empty() {
             return Err(PatternError::Empty);
         }
         Ok(format)
     }
 
     /// Returns whether the output depends on the locale.
-    pub(crate) fn has_words(&self) -> bool {
+    pub(crate) fn is_locale_dependent(&self) -> bool {
         let is_word =
             |part: &Part| matches!(part, Part::Field('E' | 'a', _) | Part::Field('M', 3..));
         self.0.iter().flatten().any(is_word)
     }
 
     pub(crate) fn columns(&self) -> Option<Vec<String>> {
-        let column = |folder: &Vec<Part>| {
-            let text = folder.iter().map_while(|part| match part {
+        let column = |dir: &Vec<Part>| {
+            let text = dir.iter().map_while(|part| match part {
                 Part::Text(c) => Some(*c),
                 Part::Field(..) => None,
             });
@@ -87,15 +87,15 @@ impl PathFormat {
 
     pub(crate) fn write(&self, time: &Zoned) -> String {
         let mut out = String::with_capacity(48);
-        for folder in &self.0 {
+        for dir in &self.0 {
             if !out.is_empty() {
                 out.push('/');
             }
-            for part in folder {
+            for part in dir {
                 // Writing to a String cannot fail.
                 _ = match *part {
                     Part::Text(c) => out.write_char(c),
-                    Part::Field(letter, count) => match word(letter, count) {
+                    Part::Field(letter, count) => match text_specifier(letter, count) {
                         Some(word) => write!(out, "{}", time.strftime(word)),
                         None => write!(out, "{:0count$}", number(time, letter, count)),
                     },
@@ -107,7 +107,7 @@ impl PathFormat {
 }
 
 /// Returns the `strftime` specifier for a non-numeric field.
-fn word(letter: char, count: usize) -> Option<&'static str> {
+fn text_specifier(letter: char, count: usize) -> Option<&'static str> {
     Some(match (letter, count) {
         ('M', 3) => "%b",
         ('M', 4..) => "%B",

@@ -26,8 +26,8 @@ impl Places {
         let (location, topic) = (layout.partitioner.locate(record, now_ms)?, &record.record.topic);
         let is_same = self.number.is_some() && self.number == location.number;
         if !is_same || self.topic.as_bytes() != topic.as_bytes() {
-            let folder = layout.partitioner.folder(record, location)?;
-            self.place.folder = [layout.topic_folder(topic), folder].join("/");
+            let dir = layout.partitioner.directory(record, location)?;
+            self.place.folder = [layout.topic_folder(topic), dir].join("/");
             (**topic).clone_into(&mut self.topic);
             self.number = location.number;
         }

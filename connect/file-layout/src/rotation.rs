@@ -15,7 +15,7 @@ pub(crate) struct Limits {
     record_time_ms: Option<i64>,
     schedule_ms: Option<i64>,
     idle_ms: Option<i64>,
-    folders: usize,
+    directories: usize,
     /// Applies only when rotating by record time.
     has_one_dir: bool,
     zone: TimeZone,
@@ -31,7 +31,7 @@ impl Limits {
             record_time_ms,
             schedule_ms: positive(keys::ROTATE_SCHEDULE),
             idle_ms: positive(keys::ROTATE_IDLE),
-            folders: positive(keys::MAX_OPEN_FILES).unwrap_or(keys::MOST_OPEN_FILES) as usize,
+            directories: positive(keys::MAX_OPEN_FILES).unwrap_or(keys::OPEN_FILES_LIMIT) as usize,
             has_one_dir: record_time_ms.is_some() && parsed.is_true(keys::ROTATE_ON_CHANGE),
             zone,
         }
@@ -47,12 +47,12 @@ pub struct Rotation {
     first_time_ms: Option<i64>,
     due_ms: Option<i64>,
     idle_at_ms: Option<i64>,
-    folders: BTreeSet<String>,
+    directories: BTreeSet<String>,
 }
 
 impl Rotation {
     pub(crate) fn new(limits: Arc<Limits>) -> Rotation {
-        let folders = BTreeSet::new();
+        let directories = BTreeSet::new();
         Rotation {
             limits,
             records: 0,
@@ -60,7 +60,7 @@ impl Rotation {
             first_time_ms: None,
             due_ms: None,
             idle_at_ms: None,
-            folders,
+            directories,
         }
     }
 
@@ -73,10 +73,10 @@ impl Rotation {
             _ => false,
         };
         let is_one = limits.has_one_dir && place.time_ms.is_some();
-        let is_at_limit = self.folders.len() >= if is_one { 1 } else { limits.folders };
+        let is_at_limit = self.directories.len() >= if is_one { 1 } else { limits.directories };
         is_late
             || self.due_ms.is_some_and(|due| now_ms >= due)
-            || (is_at_limit && !self.folders.contains(&place.folder))
+            || (is_at_limit && !self.directories.contains(&place.folder))
     }
 
     /// Accounts for a written record of `bytes` uncompressed bytes.
@@ -89,8 +89,8 @@ impl Rotation {
         self.idle_at_ms = self.limits.idle_ms.map(|idle| now_ms.saturating_add(idle));
         self.records += 1;
         self.bytes += bytes;
-        if !self.folders.contains(&place.folder) {
-            self.folders.insert(place.folder.clone());
+        if !self.directories.contains(&place.folder) {
+            self.directories.insert(place.folder.clone());
         }
     }
 

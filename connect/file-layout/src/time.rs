@@ -18,8 +18,8 @@ pub(crate) fn zone(parsed: &Parsed) -> Result<TimeZone, ConfigProblem> {
             Some(TimeZone::fixed(Offset::from_seconds(-time.as_second() as i32).ok()?))
         }),
     };
-    let why = "it must be a zone such as UTC, Europe/Prague or +02:00";
-    zone.ok_or_else(|| ConfigProblem::invalid(keys::TIMEZONE, why))
+    let reason = "it must be a zone such as UTC, Europe/Prague or +02:00";
+    zone.ok_or_else(|| ConfigProblem::invalid(keys::TIMEZONE, reason))
 }
 
 /// Returns the start of the period containing `time_ms`, in local epoch milliseconds. Returns

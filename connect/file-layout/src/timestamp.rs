@@ -28,8 +28,8 @@ impl Extractor {
                 Ok(Extractor::Field(parsed.text(keys::TIMESTAMP_FIELD).unwrap_or_default().into()))
             }
             _ => {
-                let why = "it must be Wallclock, Record or RecordField";
-                Err(ConfigProblem::invalid(keys::EXTRACTOR, why))
+                let reason = "it must be Wallclock, Record or RecordField";
+                Err(ConfigProblem::invalid(keys::EXTRACTOR, reason))
             }
         }
     }

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_bytes_are_written() {
+    fn rejects_values_other_than_bytes() {
         let converter = ByteArrayConverter;
         let bytes = Bytes::from_static(&[0, 255]);
         let value = Converter::to_connect(&converter, "t", Some(&bytes)).unwrap();

@@ -34,7 +34,7 @@ impl HeaderConverter for SimpleHeaderConverter {
         let Ok(text) = std::str::from_utf8(bytes) else {
             return Ok(SchemaAndValue::new(Schema::bytes(), Value::Bytes(bytes.clone())));
         };
-        Ok(guess(text))
+        Ok(infer_value(text))
     }
 }
 
@@ -68,7 +68,7 @@ fn literal(schema: Option<&Schema>, value: &Value) -> String {
     }
 }
 
-fn guess(text: &str) -> SchemaAndValue {
+fn infer_value(text: &str) -> SchemaAndValue {
     match text {
         "null" => return SchemaAndValue::NULL,
         "true" => return SchemaAndValue::new(Schema::boolean(), Value::Boolean(true)),
@@ -107,7 +107,7 @@ mod tests {
     use crate::api::{SchemaBuilder, Struct};
 
     #[test]
-    fn writes_containers_as_kafka_does() {
+    fn container_encoding_matches_kafka() {
         let schema = SchemaBuilder::structure()
             .field("s", Schema::string())
             .field("n", Schema::optional_int8());
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn types_are_guessed_from_the_text() {
+    fn infers_types_from_text() {
         for (text, value) in [
             ("true", Value::Boolean(true)),
             ("12", Value::Int8(12)),

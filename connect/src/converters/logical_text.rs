@@ -56,7 +56,7 @@ mod tests {
     use crate::api::Type;
 
     #[test]
-    fn decimals_are_written_as_by_java() {
+    fn decimal_format_matches_java() {
         for (unscaled, scale, text) in [
             (&[0x04, 0xd2][..], 2, "12.34"),
             (&[0xfb, 0x2e], 2, "-12.34"),
@@ -71,8 +71,8 @@ mod tests {
     }
 
     #[test]
-    fn times_are_written_as_by_java_and_in_iso_form() {
-        let of = |name: &str, value: Value, dates| {
+    fn formats_times_in_java_and_iso_form() {
+        let format = |name: &str, value: Value, dates| {
             let type_ = if matches!(value, Value::Int32(_)) { Type::Int32 } else { Type::Int64 };
             to_string(&SchemaBuilder::new(type_).name(name).build(), &value, dates).unwrap()
         };
@@ -99,8 +99,8 @@ mod tests {
             (DATE, Value::Int32(0), "Thu Jan 01 00:00:00 UTC 1970", "1970-01-01"),
             (TIME, Value::Int32(3_661_001), "Thu Jan 01 01:01:01 UTC 1970", "01:01:01.001Z"),
         ] {
-            assert_eq!(of(name, value.clone(), Dates::Java), java);
-            assert_eq!(of(name, value, Dates::Iso), iso);
+            assert_eq!(format(name, value.clone(), Dates::Java), java);
+            assert_eq!(format(name, value, Dates::Iso), iso);
         }
         let any = SchemaBuilder::new(Type::Int64).name("count").build();
         assert_eq!(to_string(&any, &Value::Int64(1), Dates::Java), None);

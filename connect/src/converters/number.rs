@@ -137,8 +137,8 @@ mod tests {
             let bytes = converter.from_connect("t", &input).unwrap();
             assert_eq!(converter.to_connect("t", bytes.as_ref()).unwrap().value, value);
             assert_eq!(converter.from_connect("t", &SchemaAndValue::NULL), Ok(None));
-            let wrong = SchemaAndValue { schema: None, value: Value::string("1") };
-            assert!(converter.from_connect("t", &wrong).is_err());
+            let invalid = SchemaAndValue { schema: None, value: Value::string("1") };
+            assert!(converter.from_connect("t", &invalid).is_err());
             assert!(converter.to_connect("t", Some(&Bytes::from_static(b"abc"))).is_err());
         }
     }

@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_are_appended_as_they_are() {
+    fn appends_bytes_unchanged() {
         let mut out = b"a ".to_vec();
         let value = Value::Bytes(bytes::Bytes::from_static(&[0xff, 0]));
         append(&mut out, &value);

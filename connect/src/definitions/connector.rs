@@ -70,7 +70,7 @@ pub(crate) fn one_of_any_case(text: &str, words: &[&str]) -> Result<(), String> 
     Err(format!("String must be one of (case insensitive): {}", words.join(", ")))
 }
 
-pub(crate) fn is_word(parsed: &Parsed, key: &str, word: &str) -> bool {
+pub(crate) fn equals_ignore_case(parsed: &Parsed, key: &str, word: &str) -> bool {
     parsed.text(key).is_some_and(|text| text.eq_ignore_ascii_case(word))
 }
 
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn rejects_unsupported_settings() {
         let base = [(NAME, "a\nb"), (CONNECTOR_CLASS, "X"), ("exactly.once.support", "always")];
-        let refused = [NAME, "exactly.once.support"];
-        assert_eq!(problems(&source_def(), &base), refused);
+        let rejected = [NAME, "exactly.once.support"];
+        assert_eq!(problems(&source_def(), &base), rejected);
     }
 }

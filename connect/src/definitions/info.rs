@@ -22,12 +22,12 @@ pub struct ConfigKeyInfo {
     pub width: &'static str,
     pub display_name: String,
     pub dependents: Vec<String>,
-    #[serde(flatten, serialize_with = "by_both_names")]
+    #[serde(flatten, serialize_with = "serialize_with_alias")]
     pub order: i32,
 }
 
 /// Serializes the field under both its Kafka 4.1 name and the older name.
-fn by_both_names<S: Serializer>(order: &i32, to: S) -> Result<S::Ok, S::Error> {
+fn serialize_with_alias<S: Serializer>(order: &i32, to: S) -> Result<S::Ok, S::Error> {
     let mut names = to.serialize_map(Some(2))?;
     names.serialize_entry("order", order)?;
     names.serialize_entry("order_in_group", order)?;
@@ -166,7 +166,7 @@ mod tests {
     use crate::api::config::Importance;
 
     #[test]
-    fn reports_a_repeated_problem_once() {
+    fn deduplicates_problems() {
         let problems = vec![ConfigProblem::invalid("key", "wrong"); 2];
         let infos = ConfigInfos::with_problems("A", &ConfigDef::new(), &Config::new(), problems);
         assert_eq!((infos.error_count, infos.problems().len()), (1, 1));
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_with_an_undefined_key_is_listed_too() {
+    fn lists_problem_of_undefined_key() {
         let infos = ConfigInfos::check("P", &ConfigDef::new(), &Config::new(), |_| {
             vec![ConfigProblem { key: "a".into(), message: "no".into() }]
         });

@@ -27,13 +27,13 @@ pub fn redact(def: Option<&ConfigDef>, config: &Config) -> Config {
     config
         .iter()
         .map(|(key, value)| {
-            let hide = hides(def, key, value);
+            let hide = should_redact(def, key, value);
             (key.clone(), if hide { HIDDEN.to_owned() } else { value.clone() })
         })
         .collect()
 }
 
-fn hides(def: Option<&ConfigDef>, key: &str, value: &str) -> bool {
+fn should_redact(def: Option<&ConfigDef>, key: &str, value: &str) -> bool {
     !is_reference(value) && !value.is_empty() && (is_secret(def, key) || is_in_value(value))
 }
 
@@ -42,7 +42,9 @@ pub fn restore(def: Option<&ConfigDef>, written: Config, stored: &Config) -> Con
     written
         .into_iter()
         .map(|(key, value)| match stored.get(&key) {
-            Some(secret) if value == HIDDEN && hides(def, &key, secret) => (key, secret.clone()),
+            Some(secret) if value == HIDDEN && should_redact(def, &key, secret) => {
+                (key, secret.clone())
+            }
             _ => (key, value),
         })
         .collect()
@@ -54,7 +56,7 @@ mod tests {
     use crate::api::config::ConfigKey;
 
     #[test]
-    fn secrets_survive_being_read_and_written_back() {
+    fn secrets_survive_redacted_round_trip() {
         let def = ConfigDef::new().define(ConfigKey::required("key", ConfigType::Password));
         let stored: Config = [
             ("key", "s3cret"),
@@ -64,12 +66,12 @@ mod tests {
         ]
         .map(|(k, v)| (k.to_owned(), v.to_owned()))
         .into();
-        let shown = redact(Some(&def), &stored);
-        assert_eq!(shown["key"], HIDDEN);
-        assert_eq!(shown["producer.override.sasl.jaas.config"], HIDDEN);
-        assert_eq!(shown["other.password"], "${env:PASSWORD}");
-        assert_eq!(shown["file"], "a.txt");
-        assert_eq!(restore(Some(&def), shown, &stored), stored);
+        let displayed = redact(Some(&def), &stored);
+        assert_eq!(displayed["key"], HIDDEN);
+        assert_eq!(displayed["producer.override.sasl.jaas.config"], HIDDEN);
+        assert_eq!(displayed["other.password"], "${env:PASSWORD}");
+        assert_eq!(displayed["file"], "a.txt");
+        assert_eq!(restore(Some(&def), displayed, &stored), stored);
     }
 
     #[test]
@@ -87,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_in_urls_are_hidden_and_kept() {
+    fn redacts_and_restores_passwords_in_urls() {
         for url in [
             "https://me:s3cret@example.com/a",
             "mongodb://a:1,b:2,//x",
@@ -95,9 +97,9 @@ mod tests {
             "jdbc:sqlserver://db;user=me;password=s3cret",
         ] {
             let stored = Config::from([("connection.url".to_owned(), url.to_owned())]);
-            let shown = redact(None, &stored);
-            assert_eq!(shown["connection.url"] == HIDDEN, url.contains("s3cret"), "{url}");
-            assert_eq!(restore(None, shown, &stored), stored);
+            let displayed = redact(None, &stored);
+            assert_eq!(displayed["connection.url"] == HIDDEN, url.contains("s3cret"), "{url}");
+            assert_eq!(restore(None, displayed, &stored), stored);
         }
     }
 }

@@ -66,38 +66,38 @@ impl ConfigRecord {
         key: &str,
         value: Option<&[u8]>,
     ) -> Result<Option<ConfigRecord>, ConfigRecordError> {
-        let wrong = |why| ConfigRecordError { key: key.to_owned(), why };
+        let invalid = |reason| ConfigRecordError { key: key.to_owned(), why: reason };
         let json: Option<Json> = match value {
             None => None,
             Some(bytes) => {
-                Some(serde_json::from_slice(bytes).map_err(|_| wrong(FormatError::NotJson))?)
+                Some(serde_json::from_slice(bytes).map_err(|_| invalid(FormatError::NotJson))?)
             }
         };
         let record = if let Some(name) = key.strip_prefix(TARGET_STATE) {
-            let state = json.as_ref().map(target_state).transpose().map_err(wrong)?;
+            let state = json.as_ref().map(target_state).transpose().map_err(invalid)?;
             ConfigRecord::TargetState { name: name.to_owned(), state }
         } else if let Some(name) = key.strip_prefix(RESTART) {
-            let json = json.ok_or_else(|| wrong(FormatError::NoValue))?;
+            let json = json.ok_or_else(|| invalid(FormatError::NoValue))?;
             ConfigRecord::Restart {
                 name: name.to_owned(),
                 include_tasks: json["include-tasks"].as_bool().unwrap_or(false),
                 only_failed: json["only-failed"].as_bool().unwrap_or(false),
             }
         } else if let Some(name) = key.strip_prefix(CONNECTOR) {
-            let config = json.as_ref().map(properties).transpose().map_err(wrong)?;
+            let config = json.as_ref().map(properties).transpose().map_err(invalid)?;
             ConfigRecord::Connector { name: name.to_owned(), config }
         } else if let Some(id) = key.strip_prefix(TASK) {
-            let (name, task) = id.rsplit_once('-').ok_or_else(|| wrong(FormatError::NoTaskId))?;
-            let task = task.parse().map_err(|_| wrong(FormatError::NoTaskId))?;
-            let json = json.ok_or_else(|| wrong(FormatError::NoValue))?;
+            let (name, task) = id.rsplit_once('-').ok_or_else(|| invalid(FormatError::NoTaskId))?;
+            let task = task.parse().map_err(|_| invalid(FormatError::NoTaskId))?;
+            let json = json.ok_or_else(|| invalid(FormatError::NoValue))?;
             ConfigRecord::Task {
                 id: TaskId::new(name, task),
-                config: properties(&json).map_err(wrong)?,
+                config: properties(&json).map_err(invalid)?,
             }
         } else if let Some(name) = key.strip_prefix(COMMIT) {
-            let json = json.ok_or_else(|| wrong(FormatError::NoValue))?;
+            let json = json.ok_or_else(|| invalid(FormatError::NoValue))?;
             let tasks = json["tasks"].as_u64().and_then(|tasks| u32::try_from(tasks).ok());
-            let tasks = tasks.ok_or_else(|| wrong(FormatError::NoTaskCount))?;
+            let tasks = tasks.ok_or_else(|| invalid(FormatError::NoTaskCount))?;
             ConfigRecord::Commit { name: name.to_owned(), tasks }
         } else {
             return Ok(None);
@@ -106,7 +106,7 @@ impl ConfigRecord {
     }
 
     /// The configurations of all tasks of a connector, and the commit that puts them into effect.
-    pub(crate) fn of_tasks(name: &str, configs: Vec<Config>) -> Vec<ConfigRecord> {
+    pub(crate) fn task_records(name: &str, configs: Vec<Config>) -> Vec<ConfigRecord> {
         let tasks = u32::try_from(configs.len()).unwrap_or(u32::MAX);
         let task = |(task, config)| ConfigRecord::Task { id: TaskId::new(name, task), config };
         let commit = ConfigRecord::Commit { name: name.to_owned(), tasks };

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_without_its_tasks_is_inconsistent_until_the_next() {
+    fn commit_without_task_configs_is_inconsistent_until_next_commit() {
         let mut state = state(vec![connector("1"), task(1), commit(2)]);
         assert!(state.get("a").unwrap().inconsistent);
         for record in [task(0), commit(1)] {
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn tasks_keep_the_connector_configuration_they_were_made_from() {
+    fn tasks_keep_originating_connector_config() {
         let state = state(vec![connector("1"), task(0), commit(1), connector("2")]);
         let entry = state.get("a").unwrap();
         assert_eq!(*entry.config, config("2"));
@@ -182,8 +182,8 @@ mod tests {
 
     #[test]
     fn ignores_leftover_records_of_deleted_connector() {
-        let gone = ConfigRecord::Connector { name: "a".into(), config: None };
-        let state = state(vec![connector("1"), gone, task(0), commit(1)]);
+        let deleted = ConfigRecord::Connector { name: "a".into(), config: None };
+        let state = state(vec![connector("1"), deleted, task(0), commit(1)]);
         assert!(state.connectors().is_empty());
     }
 }

@@ -45,7 +45,7 @@ pub fn run_connector(
         let name = run.name.clone();
         let graceful = run.shared.settings.graceful_timeout;
         let ended = tokio::select! {
-            ended = run.live() => ended,
+            ended = run.run_lifecycle() => ended,
             () = overdue(&run.stop, graceful) => {
                 tracing::warn!(connector = name, "the connector did not stop in time and was abandoned");
                 Ok(())
@@ -86,9 +86,9 @@ struct Run {
 
 /// Coalesces reconfiguration requests that arrive while task configs are being generated.
 #[derive(Debug)]
-struct Split(Arc<Notify>);
+struct ReconfigureState(Arc<Notify>);
 
-impl TaskRequest for Split {
+impl TaskRequest for ReconfigureState {
     fn request(&self) {
         self.0.notify_one();
     }
@@ -100,7 +100,7 @@ impl Run {
         let _ = self.events.send(Message::Event(event)).await;
     }
 
-    async fn live(&self) -> Result<(), ConnectError> {
+    async fn run_lifecycle(&self) -> Result<(), ConnectError> {
         let providers = self.shared.settings.providers();
         for problem in providers.missing(&self.config, None) {
             tracing::warn!(
@@ -109,26 +109,27 @@ impl Run {
                 "the value names no config provider of this worker, and is used as it is written"
             );
         }
-        let resolved = Arc::new(providers.resolve_apart(&self.config).await?);
-        self.live_with(&resolved).await.map_err(|error| resolved.hidden.in_error(error))
+        let resolved = Arc::new(providers.resolve_async(&self.config).await?);
+        self.run_connector(&resolved).await.map_err(|error| resolved.redactor.redact_error(error))
     }
 
-    async fn live_with(&self, resolved: &Arc<Resolved>) -> Result<(), ConnectError> {
+    async fn run_connector(&self, resolved: &Arc<Resolved>) -> Result<(), ConnectError> {
         let (name, epoch) = (&self.name, self.epoch);
         let connector = make(&self.shared.plugins, &resolved.config)?;
         let context = ConnectorContext::new(name, &self.shared.files_dir)
             .with_reserved_topics(self.shared.settings.tasks.reserved.unwritable_topics())
-            .with_task_request(Arc::new(Split(Arc::clone(&self.split))));
-        let given = Arc::clone(resolved);
+            .with_task_request(Arc::new(ReconfigureState(Arc::clone(&self.split))));
+        let provided = Arc::clone(resolved);
         let start = move |connector: &mut AnyConnector| {
-            connector.connector_mut().start(context, &given.config)
+            connector.connector_mut().start(context, &provided.config)
         };
         let (mut connector, ()) = on_thread(connector, start).await?;
         self.report(Event::ConnectorRunning { name: name.clone(), epoch }).await;
         let ended = loop {
-            let (given, written) = (Arc::clone(resolved), Arc::clone(&self.config));
-            let split =
-                move |connector: &mut AnyConnector| Ok(task_configs(connector, &given, &written));
+            let (provided, written) = (Arc::clone(resolved), Arc::clone(&self.config));
+            let split = move |connector: &mut AnyConnector| {
+                Ok(task_configs(connector, &provided, &written))
+            };
             let configs;
             (connector, configs) = on_thread(connector, split).await?;
             let configs = match configs {
@@ -146,7 +147,7 @@ impl Run {
             connector.connector_mut().stop();
             Ok(())
         };
-        ended.and(guarded(stop, drop).await)
+        ended.and(catch_panic(stop, drop).await)
     }
 }
 
@@ -156,7 +157,7 @@ fn make(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError
         Some((_, connector)) => Ok(connector),
         None => Err(ConnectError::Fatal(
             plugins
-                .how_to_get(class)
+                .install_hint(class)
                 .unwrap_or_else(|| format!("this worker has no connector of the class {class:?}")),
         )),
     }
@@ -191,11 +192,12 @@ async fn on_thread<T: Send + 'static>(
     call: impl FnOnce(&mut AnyConnector) -> Result<T, ConnectError> + Send + 'static,
 ) -> Result<(AnyConnector, T), ConnectError> {
     let work = move || call(&mut connector).map(|value| (connector, value));
-    guarded(work, |(mut connector, _): (AnyConnector, T)| connector.connector_mut().stop()).await
+    catch_panic(work, |(mut connector, _): (AnyConnector, T)| connector.connector_mut().stop())
+        .await
 }
 
 /// Like [`crate::detached::run`], but turns a panic into a connector error.
-async fn guarded<T: Send + 'static>(
+async fn catch_panic<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ConnectError> + Send + 'static,
     unclaimed: impl FnOnce(T) + Send + 'static,
 ) -> Result<T, ConnectError> {
@@ -219,16 +221,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_panic_is_an_error_of_the_connector() {
+    async fn converts_panic_to_connector_error() {
         let error = on_thread(connector(), |_| -> Result<(), ConnectError> { panic!("oh no") });
         let error = error.await.unwrap_err().to_string();
         assert_eq!(error, "the connector panicked: oh no");
     }
 
     #[test]
-    fn task_configurations_carry_their_class() {
+    fn task_configs_include_task_class() {
         let config = Config::from([("file".to_owned(), "a".to_owned())]);
-        let resolved = Resolved { config: config.clone(), hidden: Default::default() };
+        let resolved = Resolved { config: config.clone(), redactor: Default::default() };
         let configs = task_configs(&mut connector(), &resolved, &config).unwrap();
         assert_eq!(configs.len(), 1);
         assert_eq!(configs[0][TASK_CLASS], "org.apache.kafka.connect.file.FileStreamSourceTask");

@@ -73,9 +73,9 @@ impl Herder {
         if let Some(put) = self.put_on_leader(&started, name, &config, mode, initial).await? {
             return Ok(put);
         }
-        self.ask_system(&started, name, config.clone(), mode).await?;
+        self.validate_external(&started, name, config.clone(), mode).await?;
         let _one_at_a_time = started.lock_writing().await?;
-        self.put_alone(&started, name, config, mode, initial).await
+        self.put_config_locked(&started, name, config, mode, initial).await
     }
 
     /// Forwards a configuration to the leader. Returns `None` if this worker is the leader.
@@ -102,7 +102,7 @@ impl Herder {
         } else {
             Request::new(Method::PUT, connector_path(name, "/config")).with_body(&json!(config))
         };
-        if !self.forwarded(request.signed(!self.checks_live)).await? {
+        if !self.forwarded(request.signed(!self.validates_live)).await? {
             return Ok(None);
         }
         let changed = old.as_ref().is_none_or(|old| *old.config != restored);
@@ -111,7 +111,7 @@ impl Herder {
 
     /// Validates a new or changed configuration against the external system. This may be slow, so
     /// it precedes the write lock.
-    async fn ask_system(
+    async fn validate_external(
         &self,
         started: &Started,
         name: &str,
@@ -127,7 +127,7 @@ impl Herder {
     }
 
     /// Like [`Herder::put_config`], for a caller that holds the write lock.
-    async fn put_alone(
+    async fn put_config_locked(
         &self,
         started: &Started,
         name: &str,
@@ -166,8 +166,8 @@ impl Herder {
             return Err(HerderError::Conflict(format!("Connector {name} already exists")));
         }
         if old.is_none() && matches!(name, "." | "..") {
-            let why = format!("A connector cannot be named {name}: no URL can address it");
-            return Err(HerderError::BadRequest(why));
+            let reason = format!("A connector cannot be named {name}: no URL can address it");
+            return Err(HerderError::BadRequest(reason));
         }
         let named = config.entry(NAME.to_owned()).or_insert_with(|| name.to_owned());
         if named != name {
@@ -181,8 +181,8 @@ impl Herder {
         }
         let (new, stored) = (config.clone(), old.as_ref().map(|old| old.config.clone()));
         let check = move |herder: &Herder| herder.problems(&new, stored.as_deref());
-        let may_block = self.settings.providers().are_needed(&config);
-        let problems = if may_block { self.apart(check).await? } else { check(self) };
+        let may_block = self.settings.providers().has_references(&config);
+        let problems = if may_block { self.run_blocking(check).await? } else { check(self) };
         if !problems.is_empty() {
             return Err(HerderError::InvalidConfig(problems));
         }
@@ -226,13 +226,13 @@ impl Herder {
         // Including the name binds the signature to this connector.
         body.entry(NAME.to_owned()).or_default().get_or_insert_with(|| name.to_owned());
         let request = Request::new(Method::PATCH, connector_path(name, "/config"));
-        if self.forwarded(request.with_body(&json!(body)).signed(!self.checks_live)).await? {
+        if self.forwarded(request.with_body(&json!(body)).signed(!self.validates_live)).await? {
             let changed = self.entry(name)?.config != old;
             return Ok(Put { created: false, changed, info: self.info(name)? });
         }
-        self.ask_system(&started, name, patched()?, PutMode::CreateOrUpdate).await?;
+        self.validate_external(&started, name, patched()?, PutMode::CreateOrUpdate).await?;
         let _one_at_a_time = started.lock_writing().await?;
-        self.put_alone(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
+        self.put_config_locked(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
     }
 
     /// Deletes a connector. Its offsets are retained, as in Kafka.
@@ -270,7 +270,7 @@ impl Herder {
         if self.entry(name)?.target == target {
             return Ok(());
         }
-        let _no_task_configs = started.writing_tasks.lock().await;
+        let _no_task_configs = started.task_config_lock.lock().await;
         let mut records = Vec::new();
         if target == TargetState::Stopped {
             // As in Kafka, a stopped connector has no tasks. They are regenerated on resume.
@@ -360,8 +360,8 @@ impl Herder {
             machine.owns(&key) || machine.other_owner(&key).is_some_and(|now| now != owner)
         });
         tokio::select! {
-            answer = started.peers.send(&url, &request, self.forward) => {
-                answer?.map(drop).ok_or_else(rebalancing)
+            response = started.peers.send(&url, &request, self.forward) => {
+                response?.map(drop).ok_or_else(rebalancing)
             }
             _ = moved => Err(interrupted()),
         }

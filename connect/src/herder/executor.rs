@@ -39,7 +39,7 @@ pub enum Message {
 }
 
 /// A new assignment and a channel to acknowledge it.
-pub(crate) type NewShare = (Share, oneshot::Sender<()>);
+pub(crate) type NewAssignment = (Share, oneshot::Sender<()>);
 
 /// Progress of running tasks, used to wait for completion.
 pub type ProgressMap = Arc<Mutex<HashMap<TaskId, Arc<Progress>>>>;
@@ -71,7 +71,7 @@ pub struct Executor {
     /// The owning worker. Without one, the executor writes the config topic directly.
     worker: Option<Arc<Started>>,
     /// Closed when there is no worker.
-    shares: mpsc::Receiver<NewShare>,
+    shares: mpsc::Receiver<NewAssignment>,
 }
 
 impl Executor {
@@ -103,10 +103,10 @@ impl Executor {
     }
 
     /// Creates a worker's executor. Without a status topic, statuses are kept only in memory.
-    pub(crate) fn of(
+    pub(crate) fn for_worker(
         worker: &Arc<Started>,
         changes: watch::Sender<u64>,
-        shares: mpsc::Receiver<NewShare>,
+        shares: mpsc::Receiver<NewAssignment>,
         status_topic: Option<&str>,
     ) -> Executor {
         let executor = Executor::new(
@@ -166,17 +166,17 @@ impl Executor {
     fn assign(&mut self, share: Share) {
         let commands = self.machine.lock().assign(share);
         for command in commands {
-            self.carry_out(command);
+            self.execute(command);
         }
         self.changes.send_modify(|changes| *changes += 1);
     }
 
     fn handle(&mut self, event: Event) {
-        self.forget_ended(&event);
+        self.remove_finished(&event);
         let fenced = self.fenced_after(&event);
         let commands = self.machine.lock().handle(event);
         for command in commands {
-            self.carry_out(command);
+            self.execute(command);
         }
         for (id, _) in fenced.into_iter().filter(|(_, stop)| !stop.is_cancelled()) {
             self.handle(Event::RestartTask { id });
@@ -200,7 +200,7 @@ impl Executor {
         tasks.map(|(id, task)| (id.clone(), task.stop.clone())).collect()
     }
 
-    fn forget_ended(&mut self, event: &Event) {
+    fn remove_finished(&mut self, event: &Event) {
         match event {
             Event::TaskFailed { id, epoch, .. } | Event::TaskStopped { id, epoch }
                 if self.tasks.get(id).is_some_and(|handle| handle.epoch == *epoch) =>
@@ -219,7 +219,7 @@ impl Executor {
         }
     }
 
-    fn carry_out(&mut self, command: Command) {
+    fn execute(&mut self, command: Command) {
         match command {
             Command::StartConnector { name, epoch, config } => {
                 let (shared, events) = (Arc::clone(&self.shared), self.events.clone());

@@ -20,7 +20,7 @@ impl FilesDir {
         FilesDir(names.into_iter().flatten().collect())
     }
 
-    fn holds(&self, path: &str) -> bool {
+    fn contains(&self, path: &str) -> bool {
         // A reference's value could change after the check.
         if crate::providers::has_reference(path) {
             return false;
@@ -32,7 +32,7 @@ impl FilesDir {
 
     /// Reports keys that name files outside the directory.
     pub(crate) fn problems(&self, plugins: &Plugins, config: &Config) -> Vec<ConfigProblem> {
-        let outside = files(plugins, config).into_iter().filter(|(_, path)| !self.holds(path));
+        let outside = files(plugins, config).into_iter().filter(|(_, path)| !self.contains(path));
         outside
             .map(|(key, path)| ConfigProblem {
                 key: key.to_owned(),
@@ -54,7 +54,7 @@ impl Herder {
         name: &str,
         tasks: &[Config],
     ) -> Result<(), HerderError> {
-        let Some(folder) = &self.files else { return Ok(()) };
+        let Some(dir) = &self.files else { return Ok(()) };
         self.started()?.catch_up().await?;
         let connector = self.entry(name)?.config;
         for task in tasks {
@@ -62,7 +62,7 @@ impl Herder {
             others.retain(|key, value| connector.get(key) != Some(value));
             let class = connector.get(CONNECTOR_CLASS).cloned().unwrap_or_default();
             others.insert(CONNECTOR_CLASS.to_owned(), class);
-            let problems = folder.problems(&self.plugins, &others);
+            let problems = dir.problems(&self.plugins, &others);
             if !problems.is_empty() {
                 return Err(HerderError::InvalidConfig(problems));
             }

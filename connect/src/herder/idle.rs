@@ -31,14 +31,14 @@ impl Started {
     async fn busy_on(&self, worker: &str, id: &TaskId) -> Option<String> {
         let path = connector_path(&id.connector, &format!("/tasks/{}/progress", id.task));
         let (url, request) = (format!("http://{worker}"), Request::new(Method::GET, path));
-        let answer = self.peers.send(&url, &request, Forward::Once);
-        let answer = tokio::time::timeout(PROGRESS_TIMEOUT, answer).await;
-        match answer
+        let response = self.peers.send(&url, &request, Forward::Once);
+        let response = tokio::time::timeout(PROGRESS_TIMEOUT, response).await;
+        match response
             .ok()
             .and_then(Result::ok)
             .flatten()
             .as_ref()
-            .and_then(|answer| answer.get("busy"))
+            .and_then(|response| response.get("busy"))
         {
             Some(busy) => busy.as_str().map(str::to_owned),
             None => Some(format!("the worker {worker} does not report the progress of task {id}")),
@@ -97,7 +97,7 @@ impl Herder {
     async fn sink_idle(&self, name: &str) -> Result<Idle, HerderError> {
         let started = self.started()?;
         let entry = self.entry(name)?;
-        let resolved = match self.settings.providers().resolve_apart(&entry.config).await {
+        let resolved = match self.settings.providers().resolve_async(&entry.config).await {
             Ok(resolved) => resolved,
             Err(error) => return Ok(Idle::Busy(error.to_string())),
         };
@@ -111,20 +111,20 @@ impl Herder {
             return Ok(Idle::Idle);
         }
         let admin = client.admin();
-        let mut asked = Vec::new();
+        let mut requested = Vec::new();
         for topic in admin.describe_topics(&topics).await? {
             if topic.error.is_some() || topic.partitions.is_empty() {
                 return Ok(Idle::Busy(format!(
                     "the topic {} does not exist",
-                    resolved.hidden.in_message(&topic.name)
+                    resolved.redactor.redact_message(&topic.name)
                 )));
             }
             for partition in &topic.partitions {
                 let partition = TopicPartition::new(topic.name.clone(), partition.id);
-                asked.push((partition, OffsetSpec::Latest));
+                requested.push((partition, OffsetSpec::Latest));
             }
         }
-        let ends = admin.list_offsets(&asked).await;
+        let ends = admin.list_offsets(&requested).await;
         let committed = admin.committed_offsets(&group_id(name)).await?;
         let mut behind = 0;
         for (partition, end) in ends {

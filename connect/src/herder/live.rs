@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::error::HerderError;
 use super::service::Herder;
-use super::validate::OPERATORS_PREFIX;
+use super::validate::OPERATOR_PREFIX;
 use crate::api::config::{Config, ConfigProblem};
 use crate::definitions::connector::CONNECTOR_CLASS;
 use crate::definitions::info::ConfigInfos;
@@ -20,7 +20,7 @@ impl Herder {
     /// # Errors
     /// When this takes longer than the worker's `connector.validation.timeout.ms`.
     pub async fn validate_live(&self, config: Config) -> Result<ConfigInfos, HerderError> {
-        self.apart(move |herder| {
+        self.run_blocking(move |herder| {
             let mut infos = herder.validate(&config);
             // A redacted configuration has no credentials to authenticate with.
             if infos.error_count == 0 && !config.values().any(|value| value == HIDDEN) {
@@ -34,10 +34,10 @@ impl Herder {
     /// Rejects a REST configuration that fails live validation. YAML-declared connectors skip this,
     /// since they retry until their database is up.
     pub(super) async fn check_live(&self, config: Config) -> Result<(), HerderError> {
-        if !self.checks_live || config.keys().any(|key| key.starts_with(OPERATORS_PREFIX)) {
+        if !self.validates_live || config.keys().any(|key| key.starts_with(OPERATOR_PREFIX)) {
             return Ok(());
         }
-        let problems = self.apart(move |herder| herder.live_problems(&config)).await?;
+        let problems = self.run_blocking(move |herder| herder.live_problems(&config)).await?;
         if problems.is_empty() { Ok(()) } else { Err(HerderError::InvalidConfig(problems)) }
     }
 
@@ -53,19 +53,21 @@ impl Herder {
             let message = super::connector_run::panic_message(panic.as_ref());
             vec![(CONNECTOR_CLASS.to_owned(), format!("the connector panicked: {message}"))]
         });
-        let hide =
-            |(key, message)| ConfigProblem { key, message: resolved.hidden.in_message(message) };
+        let hide = |(key, message)| ConfigProblem {
+            key,
+            message: resolved.redactor.redact_message(message),
+        };
         problems.into_iter().map(hide).collect()
     }
 
     /// Runs a check on a blocking thread, with a timeout.
-    pub(super) async fn apart<T: Send + 'static>(
+    pub(super) async fn run_blocking<T: Send + 'static>(
         &self,
         check: impl FnOnce(&Herder) -> T + Send + 'static,
     ) -> Result<T, HerderError> {
         let (herder, limit) = (self.clone(), self.settings.validation_timeout());
         let checked = async {
-            let place = Arc::clone(&self.live_checks).acquire_owned().await;
+            let place = Arc::clone(&self.live_check_permits).acquire_owned().await;
             let check = move || {
                 let _place = place;
                 check(&herder)
@@ -73,7 +75,7 @@ impl Herder {
             crate::detached::run(check, drop).await
         };
         match tokio::time::timeout(limit, checked).await {
-            Ok(Some(answer)) => Ok(answer),
+            Ok(Some(response)) => Ok(response),
             Ok(None) => Err(HerderError::Timeout(
                 "The check of the configuration ended without an answer".to_owned(),
             )),

@@ -82,9 +82,9 @@ async fn alter_group(
 }
 
 fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), HerderError> {
-    let wrong = |what: &str| HerderError::BadRequest(what.to_owned());
+    let invalid = |what: &str| HerderError::BadRequest(what.to_owned());
     let topic = one.partition.get(TOPIC).and_then(Json::as_str).ok_or_else(|| {
-        wrong("The partition for a sink connector offset must contain the key 'kafka_topic'")
+        invalid("The partition for a sink connector offset must contain the key 'kafka_topic'")
     })?;
     // Kafka also accepts numeric strings.
     let number = |json: &Json| match json {
@@ -98,14 +98,14 @@ fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), H
         .and_then(|partition| i32::try_from(partition).ok())
         .filter(|partition| *partition >= 0)
         .ok_or_else(|| {
-            wrong("The partition for a sink connector offset must contain the key 'kafka_partition' with a number")
+            invalid("The partition for a sink connector offset must contain the key 'kafka_partition' with a number")
         })?;
     let offset = match &one.offset {
         None => None,
         Some(offset) => {
             let offset = offset.get(OFFSET).and_then(number).filter(|offset| *offset >= 0);
             Some(offset.ok_or_else(|| {
-                wrong("The offset for a sink connector must be null or contain the key 'kafka_offset' with a number")
+                invalid("The offset for a sink connector must be null or contain the key 'kafka_offset' with a number")
             })?)
         }
     };
@@ -126,13 +126,13 @@ impl Herder {
         if matches!(Role::Consumer.brokers(stored), Ok(None)) {
             return Ok(own);
         }
-        let resolved = self.settings.providers().resolve_apart(stored).await;
-        let Resolved { config, hidden } =
+        let resolved = self.settings.providers().resolve_async(stored).await;
+        let Resolved { config, redactor } =
             resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
         policy::problems(worker, &config)
             .pop()
             .map_or_else(|| Role::Consumer.client(&own, worker, &config), Err)
-            .map_err(|problem| HerderError::BadRequest(hidden.in_message(problem.message)))
+            .map_err(|problem| HerderError::BadRequest(redactor.redact_message(problem.message)))
     }
 
     /// Returns a connector's committed offsets.
@@ -142,7 +142,7 @@ impl Herder {
     pub async fn offsets(&self, name: &str) -> Result<Vec<ConnectorOffset>, HerderError> {
         let started = self.started()?;
         let entry = self.entry(name)?;
-        if self.type_of(&entry.config) != PluginKind::Sink.name() {
+        if self.connector_type(&entry.config) != PluginKind::Sink.name() {
             let store = source_offsets::store(&started.shared, name, &entry.config).await?;
             store.refresh().await?;
             let offsets = store.all(name).into_iter();
@@ -197,9 +197,9 @@ impl Herder {
         let started = self.started()?;
         let _one_at_a_time = started.lock_writing().await?;
         let stored = self.stopped_config(name, &started).await?;
-        let is_sink = self.type_of(&stored) == PluginKind::Sink.name();
+        let is_sink = self.connector_type(&stored) == PluginKind::Sink.name();
         if !is_sink && self.settings.tasks.exactly_once {
-            started.fence_earlier_tasks(name, self.forward).await?;
+            started.fence_previous_tasks(name, self.forward).await?;
         }
         let offsets = match offsets {
             Some(offsets) => offsets,
@@ -214,16 +214,17 @@ impl Herder {
                 all.map(|one| ConnectorOffset { offset: None, ..one }).collect()
             }
         };
-        let resolved = self.settings.providers().resolve_apart(&stored).await;
-        let Resolved { config, hidden } =
+        let resolved = self.settings.providers().resolve_async(&stored).await;
+        let Resolved { config, redactor } =
             resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
         let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
-        let refused = |error: ConnectError| HerderError::BadRequest(hidden.in_message(error));
+        let rejected =
+            |error: ConnectError| HerderError::BadRequest(redactor.redact_message(error));
         match self.plugins.connector(class) {
             Some((_, AnyConnector::Source(source))) => {
                 let offsets: Vec<_> =
                     offsets.into_iter().map(|one| (one.partition, one.offset)).collect();
-                source.alter_offsets(&config, &offsets).map_err(refused)?;
+                source.alter_offsets(&config, &offsets).map_err(rejected)?;
                 let store = source_offsets::store(&started.shared, name, &stored).await?;
                 self.check_still_stopped(name, &started).await?;
                 let altering = source_offsets::alter(&started.shared, &store, name, offsets);
@@ -231,7 +232,7 @@ impl Herder {
             }
             Some((_, AnyConnector::Sink(sink))) => {
                 let offsets = offsets.iter().map(sink_offset).collect::<Result<Vec<_>, _>>()?;
-                sink.alter_offsets(&config, &offsets).map_err(refused)?;
+                sink.alter_offsets(&config, &offsets).map_err(rejected)?;
                 let admin = self.sink_client(&stored).await?.admin();
                 self.check_still_stopped(name, &started).await?;
                 alter_group(admin, name, offsets).await
@@ -271,7 +272,7 @@ impl Herder {
             if matches!(role.leader, Leader::At(_)) {
                 return Err(rebalancing());
             }
-            if role.others_have_no_tasks_of(name) && is_stopped() {
+            if role.has_no_remote_tasks(name) && is_stopped() {
                 return Ok(());
             }
             let changed = tokio::select! {
@@ -317,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn sink_offsets_are_read_as_kafka_reads_them() {
+    fn sink_offset_parsing_matches_kafka() {
         let partition = r#"{"kafka_topic":"t","kafka_partition":1}"#;
         let expected = TopicPartition::new("t", 1);
         assert_eq!(

@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_last_value_of_each_key_comes_out_in_order() {
+    async fn yields_latest_value_per_key_in_order() {
         let outbox = Outbox::new();
         outbox.put("b", 1);
         outbox.put("a", 2);

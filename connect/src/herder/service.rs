@@ -8,7 +8,7 @@ use tokio::sync::{mpsc, watch};
 use super::cluster::{Forward, LeaderProducer, Peers, Request, Role, TaskCounts};
 use super::config_state::ConnectorEntry;
 use super::error::HerderError;
-use super::executor::{Message, NewShare, ProgressMap, Shared};
+use super::executor::{Message, NewAssignment, ProgressMap, Shared};
 use super::files::FilesDir;
 use super::info::{ConnectorInfo, ConnectorState, ConnectorStatus, TaskInfo, TaskName, TaskState};
 use super::machine::Machine;
@@ -29,15 +29,15 @@ pub(crate) struct Started {
     pub machine: Arc<Mutex<Machine>>,
     pub progress: ProgressMap,
     pub events: mpsc::Sender<Message>,
-    pub shares: mpsc::Sender<NewShare>,
+    pub shares: mpsc::Sender<NewAssignment>,
     pub config_log: TopicLog,
     /// The same log, for leader-only writes.
-    pub leaders_log: TopicLog,
+    pub leader_log: TopicLog,
     pub status_log: Option<TopicLog>,
     /// Serializes config changes, so that a request's checks still hold when it writes.
     pub writing: tokio::sync::Mutex<()>,
     /// Prevents sets of task configs and their commits from interleaving.
-    pub writing_tasks: tokio::sync::Mutex<()>,
+    pub task_config_lock: tokio::sync::Mutex<()>,
     pub role: watch::Sender<Role>,
     pub peers: Peers,
     pub task_counts: TaskCounts,
@@ -64,8 +64,8 @@ pub struct Herder {
     /// Confines the files of connectors created through this handle. `None` is unrestricted.
     pub(crate) files: Option<FilesDir>,
     /// Whether writes through this handle run live validation first.
-    pub(crate) checks_live: bool,
-    pub(crate) live_checks: Arc<tokio::sync::Semaphore>,
+    pub(crate) validates_live: bool,
+    pub(crate) live_check_permits: Arc<tokio::sync::Semaphore>,
     /// The forwarding limit for requests through this handle.
     pub(crate) forward: Forward,
 }
@@ -74,7 +74,7 @@ impl Herder {
     pub(crate) fn started(&self) -> Result<Arc<Started>, HerderError> {
         match &*self.phase.borrow() {
             Phase::Started(started) => Ok(Arc::clone(started)),
-            Phase::Starting(why) => Err(HerderError::Starting(why.clone())),
+            Phase::Starting(reason) => Err(HerderError::Starting(reason.clone())),
             Phase::Closed => Err(HerderError::Closed),
         }
     }
@@ -142,13 +142,13 @@ impl Herder {
     pub(crate) fn metrics(&self) -> Result<String, HerderError> {
         let started = self.started()?;
         let tasks = started.progress.lock().clone();
-        let of_tasks =
+        let register_tasks =
             |registry: &mut _| crate::tasks::metrics::register(registry, &self.settings, &tasks);
         let machine = started.machine.lock();
         let is_local = |id: &TaskId| machine.other_owner(&StatusKey::Task(id.clone())).is_none();
         let statuses = machine.all_task_statuses().filter(|(id, _)| is_local(id));
         let states = statuses.map(|(id, status)| (id.connector.as_str(), status.state.name()));
-        Ok(metrics::render(states, &started.skipped, of_tasks))
+        Ok(metrics::render(states, &started.skipped, register_tasks))
     }
 
     /// Returns all connector names.
@@ -169,7 +169,7 @@ impl Herder {
             name: name.to_owned(),
             config: self.shown(&entry.config),
             tasks: tasks.map(|task| TaskName { connector: name.to_owned(), task }).collect(),
-            type_: self.type_of(&entry.config),
+            type_: self.connector_type(&entry.config),
         })
     }
 
@@ -210,7 +210,7 @@ impl Herder {
             tasks: tasks
                 .map(|(id, status)| TaskState::new(id.task, status, machine.note(id)))
                 .collect(),
-            type_: self.type_of(&entry.config),
+            type_: self.connector_type(&entry.config),
         })
     }
 
@@ -246,7 +246,7 @@ impl Herder {
         secret::redact(def_of(&self.plugins, config).as_ref(), config)
     }
 
-    pub(crate) fn type_of(&self, config: &Config) -> &'static str {
+    pub(crate) fn connector_type(&self, config: &Config) -> &'static str {
         let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
         self.plugins.connector(class).map_or("unknown", |(_, connector)| connector.kind().name())
     }

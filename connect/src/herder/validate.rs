@@ -40,7 +40,7 @@ pub(super) fn validate_change(
     let resolved =
         if missing.is_empty() { settings.providers().resolve(config) } else { Err(missing) };
     let mut problems = match resolved {
-        Ok(resolved) => resolved.hidden.in_problems(problems(
+        Ok(resolved) => resolved.redactor.redact_problems(problems(
             plugins,
             settings,
             &connector,
@@ -50,7 +50,7 @@ pub(super) fn validate_change(
         Err(problems) => problems,
     };
     if connector.kind() == PluginKind::Source {
-        problems.extend(source_offsets::own_topic(settings, config).err());
+        problems.extend(source_offsets::configured_topic(settings, config).err());
     }
     ConfigInfos::with_problems(
         class,
@@ -104,7 +104,7 @@ fn problems(
 /// Reports an unknown class. The definition reports a missing one.
 fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     let class = config.get(CONNECTOR_CLASS)?;
-    if let Some(message) = plugins.how_to_get(class.trim()) {
+    if let Some(message) = plugins.install_hint(class.trim()) {
         return Some(ConfigProblem { key: CONNECTOR_CLASS.to_owned(), message });
     }
     let known: Vec<&str> = plugins
@@ -124,7 +124,7 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
 }
 
 /// Prefix of the key that marks operator-managed connectors.
-pub(super) const OPERATORS_PREFIX: &str = "vltava.dev/";
+pub(super) const OPERATOR_PREFIX: &str = "vltava.dev/";
 
 /// Prefixes of keys that belong to something other than the connector itself.
 const PREFIXES: [&str; 5] = [
@@ -132,7 +132,7 @@ const PREFIXES: [&str; 5] = [
     "producer.override.",
     "consumer.override.",
     "admin.override.",
-    OPERATORS_PREFIX,
+    OPERATOR_PREFIX,
 ];
 
 /// Returns unrecognized, possibly misspelled keys. Kafka ignores them, so [`validate`] does too.
@@ -148,13 +148,13 @@ pub fn unknown_keys(plugins: &Plugins, config: &Config) -> Vec<String> {
             }
             _ => !PREFIXES.iter().any(|prefix| key.starts_with(prefix)),
         })
-        .filter(|key| !is_in_family(&def, key))
+        .filter(|key| !matches_wildcard(&def, key))
         .cloned()
         .collect()
 }
 
 /// Returns whether a definition such as `column.mask.*` covers the key.
-fn is_in_family(def: &ConfigDef, key: &str) -> bool {
+fn matches_wildcard(def: &ConfigDef, key: &str) -> bool {
     key.match_indices('.').any(|(end, _)| def.key(&format!("{}.*", &key[..end])).is_some())
 }
 

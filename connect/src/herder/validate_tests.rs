@@ -27,7 +27,7 @@ fn sink_with(more: &[(&'static str, &'static str)]) -> Vec<(String, String)> {
 }
 
 #[test]
-fn a_good_configuration_has_no_problems() {
+fn accepts_valid_config() {
     assert_eq!(sink_with(&[]), []);
     assert_eq!(sink_with(&[("line.format", r"{key}\t{value}")]), []);
 }
@@ -45,7 +45,7 @@ fn rejects_unresolvable_references() {
 }
 
 #[test]
-fn each_problem_names_its_key() {
+fn errors_name_invalid_key() {
     for (key, value) in [
         ("value.converter", "Avro"),
         ("tasks.max", "0"),
@@ -89,11 +89,11 @@ fn class_of_disabled_feature_reports_build_command() {
 }
 
 #[test]
-fn a_problem_of_a_transformation_names_its_key() {
+fn transformation_error_names_key() {
     let cast =
         [("transforms", "a"), ("transforms.a.type", "Cast$Key"), ("transforms.a.spec", "int8")];
     assert_eq!(sink_with(&cast), []);
-    for (wrong, key, words) in [
+    for (invalid, key, words) in [
         (("transforms", "a,b"), "transforms.b.type", "Missing required"),
         (("transforms", "a, a"), "transforms", "twice"),
         (("transforms.a.type", "Cast"), "transforms.a.type", "Cast$Key or Cast$Value"),
@@ -104,13 +104,13 @@ fn a_problem_of_a_transformation_names_its_key() {
         (("transforms.a.negate", "true"), "transforms.a.negate", "no predicate"),
         (("predicates", "p"), "predicates.p.type", "Missing required"),
     ] {
-        let problems = sink_with(&[&cast[..], &[wrong]].concat());
+        let problems = sink_with(&[&cast[..], &[invalid]].concat());
         assert!(matches!(&problems[..], [(k, m)] if k == key && m.contains(words)), "{problems:?}");
     }
 }
 
 #[test]
-fn misspelt_keys_are_found() {
+fn detects_misspelled_keys() {
     let mut pairs = SINK.to_vec();
     pairs.extend([("flie", "a"), ("value.converter.schemas.enable", "false")]);
     pairs.push(("vltava.dev/object", "shop/in/u-1"));
@@ -129,7 +129,7 @@ fn resolves_class_with_trailing_space() {
 }
 
 #[test]
-fn exactly_once_is_checked_only_once_the_other_keys_are_valid() {
+fn checks_exactly_once_after_other_keys_are_valid() {
     let source = |tasks| {
         check(&[
             ("name", "a"),

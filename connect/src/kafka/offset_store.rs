@@ -92,7 +92,7 @@ impl OffsetStore {
         }
         let spec = TopicSpec { name: topic.to_owned(), ..self.spec.clone() };
         let own = OffsetStore::open(client, producer, &spec, Counter::default()).await?;
-        let own = own.written_by(self.log.leased_producer());
+        let own = own.with_producer(self.log.leased_producer());
         Ok(OffsetStore { fallback: Some(Arc::new(Mirror::start(self.clone(), connector))), ..own })
     }
 
@@ -124,9 +124,9 @@ impl OffsetStore {
         self.log.read_to_end().await
     }
 
-    /// See [`TopicLog::written_by`].
-    pub(crate) fn written_by(self, producer: Option<LeasedProducer>) -> OffsetStore {
-        OffsetStore { log: self.log.written_by(producer), ..self }
+    /// See [`TopicLog::with_producer`].
+    pub(crate) fn with_producer(self, producer: Option<LeasedProducer>) -> OffsetStore {
+        OffsetStore { log: self.log.with_producer(producer), ..self }
     }
 
     /// Returns all of a connector's partitions and offsets.
@@ -158,7 +158,7 @@ impl OffsetStore {
         offsets: impl IntoIterator<Item = (OffsetMap, Option<OffsetMap>)>,
     ) -> Result<(), StoreError> {
         let changes: Vec<OffsetChange> = offsets.into_iter().collect();
-        self.forget_in_fallback(connector, &changes).await?;
+        self.delete_from_fallback(connector, &changes).await?;
         self.append(connector, &changes).await?;
         self.mirror(changes);
         Ok(())

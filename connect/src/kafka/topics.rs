@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 
 use super::topic_log::StoreError;
 
-const BACK_OFF: Duration = Duration::from_millis(500);
+const BACKOFF: Duration = Duration::from_millis(500);
 
 /// Settings for creating a missing topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,15 +61,15 @@ impl TopicSpec {
     }
 
     /// Like [`TopicSpec::create`], but retries indefinitely while brokers are unavailable, so that
-    /// outages do not fail tasks. If there are too few brokers, waits about `for_more_brokers`,
+    /// outages do not fail tasks. If there are too few brokers, waits about `needs_more_brokers`,
     /// since a starting broker responds before it can host replicas.
     ///
     /// # Errors
     /// If the broker returns a non-retriable error.
-    pub(crate) async fn create_when_possible(
+    pub(crate) async fn create_with_retry(
         &self,
         admin: &Admin,
-        mut for_more_brokers: Duration,
+        mut needs_more_brokers: Duration,
     ) -> Result<bool, StoreError> {
         loop {
             match self.create(admin).await {
@@ -78,13 +78,13 @@ impl TopicSpec {
                 }
                 Err(StoreError::Create { error, .. })
                     if error.code == ErrorCode::INVALID_REPLICATION_FACTOR
-                        && !for_more_brokers.is_zero() =>
+                        && !needs_more_brokers.is_zero() =>
                 {
-                    for_more_brokers = for_more_brokers.saturating_sub(BACK_OFF);
+                    needs_more_brokers = needs_more_brokers.saturating_sub(BACKOFF);
                 }
                 result => return result,
             }
-            tokio::time::sleep(BACK_OFF).await;
+            tokio::time::sleep(BACKOFF).await;
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Lifecycle of a distributed worker: read the topics, join, run the assignment, leave.
 
-pub(crate) mod assembly;
-mod in_group;
+pub(crate) mod builder;
+mod distributed;
 
 use std::time::Duration;
 
@@ -9,45 +9,45 @@ use client::{Client, Producer};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use self::assembly::{Assembly, Running, Stores};
+use self::builder::{HerderBuilder, Running, Stores};
 use crate::herder::cluster::Role;
 use crate::herder::machine::Machine;
 use crate::herder::service::Phase;
 use crate::kafka::topic_log::Reader;
 use crate::kafka::{OffsetStore, StoreError, TopicLog, TopicSpec};
-use crate::membership::{Names, OwnGroup};
+use crate::membership::{DedicatedGroup, WorkerIdentity};
 use crate::settings::WorkerConfig;
 use crate::settings::WorkerSettings;
 use crate::settings::topics::{CONFIG_STORAGE, OFFSET_STORAGE, STATUS_STORAGE};
 use crate::tasks::overrides;
 
 /// Backoff between startup attempts, such as while no broker is available.
-const START_BACK_OFF: Duration = Duration::from_secs(1);
+const START_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Timeout for the final flush on shutdown, since brokers may be unavailable.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// State that lasts for the worker's lifetime.
-pub(crate) struct Life {
+pub(crate) struct Lifecycle {
     pub(crate) config: WorkerConfig,
     pub(crate) settings: WorkerSettings,
     pub(crate) client: Client,
-    pub(crate) names: Names,
-    pub(crate) to_peers: http_login::PeerClient,
+    pub(crate) names: WorkerIdentity,
+    pub(crate) forward_client: http_login::PeerClient,
     pub(crate) phase: watch::Sender<Phase>,
     pub(crate) changes: watch::Sender<u64>,
     /// Cancelled once connectors may run.
     pub(crate) may_run: CancellationToken,
 }
 
-impl Life {
-    pub(crate) async fn run_in_group(self, stop: CancellationToken) {
+impl Lifecycle {
+    pub(crate) async fn run_distributed(self, stop: CancellationToken) {
         let client = self.client.clone();
         let producer = Producer::new(&client, overrides::patient_producer());
-        let own_group = OwnGroup::new(&self.config);
-        let started = self.keep_trying(|| self.start(&client, &producer, &own_group));
+        let dedicated_group = DedicatedGroup::new(&self.config);
+        let started = self.retry_startup(|| self.start(&client, &producer, &dedicated_group));
         let membership = match stop.run_until_cancelled(started).await {
-            Some(running) => self.serve(running, &own_group, &stop).await,
+            Some(running) => self.serve(running, &dedicated_group, &stop).await,
             None => None,
         };
         self.phase.send_replace(Phase::Closed);
@@ -60,23 +60,24 @@ impl Life {
     }
 
     /// Retries a startup step until it succeeds, publishing each error.
-    pub(crate) async fn keep_trying<T, E: ToString, F: Future<Output = Result<T, E>>>(
+    pub(crate) async fn retry_startup<T, E: ToString, F: Future<Output = Result<T, E>>>(
         &self,
         step: impl Fn() -> F,
     ) -> T {
         loop {
             match step().await {
                 Ok(done) => return done,
-                Err(error) => self.show_waiting(&error.to_string()),
+                Err(error) => self.report_waiting(&error.to_string()),
             }
-            tokio::time::sleep(START_BACK_OFF).await;
+            tokio::time::sleep(START_BACKOFF).await;
         }
     }
 
-    fn show_waiting(&self, why: &str) {
-        tracing::warn!(why, "the worker does not run connectors yet; trying again");
+    fn report_waiting(&self, reason: &str) {
+        tracing::warn!(reason, "the worker does not run connectors yet; trying again");
         if !matches!(*self.phase.borrow(), Phase::Started(_)) {
-            self.phase.send_replace(Phase::Starting(format!("Worker is still starting up: {why}")));
+            self.phase
+                .send_replace(Phase::Starting(format!("Worker is still starting up: {reason}")));
         }
     }
 
@@ -85,7 +86,7 @@ impl Life {
         &self,
         client: &Client,
         producer: &Producer,
-        own_group: &OwnGroup,
+        dedicated_group: &DedicatedGroup,
     ) -> Result<Running, StoreError> {
         let config = &self.config;
         let cluster_id = client.admin().describe_cluster().await?.cluster_id.unwrap_or_default();
@@ -94,30 +95,30 @@ impl Life {
                 .topic_spec(keys, TopicSpec::internal(name, partitions, config.replication_factor))
         };
         let machine = Machine::in_group(self.names.worker_id());
-        let mut assembly = Assembly::new(machine, Role::not_joined());
-        let skipped = assembly.skipped.of(&config.offset_topic);
-        let of_statuses = assembly.status_reader(&config.status_topic);
-        let mut to_herder = assembly.config_reader(&config.config_topic);
-        let own_group = own_group.clone();
-        let of_configs: Reader = Box::new(move |record| match own_group.take(&record) {
+        let mut builder = HerderBuilder::new(machine, Role::not_joined());
+        let skipped = builder.skipped.counter(&config.offset_topic);
+        let status_reader = builder.status_reader(&config.status_topic);
+        let mut to_herder = builder.config_reader(&config.config_topic);
+        let dedicated_group = dedicated_group.clone();
+        let config_reader: Reader = Box::new(move |record| match dedicated_group.take(&record) {
             true => Box::pin(std::future::ready(())),
             false => to_herder(record),
         });
         let opening = async {
-            let of_offsets = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
-            let offsets = OffsetStore::open(client, producer, &of_offsets, skipped).await?;
+            let offset_spec = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
+            let offsets = OffsetStore::open(client, producer, &offset_spec, skipped).await?;
             // Read configs first, so that deleting an earlier connector of the same name removes no
             // statuses.
             let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
-            let configs = TopicLog::start(client, producer, &configs, of_configs).await?;
+            let configs = TopicLog::start(client, producer, &configs, config_reader).await?;
             configs.check_single_partition()?;
             let statuses = spec(STATUS_STORAGE, &config.status_topic, config.status_partitions);
-            let statuses = Some(TopicLog::start(client, producer, &statuses, of_statuses).await?);
+            let statuses = Some(TopicLog::start(client, producer, &statuses, status_reader).await?);
             let (client, producer) = (client.clone(), producer.clone());
             Ok::<_, StoreError>(Stores { client, producer, cluster_id, offsets, configs, statuses })
         };
-        let stores = assembly.while_reading(opening).await?;
-        Ok(assembly.launch(self, stores))
+        let stores = builder.replay_until(opening).await?;
+        Ok(builder.launch(self, stores))
     }
 }
 

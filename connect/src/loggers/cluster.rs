@@ -30,11 +30,11 @@ impl Herder {
 
 /// Applies log level records from the config topic.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Follower {
+pub(crate) struct LevelListener {
     is_at_end: Arc<AtomicBool>,
 }
 
-impl Follower {
+impl LevelListener {
     /// Marks the end of the initial replay.
     pub(crate) fn begin(&self) {
         self.is_at_end.store(true, Ordering::Relaxed);

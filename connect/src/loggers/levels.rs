@@ -31,7 +31,7 @@ pub(super) struct Levels {
 
 impl Levels {
     /// Reads the directives that a filter prints.
-    pub(super) fn of(directives: &str) -> Levels {
+    pub(super) fn parse(directives: &str) -> Levels {
         let mut levels = Levels::default();
         for directive in directives.split(',') {
             let (name, level) = directive.rsplit_once('=').unwrap_or(("", directive));
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn level_applies_to_descendants() {
-        let mut levels = Levels::of("connect::rest=trace,client=warn,info");
+        let mut levels = Levels::parse("connect::rest=trace,client=warn,info");
         assert_eq!(level(&levels, "client::fetch"), Some("WARN"));
         assert_eq!(level(&levels, "connect::lifecycle"), Some("INFO"));
         assert_eq!(level(&levels, "Root"), Some("INFO"));
@@ -147,8 +147,8 @@ mod tests {
         let changed = levels.set("connect", Level::Debug, &known(), 7);
         assert_eq!(changed, ["connect", "connect::lifecycle", "connect::rest"]);
         assert_eq!(levels.directives(), "info,client=warn,connect=debug");
-        let shown = LoggerLevel { level: "DEBUG", last_modified: Some(7) };
-        assert_eq!(levels.get("connect::rest", &known()), Some(shown));
+        let displayed = LoggerLevel { level: "DEBUG", last_modified: Some(7) };
+        assert_eq!(levels.get("connect::rest", &known()), Some(displayed));
         assert_eq!(levels.set("connect", Level::Debug, &known(), 8), [""; 0]);
 
         levels.set("ROOT", Level::Error, &known(), 9);
@@ -161,9 +161,9 @@ mod tests {
     }
 
     #[test]
-    fn directives_on_spans_stay_until_their_loggers_are_set() {
+    fn keeps_span_directives_until_logger_is_set() {
         let filter = "connect[task{id=1}]=trace,info";
-        let mut levels = Levels::of(filter);
+        let mut levels = Levels::parse(filter);
         levels.set("client", Level::Debug, &known(), 0);
         assert_eq!(levels.directives(), "info,client=debug,connect[task{id=1}]=trace");
         levels.set("connect", Level::Debug, &known(), 0);

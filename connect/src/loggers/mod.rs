@@ -1,7 +1,7 @@
 //! Log levels, which the REST API reads and changes as in Kafka Connect.
 //!
-//! A logger is a `tracing` target, which is a module path such as `connect::tasks::sink_task`. As in
-//! Java, it becomes known when its first log statement is reached.
+//! A logger is a `tracing` target, which is a module path such as `connect::tasks::sink_task`. As
+//! in Java, it becomes known when its first log statement is reached.
 //!
 //! * `level`: Kafka's names of levels.
 //! * `levels`: per-logger levels.
@@ -64,7 +64,7 @@ pub fn adjust(
     apply: impl Fn(&str) -> Result<(), String> + Send + Sync + 'static,
 ) {
     LOGGING.get_or_init(|| Logging {
-        levels: Mutex::new(Levels::of(directives)),
+        levels: Mutex::new(Levels::parse(directives)),
         apply: Box::new(apply),
     });
 }

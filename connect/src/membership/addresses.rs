@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use client::JoinedMember;
 use connect_group::{Assignment, WorkerState};
 
-use super::Names;
-use super::names::worker_id;
+use super::WorkerIdentity;
+use super::identity::worker_id;
 
 /// Explains why a worker gets no assignment and how to fix it.
-pub(super) fn refusal(url: &str) -> String {
+pub(super) fn rejection_reason(url: &str) -> String {
     format!(
         "another worker advertises {url} too, or the leader is on another machine and one of them advertises a loopback \
          address; give each worker an address that the others reach, with --rest-listen and --advertise-url, or with \
@@ -22,32 +22,32 @@ pub(super) fn refusal(url: &str) -> String {
 }
 
 /// Removes unreachable workers from `peers` and returns their assignments. Leader only.
-pub(super) fn take_unreachable<'a>(
-    leader: &Names,
+pub(super) fn remove_unreachable<'a>(
+    leader: &WorkerIdentity,
     peers: &mut Vec<&'a JoinedMember>,
 ) -> Vec<(&'a JoinedMember, Assignment)> {
-    let others = peers.iter().filter(|peer| !leader.is_this(peer.instance_id.as_deref()));
+    let others = peers.iter().filter(|peer| !leader.is_self(peer.instance_id.as_deref()));
     let mut states: Vec<_> = others
         .filter_map(|peer| Some((*peer, WorkerState::decode(&peer.metadata).ok()?)))
         .collect();
     // Keep workers that own jobs, which would otherwise be assigned twice, and Java workers, which
     // do not understand the signal.
     let stays = |peer: &JoinedMember, state: &WorkerState| {
-        !Names::is_ours(peer.instance_id.as_deref())
+        !WorkerIdentity::is_vltava(peer.instance_id.as_deref())
             || state.assignment.as_ref().is_some_and(|last| !last.assigned.is_empty())
     };
     states.sort_by_key(|(peer, state)| (!stays(peer, state), peer.instance_id.clone()));
-    let (mut urls, mut refused) = (BTreeSet::from([leader.url.clone()]), Vec::new());
+    let (mut urls, mut rejected) = (BTreeSet::from([leader.url.clone()]), Vec::new());
     for (peer, state) in states {
-        let is_apart = !leader.is_on_this_machine(peer.instance_id.as_deref())
+        let is_apart = !leader.is_same_host(peer.instance_id.as_deref())
             && (is_loopback(&leader.url) || is_loopback(&state.url));
         let is_taken = !urls.insert(state.url.clone());
         if (is_apart || is_taken) && !stays(peer, &state) {
             peers.retain(|kept| kept.member_id != peer.member_id);
-            refused.push((peer, Assignment { leader_url: state.url, ..Assignment::default() }));
+            rejected.push((peer, Assignment { leader_url: state.url, ..Assignment::default() }));
         }
     }
-    refused
+    rejected
 }
 
 fn is_loopback(url: &str) -> bool {

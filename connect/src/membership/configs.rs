@@ -7,21 +7,21 @@ use connect_group::{Job, Work};
 use protocol::Str;
 use tokio::sync::watch;
 
-use super::{Admission, Shared};
+use super::{JoinResult, Shared};
 use crate::herder::HerderError;
 
-pub(super) const BACK_OFF: Duration = Duration::from_millis(250);
+pub(super) const BACKOFF: Duration = Duration::from_millis(250);
 
 impl Shared {
-    pub(super) async fn follow_configs(&self, mut changes: watch::Receiver<u64>) {
+    pub(super) async fn watch_configs(&self, mut changes: watch::Receiver<u64>) {
         loop {
             while let Err(error) = self.catch_up().await {
                 tracing::debug!(%error, "cannot read the config topic; trying again");
-                tokio::time::sleep(BACK_OFF).await;
+                tokio::time::sleep(BACKOFF).await;
             }
             while *self.configs.lock().await == self.work() {
                 tokio::select! {
-                    () = self.configs_wanted.notified() => break,
+                    () = self.config_read_requested.notified() => break,
                     changed = changes.changed() => if changed.is_err() { return },
                 }
             }
@@ -36,7 +36,7 @@ impl Shared {
         {
             self.mismatch.lock().is_certain = true;
             let protocol = self.member.lock().protocol();
-            self.admission.send_replace(Admission::OtherConfigTopic(protocol));
+            self.join_result.send_replace(JoinResult::OtherConfigTopic(protocol));
         }
         Ok(())
     }

@@ -1,14 +1,14 @@
 //! Group membership. Connects the [`connect_group::Member`] state machine to the coordinator,
-//! the herder (`shares`) and the config topic (`configs`). `leading` implements the
-//! leader. `names` and `own_group` select the group.
+//! the herder (`assignments`) and the config topic (`configs`). `leader` implements the
+//! leader. `identity` and `dedicated_group` select the group.
 
 mod addresses;
+mod assignments;
 mod configs;
-mod leading;
+mod dedicated_group;
+mod identity;
+mod leader;
 mod mismatch;
-mod names;
-mod own_group;
-mod shares;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,20 +27,20 @@ use parking_lot::Mutex;
 use protocol::{ErrorCode, Str};
 use tokio::sync::{Notify, watch};
 
-use self::configs::BACK_OFF;
+use self::configs::BACKOFF;
 use crate::herder::cluster::{Leader, Lease, Role};
 use crate::herder::service::Started;
 
-pub(crate) use names::Names;
-pub(crate) use own_group::OwnGroup;
+pub(crate) use dedicated_group::DedicatedGroup;
+pub(crate) use identity::WorkerIdentity;
 
 /// The result of the last join attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Admission {
+pub(crate) enum JoinResult {
     Pending,
-    Admitted,
-    /// Rejected. May be retried with [`Membership::try_again`].
-    Refused(String),
+    Joined,
+    /// Rejected. May be retried with [`Membership::retry_join`].
+    Rejected(String),
     /// Another worker joined with the same instance ID.
     Replaced,
     /// The leader's name or the offsets reveal a different config topic. Holds the group's
@@ -52,13 +52,13 @@ pub(crate) enum Admission {
 #[derive(Debug)]
 struct Shared {
     worker: Arc<Started>,
-    names: Names,
+    names: WorkerIdentity,
     member: Mutex<Member>,
     /// The origin of `member`'s clock.
     origin: Instant,
     /// Notified after every change to `member`.
     updated: watch::Sender<()>,
-    admission: watch::Sender<Admission>,
+    join_result: watch::Sender<JoinResult>,
     /// Send time of the last answered SyncGroup.
     synced_at: Mutex<Instant>,
     /// The ids of the workers in the last generation that this one has led.
@@ -66,7 +66,7 @@ struct Shared {
     /// The work that `member` was last given.
     configs: tokio::sync::Mutex<Work>,
     mismatch: Mutex<mismatch::Mismatch>,
-    configs_wanted: Notify,
+    config_read_requested: Notify,
     /// The member id of the last leader that was authenticated, or why the last one was not.
     leader_check: Mutex<Result<Str, PeerError>>,
 }
@@ -97,12 +97,12 @@ impl Shared {
     /// Returns whether to wake requests that are waiting for the group.
     fn set_role(&self, role: &mut Role, member: &Member, now: u64) -> bool {
         let end = self.instant(member.may_run_until().unwrap_or(now));
-        let has_held = role.lease.holds();
-        role.lease.set_end((!member.must_drop_jobs()).then_some(end));
+        let has_held = role.lease.is_valid();
+        role.lease.set_expiry((!member.must_drop_jobs()).then_some(end));
         if member.may_run(now) && role.lease.is_revoked() {
             role.lease = Lease::until(end);
         }
-        let is_renewed = !has_held && role.lease.holds();
+        let is_renewed = !has_held && role.lease.is_valid();
         role.requires_signatures = member.protocol().is_none_or(|p| p == Protocol::Sessioned);
         let leader = match member.leader_url() {
             _ if member.is_leader(now) => Leader::This,
@@ -115,7 +115,7 @@ impl Shared {
         std::mem::replace(&mut role.leader, leader) != role.leader || is_renewed || have_jobs_moved
     }
 
-    fn note_round(&self, differing: Option<Vec<i64>>) {
+    fn record_mismatch(&self, differing: Option<Vec<i64>>) {
         let max_wait = self.worker.shared.settings.group().sync_timeout_ms;
         let max_wait = Duration::from_millis(max_wait.into());
         self.mismatch.lock().round(differing, max_wait, Instant::now());
@@ -127,7 +127,7 @@ impl Shared {
         loop {
             match admin.describe_group(&self.names.group).await {
                 Ok(group) => return group.state == "Empty",
-                Err(error) if error.is_retriable() => tokio::time::sleep(BACK_OFF).await,
+                Err(error) if error.is_retriable() => tokio::time::sleep(BACKOFF).await,
                 Err(_) => return false,
             }
         }
@@ -146,30 +146,32 @@ impl Shared {
         *self.leader_check.lock() = result.map(|()| leader.clone());
     }
 
-    fn take_assignment(&self, assigned: &Assigned) -> Admission {
+    fn apply_assignment(&self, assigned: &Assigned) -> JoinResult {
         if let Some(sent) =
             Assignment::decode(&assigned.data).ok().filter(|_| !assigned.is_leader())
         {
             if sent.leader_url == self.names.url {
                 self.update(|member, _| member.lost());
-                return Admission::Refused(addresses::refusal(&self.names.url));
+                return JoinResult::Rejected(addresses::rejection_reason(&self.names.url));
             }
             if let Err(error) = self.leader_check.lock().as_ref() {
                 self.update(|member, _| member.lost());
                 let leader = &assigned.leader_id;
-                return Admission::Refused(format!("its leader {leader} is not trusted: {error}"));
+                return JoinResult::Rejected(format!(
+                    "its leader {leader} is not trusted: {error}"
+                ));
             }
-            let has_failed = sent.failed && !self.names.shows_this_topic(&assigned.leader_id);
-            self.note_round(has_failed.then(|| vec![sent.config_offset]));
+            let has_failed = sent.failed && !self.names.matches_config_topic(&assigned.leader_id);
+            self.record_mismatch(has_failed.then(|| vec![sent.config_offset]));
         }
         let protocol = Protocol::from_name(&assigned.protocol);
         if self.mismatch.lock().is_certain {
             self.update(|member, _| member.lost());
-            return Admission::OtherConfigTopic(protocol);
+            return JoinResult::OtherConfigTopic(protocol);
         }
         let Some(protocol) = protocol.filter(|_| !assigned.data.is_empty()) else {
             self.update(|member, _| member.lost());
-            return Admission::OtherConfigTopic(protocol);
+            return JoinResult::OtherConfigTopic(protocol);
         };
         let synced = Synced {
             generation: assigned.generation,
@@ -179,9 +181,9 @@ impl Shared {
             sent_at: self.millis(*self.synced_at.lock()),
         };
         match self.update(|member, now| member.assigned(synced, now)) {
-            Ok(()) => Admission::Admitted,
+            Ok(()) => JoinResult::Joined,
             Err(error) => {
-                Admission::Refused(format!("its leader's response cannot be read: {error}"))
+                JoinResult::Rejected(format!("its leader's response cannot be read: {error}"))
             }
         }
     }
@@ -248,8 +250,8 @@ impl GroupProtocol for Shared {
     }
 
     fn heartbeat_accepted(&self, sent: Instant, is_rebalancing: bool) {
-        let answer = if is_rebalancing { Heartbeat::Rebalancing } else { Heartbeat::Accepted };
-        self.update(|member, now| member.heartbeat_answered(answer, self.millis(sent), now));
+        let response = if is_rebalancing { Heartbeat::Rebalancing } else { Heartbeat::Accepted };
+        self.update(|member, now| member.heartbeat_answered(response, self.millis(sent), now));
     }
 
     fn before_assigned<'a>(&'a self, assigned: &'a Assigned) -> BoxFuture<'a, ()> {
@@ -257,14 +259,14 @@ impl GroupProtocol for Shared {
     }
 
     fn assigned(&self, assigned: Assigned) {
-        self.admission.send_replace(self.take_assignment(&assigned));
+        self.join_result.send_replace(self.apply_assignment(&assigned));
     }
 
     fn failed(&self, error: GroupError) {
         self.update(|member, _| member.lost());
-        self.admission.send_replace(match error.is_replaced() {
-            true => Admission::Replaced,
-            false => Admission::Refused(error.to_string()),
+        self.join_result.send_replace(match error.is_replaced() {
+            true => JoinResult::Replaced,
+            false => JoinResult::Rejected(error.to_string()),
         });
     }
 
@@ -281,7 +283,10 @@ pub(crate) struct Membership {
 
 impl Membership {
     /// Starts to join. Nothing is run before [`Membership::serve`].
-    pub(crate) fn join(worker: &Arc<Started>, names: Names) -> Result<Membership, WireError> {
+    pub(crate) fn join(
+        worker: &Arc<Started>,
+        names: WorkerIdentity,
+    ) -> Result<Membership, WireError> {
         let group = worker.shared.settings.group();
         let member = Member::new(Settings {
             url: names.url.clone(),
@@ -306,12 +311,12 @@ impl Membership {
             member: Mutex::new(member),
             origin,
             updated: watch::Sender::new(()),
-            admission: watch::Sender::new(Admission::Pending),
+            join_result: watch::Sender::new(JoinResult::Pending),
             synced_at: Mutex::new(origin),
             workers: Mutex::default(),
             configs: tokio::sync::Mutex::default(),
             mismatch: Mutex::default(),
-            configs_wanted: Notify::new(),
+            config_read_requested: Notify::new(),
             leader_check: Mutex::new(Ok(Str::EMPTY)),
         });
         let client = GroupMember::start(&worker.shared.client, config, Arc::clone(&shared) as _);
@@ -321,17 +326,17 @@ impl Membership {
     /// Applies assignments to the herder while polled. `changes` is the herder's change counter.
     pub(crate) async fn serve(&self, changes: watch::Receiver<u64>) {
         tokio::join!(
-            self.shared.follow_configs(changes.clone()),
-            self.shared.follow_assignments(&self.client, changes),
+            self.shared.watch_configs(changes.clone()),
+            self.shared.apply_assignments(&self.client, changes),
             self.shared.rotate_session_keys(),
         );
     }
 
-    pub(crate) fn admission(&self) -> watch::Receiver<Admission> {
-        self.shared.admission.subscribe()
+    pub(crate) fn join_result(&self) -> watch::Receiver<JoinResult> {
+        self.shared.join_result.subscribe()
     }
 
-    pub(crate) fn try_again(&self) {
+    pub(crate) fn retry_join(&self) {
         self.client.rejoin();
     }
 

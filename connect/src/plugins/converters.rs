@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::lookup::answers_to;
+use super::lookup::matches_name;
 use super::{PluginKind, Plugins};
 use crate::api::config::Config;
 use crate::api::{Converter, ConverterPlugin, DataError, HeaderConverter, Role, SchemaAndValue};
@@ -22,7 +22,7 @@ impl Plugins {
     pub(super) fn converter_plugin(&self, name: &str) -> Option<&Arc<dyn ConverterPlugin>> {
         self.converters
             .iter()
-            .find(|(class, _)| answers_to(class, PluginKind::Converter, name))
+            .find(|(class, _)| matches_name(class, PluginKind::Converter, name))
             .map(|(_, plugin)| plugin)
     }
 
@@ -55,12 +55,14 @@ impl Plugins {
         config: &Config,
     ) -> Result<Arc<dyn HeaderConverter>, DataError> {
         let is_named = |class: &&str| {
-            answers_to(class, PluginKind::Converter, name)
-                || answers_to(class, PluginKind::HeaderConverter, name)
+            matches_name(class, PluginKind::Converter, name)
+                || matches_name(class, PluginKind::HeaderConverter, name)
         };
         match self.header_converter_classes().find(is_named) {
             Some(SIMPLE_HEADER_CONVERTER) => Ok(Arc::new(SimpleHeaderConverter)),
-            Some(class) => Ok(Arc::new(ForHeaders(self.converter(class, Role::Value, config)?))),
+            Some(class) => {
+                Ok(Arc::new(HeaderAdapter(self.converter(class, Role::Value, config)?)))
+            }
             None => Err(DataError::new(self.not_found(name))),
         }
     }
@@ -68,16 +70,16 @@ impl Plugins {
     /// All of Kafka's own converters also convert headers.
     pub(super) fn header_converter_classes(&self) -> impl Iterator<Item = &'static str> {
         let classes =
-            self.converters.keys().copied().filter(|it| it.starts_with("org.apache.kafka."));
+            self.converters.keys().copied().filter(|item| item.starts_with("org.apache.kafka."));
         std::iter::once(SIMPLE_HEADER_CONVERTER).chain(classes)
     }
 }
 
 /// Adapts a converter that does not depend on the topic.
 #[derive(Debug)]
-struct ForHeaders(Arc<dyn Converter>);
+struct HeaderAdapter(Arc<dyn Converter>);
 
-impl HeaderConverter for ForHeaders {
+impl HeaderConverter for HeaderAdapter {
     fn from_connect(&self, value: &SchemaAndValue) -> Result<Option<Bytes>, DataError> {
         self.0.from_connect("", value)
     }

@@ -18,9 +18,9 @@ const ALIASES: [(&str, &str); 2] = [
 
 impl Plugins {
     /// Explains how to enable a class that this build lacks.
-    pub(crate) fn how_to_get(&self, name: &str) -> Option<String> {
+    pub(crate) fn install_hint(&self, name: &str) -> Option<String> {
         let kinds = [PluginKind::Source, PluginKind::Converter];
-        let is_named = |class: &str| kinds.iter().any(|kind| answers_to(class, *kind, name));
+        let is_named = |class: &str| kinds.iter().any(|kind| matches_name(class, *kind, name));
         let (class, command) = self.missing.iter().find(|(class, _)| is_named(class))?;
         Some(format!(
             "This build does not have {class}. Add it with `{command}`, \
@@ -29,7 +29,7 @@ impl Plugins {
     }
 
     pub(crate) fn not_found(&self, name: &str) -> String {
-        self.how_to_get(name)
+        self.install_hint(name)
             .unwrap_or_else(|| format!("Class {name} could not be found. {}", alternative(name)))
     }
 
@@ -73,7 +73,7 @@ impl Plugins {
     pub fn connector(&self, name: &str) -> Option<(&'static str, AnyConnector)> {
         self.connectors.iter().find_map(|(class, make)| {
             let connector = make();
-            answers_to(class, connector.kind(), name).then_some((*class, connector))
+            matches_name(class, connector.kind(), name).then_some((*class, connector))
         })
     }
 
@@ -89,7 +89,7 @@ impl Plugins {
         let further =
             transformation.or_else(|| self.predicate(name).map(|(_, plugin)| plugin.config_def()));
         let simple = || {
-            answers_to(SIMPLE_HEADER_CONVERTER, PluginKind::HeaderConverter, name)
+            matches_name(SIMPLE_HEADER_CONVERTER, PluginKind::HeaderConverter, name)
                 .then(ConfigDef::new)
         };
         further.or_else(simple)
@@ -105,7 +105,7 @@ fn by_class<'a, T>(
     plugins.iter().find(|(class, _)| is_named(class)).map(|(class, plugin)| (*class, plugin))
 }
 
-pub(super) fn answers_to(class: &str, kind: PluginKind, name: &str) -> bool {
+pub(super) fn matches_name(class: &str, kind: PluginKind, name: &str) -> bool {
     let name = name.trim();
     let simple = class.rsplit('.').next().unwrap_or(class);
     let is_alias = ALIASES.contains(&(name, class));

@@ -27,12 +27,12 @@ pub use kind::{AnyConnector, PluginInfo, PluginKind};
 /// The version that REST reports for built-in plugins.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-type Make = Arc<dyn Fn() -> AnyConnector + Send + Sync>;
+type ConnectorFactory = Arc<dyn Fn() -> AnyConnector + Send + Sync>;
 
 /// The plugins of a worker. Further connectors are added where a worker is assembled.
 #[derive(Clone, Default)]
 pub struct Plugins {
-    connectors: BTreeMap<&'static str, Make>,
+    connectors: BTreeMap<&'static str, ConnectorFactory>,
     converters: BTreeMap<&'static str, Arc<dyn ConverterPlugin>>,
     transformations: BTreeMap<&'static str, Arc<dyn TransformationPlugin>>,
     predicates: BTreeMap<&'static str, Arc<dyn PredicatePlugin>>,

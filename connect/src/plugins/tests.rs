@@ -36,7 +36,7 @@ fn creates_and_describes_every_listed_plugin() {
 }
 
 #[test]
-fn a_source_writes_the_topic_that_its_transformations_name() {
+fn output_topics_reflect_transformations() {
     let written = |more: &[(&str, &str)]| {
         let source = [("connector.class", "FileStreamSource"), ("topic", " lines ")];
         let config = source.iter().chain(more).map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));

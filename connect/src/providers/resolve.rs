@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::hidden::Hidden;
+use super::redactor::Redactor;
 use super::reference::{Reference, has_reference, references};
 use crate::api::config::{Config, ConfigProblem, with_prefix};
 use crate::api::{ConfigProvider, ConnectError, DataError};
@@ -44,17 +44,17 @@ enum ProviderError {
 pub(crate) struct Providers {
     by_name: BTreeMap<String, Arc<dyn ConfigProvider>>,
     /// Values resolved in the worker's properties, which tasks also use.
-    of_worker: Hidden,
+    worker_secrets: Redactor,
 }
 
 pub(crate) struct Resolved {
     pub config: Config,
-    pub hidden: Hidden,
+    pub redactor: Redactor,
 }
 
 impl Providers {
     /// Creates the worker's providers and resolves its properties with them.
-    pub(crate) fn of_worker(
+    pub(crate) fn from_worker_config(
         plugins: &Plugins,
         properties: Config,
     ) -> Result<(Providers, Resolved), Vec<ConfigProblem>> {
@@ -63,17 +63,17 @@ impl Providers {
         for name in names.split(',').map(str::trim).filter(|name| !name.is_empty()) {
             let key = format!("{PROVIDERS}.{name}.class");
             let provider = make(plugins, &properties, name, properties.get(&key));
-            let provider = provider.map_err(|why| vec![ConfigProblem::invalid(&key, why)])?;
+            let provider = provider.map_err(|reason| vec![ConfigProblem::invalid(&key, reason)])?;
             providers.by_name.insert(name.to_owned(), provider);
         }
         let resolved = match providers.by_name.is_empty() {
-            true => Resolved { config: properties, hidden: Hidden::default() },
+            true => Resolved { config: properties, redactor: Redactor::default() },
             false => match providers.missing(&properties, None) {
                 missing if missing.is_empty() => providers.resolve(&properties)?,
                 missing => return Err(missing),
             },
         };
-        providers.of_worker = resolved.hidden.clone();
+        providers.worker_secrets = resolved.redactor.clone();
         Ok((providers, resolved))
     }
 
@@ -83,10 +83,10 @@ impl Providers {
         let problem = |(key, text): (&String, &String)| {
             let mut named = references(text).map(|(_, reference)| reference.provider);
             let name = named.find(|name| !self.by_name.contains_key(*name))?;
-            let why = format!(
+            let reason = format!(
                 "this worker has no config provider {name}; name it in the worker's {PROVIDERS}"
             );
-            Some(ConfigProblem::invalid(key, why))
+            Some(ConfigProblem::invalid(key, reason))
         };
         let new =
             config.iter().filter(|(key, text)| stored.and_then(|old| old.get(*key)) != Some(*text));
@@ -94,7 +94,7 @@ impl Providers {
     }
 
     /// Whether [`Providers::resolve`] would ask a provider.
-    pub(crate) fn are_needed(&self, config: &Config) -> bool {
+    pub(crate) fn has_references(&self, config: &Config) -> bool {
         let mut all = config.values().flat_map(|text| references(text));
         all.any(|(_, reference)| self.by_name.contains_key(reference.provider))
     }
@@ -103,25 +103,28 @@ impl Providers {
     /// left unchanged. Blocks.
     pub(crate) fn resolve(&self, config: &Config) -> Result<Resolved, Vec<ConfigProblem>> {
         let (mut resolved, mut problems) = (Config::new(), Vec::new());
-        let mut given = Vec::new();
+        let mut provided = Vec::new();
         for (key, text) in config {
-            match self.resolve_text(text, &mut given) {
+            match self.resolve_text(text, &mut provided) {
                 Ok(text) => drop(resolved.insert(key.clone(), text)),
-                Err(why) => problems.push(ConfigProblem::invalid(key, why)),
+                Err(reason) => problems.push(ConfigProblem::invalid(key, reason)),
             }
         }
         if !problems.is_empty() {
             return Err(problems);
         }
-        Ok(Resolved { config: resolved, hidden: Hidden::new(given).and(&self.of_worker) })
+        Ok(Resolved {
+            config: resolved,
+            redactor: Redactor::new(provided).and(&self.worker_secrets),
+        })
     }
 
     /// Runs [`Providers::resolve`] on a blocking thread, for a job about to start.
-    pub(crate) async fn resolve_apart(
+    pub(crate) async fn resolve_async(
         &self,
         config: &Arc<Config>,
     ) -> Result<Resolved, ConnectError> {
-        if !self.are_needed(config) {
+        if !self.has_references(config) {
             return self.resolve(config).map_err(ConfigProblem::first);
         }
         let (providers, config) = (self.clone(), Arc::clone(config));
@@ -134,19 +137,19 @@ impl Providers {
     fn resolve_text(
         &self,
         text: &str,
-        given: &mut Vec<(String, String)>,
+        provided: &mut Vec<(String, String)>,
     ) -> Result<String, ProviderError> {
         let (mut out, mut done) = (String::new(), 0);
         for (at, reference) in references(text) {
             let Some(provider) = self.by_name.get(reference.provider) else { continue };
-            let bytes: usize = given.iter().map(|(_, value)| value.len()).sum();
-            if given.len() >= MAX_REFERENCES || bytes > MAX_RESOLVED_BYTES {
+            let bytes: usize = provided.iter().map(|(_, value)| value.len()).sum();
+            if provided.len() >= MAX_REFERENCES || bytes > MAX_RESOLVED_BYTES {
                 return Err(ProviderError::LimitExceeded);
             }
             let value = get(&**provider, reference)?;
             out.extend([&text[done..at], &value]);
             done = at + reference.text.len();
-            given.push((reference.text.to_owned(), value));
+            provided.push((reference.text.to_owned(), value));
         }
         Ok(out + &text[done..])
     }
@@ -205,7 +208,7 @@ impl Resolved {
             if value.split(',').all(|item| plain.contains(item.trim())) {
                 return Ok((key, value));
             }
-            match self.hidden.in_config(&value) {
+            match self.redactor.restore_references(&value) {
                 Some(value) => Ok((key, value)),
                 None => Err(ConnectError::fatal(format!(
                     "the key {key} of a task would store a part of a config provider's value; write a reference for each item of the list"

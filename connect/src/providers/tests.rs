@@ -22,7 +22,7 @@ fn providers(allowed: &Path) -> Providers {
         ("config.providers.dir.class", "DirectoryConfigProvider"),
         ("config.providers.dir.param.allowed.paths", allowed),
     ]);
-    Providers::of_worker(&Plugins::builtin(), properties).unwrap().0
+    Providers::from_worker_config(&Plugins::builtin(), properties).unwrap().0
 }
 
 #[test]
@@ -45,7 +45,7 @@ fn reads_only_allowed_locations() {
     assert_eq!(resolve("${file:~/db:user}:${file:~/db:pass}@${topic}").unwrap(), "me:aé@${topic}");
     assert_eq!(resolve("${dir:~:token} ${env:CARGO_PKG_NAME}").unwrap(), "t0ken connect");
     assert_eq!(resolve("x${vault:a:b}${dir:~:token}").unwrap(), "x${vault:a:b}t0ken");
-    for (text, why) in [
+    for (text, reason) in [
         ("${env:PATH}", "allowlist.pattern"),
         ("${env:CARGO_PKG_NOTHING}", "no value"),
         ("${file:~/db:port}", "no value"),
@@ -55,7 +55,7 @@ fn reads_only_allowed_locations() {
         ("${dir:~:../closed}", "without a directory"),
         ("${dir:~:large}", "more than"),
     ] {
-        assert!(resolve(text).unwrap_err().contains(why), "{text}: {:?}", resolve(text));
+        assert!(resolve(text).unwrap_err().contains(reason), "{text}: {:?}", resolve(text));
     }
 }
 
@@ -69,18 +69,21 @@ fn rejects_misconfigured_provider() {
         &[class, ("config.providers.a.param.allowed.paths", "relative")],
     ] {
         let properties = config(&[&[("config.providers", "a")], more].concat());
-        assert!(Providers::of_worker(&Plugins::builtin(), properties).is_err(), "{more:?}");
+        assert!(
+            Providers::from_worker_config(&Plugins::builtin(), properties).is_err(),
+            "{more:?}"
+        );
     }
 }
 
 #[test]
 fn restores_references() {
-    let given = [("${a:pass}", "s3\"cret\n"), ("${a:count}", "1")];
-    let hidden = Hidden::new(given.map(|(r, v)| (r.to_owned(), v.to_owned())).into());
-    let message = hidden.in_message(format!("xs3\"cret or {:?}: 1 of 12", "s3\"cret"));
+    let provided = [("${a:pass}", "s3\"cret\n"), ("${a:count}", "1")];
+    let redactor = Redactor::new(provided.map(|(r, v)| (r.to_owned(), v.to_owned())).into());
+    let message = redactor.redact_message(format!("xs3\"cret or {:?}: 1 of 12", "s3\"cret"));
     assert_eq!(message, "x${a:pass} or \"${a:pass}\": ${a:count} of 12");
-    assert_eq!(hidden.in_message(&message), message);
-    let resolved = Resolved { config: config(&[("max", "1")]), hidden };
+    assert_eq!(redactor.redact_message(&message), message);
+    let resolved = Resolved { config: config(&[("max", "1")]), redactor };
     let task = config(&[("max", "1"), ("index", "1"), ("url", "me:s3\"cret@db")]);
     assert_eq!(
         resolved.unresolve(&config(&[("max", "${a:count}")]), task).unwrap(),
@@ -89,14 +92,14 @@ fn restores_references() {
 }
 
 #[test]
-fn a_part_of_a_value_is_not_stored_and_plain_text_is_not_rewritten() {
-    let given = [("${a:accounts}", "alice:pw1,bob:pw2"), ("${a:pass}", "shop")];
-    let hidden = Hidden::new(given.map(|(r, v)| (r.to_owned(), v.to_owned())).into());
-    let resolved = Resolved { config: Config::new(), hidden };
+fn rejects_partial_secret_and_preserves_plain_text() {
+    let provided = [("${a:accounts}", "alice:pw1,bob:pw2"), ("${a:pass}", "shop")];
+    let redactor = Redactor::new(provided.map(|(r, v)| (r.to_owned(), v.to_owned())).into());
+    let resolved = Resolved { config: Config::new(), redactor };
     let written = config(&[("tables", "shop.orders, shop.items")]);
     let stored = |value| resolved.unresolve(&written, config(&[("mine", value)]));
-    let refusal = stored("alice:pw1").unwrap_err().to_string();
-    assert!(refusal.contains("mine") && !refusal.contains("pw1"), "{refusal}");
+    let rejection = stored("alice:pw1").unwrap_err().to_string();
+    assert!(rejection.contains("mine") && !rejection.contains("pw1"), "{rejection}");
     assert_eq!(stored("alice:pw1,bob:pw2").unwrap()["mine"], "${a:accounts}");
     assert_eq!(stored("shop.items").unwrap()["mine"], "shop.items");
     assert_eq!(stored("shop").unwrap()["mine"], "${a:pass}");

@@ -31,7 +31,9 @@ impl GroupAccess {
     }
 
     async fn check(&self, request: &mut Parts) -> Result<(), Denied> {
-        let Some(operation) = needed(&request.method, &request.uri) else { return Ok(()) };
+        let Some(operation) = required_operation(&request.method, &request.uri) else {
+            return Ok(());
+        };
         self.access.require_on_group(request, operation, &self.group).await?;
         if operation == Operation::Describe
             && self
@@ -58,7 +60,7 @@ async fn admit(State(access): State<Arc<GroupAccess>>, request: Request, next: N
 
 /// Returns the required operation, or `None` for probes and metrics. Read grants no more than
 /// Describe, since consumers often have it on all groups.
-fn needed(method: &Method, uri: &Uri) -> Option<Operation> {
+fn required_operation(method: &Method, uri: &Uri) -> Option<Operation> {
     if !matches!(*method, Method::GET | Method::HEAD) {
         return Some(Operation::AlterConfigs);
     }
@@ -103,7 +105,7 @@ mod tests {
             ("POST /health", change),
         ] {
             let (method, uri) = request.split_once(' ').unwrap();
-            let found = needed(&method.parse().unwrap(), &uri.parse().unwrap());
+            let found = required_operation(&method.parse().unwrap(), &uri.parse().unwrap());
             assert_eq!(found, expected, "{request}");
         }
     }

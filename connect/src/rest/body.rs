@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn null_in_a_patch_removes() {
+    fn null_in_patch_removes_key() {
         let body = object(&Bytes::from_static(br#"{"a":null,"b":"c"}"#)).unwrap();
         let changes = patch(body).unwrap();
         assert_eq!(changes, [("a".to_owned(), None), ("b".to_owned(), Some("c".to_owned()))]);

@@ -248,9 +248,9 @@ pub(super) async fn topics(
     Path(name): Path<String>,
 ) -> Result<Json<Value>> {
     let topics = herder.topics(&name)?;
-    let mut answer = Map::new();
-    answer.insert(name, json!({ "topics": topics }));
-    Ok(Json(Value::Object(answer)))
+    let mut response = Map::new();
+    response.insert(name, json!({ "topics": topics }));
+    Ok(Json(Value::Object(response)))
 }
 
 pub(super) async fn reset_topics(

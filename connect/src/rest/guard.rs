@@ -33,15 +33,15 @@ impl Guard {
 
     /// Wraps an API with the guard.
     pub fn protect(self, api: Router) -> Router {
-        api.layer(from_fn_with_state(Arc::new(self), answer))
+        api.layer(from_fn_with_state(Arc::new(self), respond))
     }
 }
 
-fn forbidden(why: &Forbidden) -> RestError {
-    let message = match why {
-        Forbidden::Host(_) => why.to_string(),
+fn forbidden(reason: &Forbidden) -> RestError {
+    let message = match reason {
+        Forbidden::Host(_) => reason.to_string(),
         Forbidden::Change(_) | Forbidden::Method(_) => format!(
-            "{why}; access.control.allow.origin and access.control.allow.methods say what is allowed"
+            "{reason}; access.control.allow.origin and access.control.allow.methods say what is allowed"
         ),
     };
     RestError { status: StatusCode::FORBIDDEN, message }
@@ -54,7 +54,7 @@ fn is_json(headers: &HeaderMap) -> bool {
     essence.trim().eq_ignore_ascii_case("application/json")
 }
 
-async fn answer(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
+async fn respond(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
     let (method, headers) = (request.method().clone(), request.headers());
     let origin = headers.get(header::ORIGIN).cloned();
     let origin =
@@ -63,8 +63,8 @@ async fn answer(State(guard): State<Arc<Guard>>, request: Request, next: Next) -
         let methods = [(header::ACCESS_CONTROL_ALLOW_METHODS, guard.methods.as_str())];
         let headers = [(header::ACCESS_CONTROL_ALLOW_HEADERS, "content-type,authorization")];
         (StatusCode::NO_CONTENT, methods, headers).into_response()
-    } else if let Err(refused) = guard.requests.check(&method, headers) {
-        forbidden(&refused).into_response()
+    } else if let Err(rejected) = guard.requests.check(&method, headers) {
+        forbidden(&rejected).into_response()
     } else if matches!(method, Method::POST | Method::PUT | Method::PATCH) && !is_json(headers) {
         RestError::of(StatusCode::UNSUPPORTED_MEDIA_TYPE).into_response()
     } else {

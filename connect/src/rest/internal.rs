@@ -38,10 +38,10 @@ pub(super) fn for_sender(
 ) -> Result<Herder, RestError> {
     let Some(signature) = Signature::from_headers(headers) else { return Ok(herder) };
     match herder.started()?.peers.keys.verify(body, Some(&signature)) {
-        Ok(()) => Ok(Herder { files: None, checks_live: false, ..herder }),
-        Err(HerderError::Forbidden(why)) => {
-            let why = format!("{why}, which may have been renewed; send the request again");
-            Err(HerderError::Conflict(why).into())
+        Ok(()) => Ok(Herder { files: None, validates_live: false, ..herder }),
+        Err(HerderError::Forbidden(reason)) => {
+            let reason = format!("{reason}, which may have been renewed; send the request again");
+            Err(HerderError::Conflict(reason).into())
         }
         Err(error) => Err(error.into()),
     }
@@ -81,7 +81,7 @@ pub(super) async fn fence(
     body: Bytes,
 ) -> Result<StatusCode, RestError> {
     check_signature(&herder, &headers, &body)?;
-    herder.started()?.fence_earlier_tasks(&name, herder.forward).await?;
+    herder.started()?.fence_previous_tasks(&name, herder.forward).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

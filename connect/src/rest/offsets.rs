@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_and_resets_are_read() {
+    fn parses_offsets_and_resets() {
         let offsets = read(
             r#"{"offsets":[{"partition":{"filename":"a"},"offset":{"position":3}},{"partition":{"filename":"b"},"offset":null}]}"#,
         )

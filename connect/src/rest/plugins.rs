@@ -25,8 +25,8 @@ pub(super) async fn list(
         .filter(|plugin| !only || connector(plugin.kind))
         .map(|plugin| (plugin.class, plugin.kind.name()));
     let further = herder.plugins().further().filter(|_| !only);
-    let shown = |(class, kind)| json!({ "class": class, "type": kind, "version": VERSION });
-    Json(plugins.chain(further).map(shown).collect())
+    let displayed = |(class, kind)| json!({ "class": class, "type": kind, "version": VERSION });
+    Json(plugins.chain(further).map(displayed).collect())
 }
 
 /// Returns a plugin's keys, including the common keys for connectors.
@@ -50,14 +50,14 @@ pub(super) async fn validate(
     let (mut config, nulls) = body::config_and_nulls(body::object(&body)?)?;
     let class = config.entry(CONNECTOR_CLASS.to_owned()).or_insert_with(|| plugin.clone());
     let find = |name: &str| herder.plugins().connector(name).map(|(class, _)| class);
-    let asked = find(&plugin).ok_or_else(|| {
-        RestError::bad_request(herder.plugins().how_to_get(&plugin).unwrap_or_else(|| format!(
+    let requested = find(&plugin).ok_or_else(|| {
+        RestError::bad_request(herder.plugins().install_hint(&plugin).unwrap_or_else(|| format!(
             "Failed to find any class that implements Connector and which name matches {plugin}; \
              change {CONNECTOR_CLASS}. {}",
             crate::plugins::alternatives::alternative(&plugin)
         )))
     })?;
-    if find(class).is_some_and(|named| named != asked) {
+    if find(class).is_some_and(|named| named != requested) {
         return Err(RestError::bad_request(format!(
             "Included connector type {class} does not match request type {plugin}"
         )));

@@ -42,7 +42,7 @@ impl Ports {
     }
 
     pub(crate) fn requires_tls(&self) -> bool {
-        self.access.as_ref().is_some_and(|of_group| of_group.access.requires_tls())
+        self.access.as_ref().is_some_and(|group_access| group_access.access.requires_tls())
     }
 
     pub(crate) fn serve(
@@ -57,7 +57,7 @@ impl Ports {
             None => api,
         };
         let api = Guard::new(address, self.advertised_url.as_deref(), &self.settings).protect(api);
-        let access = self.access.as_ref().map(|of_group| &of_group.access);
+        let access = self.access.as_ref().map(|group_access| &group_access.access);
         http_login::serve(access, listener, api, LIMITS, stop)
     }
 

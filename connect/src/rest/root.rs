@@ -29,7 +29,7 @@ pub(super) async fn health(State(herder): State<Herder>) -> (StatusCode, Json<Va
             "healthy",
             "Worker has completed startup and is ready to handle requests.".to_owned(),
         ),
-        Err(HerderError::Starting(why)) => (StatusCode::SERVICE_UNAVAILABLE, "starting", why),
+        Err(HerderError::Starting(reason)) => (StatusCode::SERVICE_UNAVAILABLE, "starting", reason),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, "unhealthy", error.to_string()),
     };
     (code, Json(json!({ "status": status, "message": message })))

@@ -6,7 +6,7 @@ use super::task::EXACTLY_ONCE;
 use crate::api::config::{
     ConfigDef, ConfigKey, ConfigProblem, ConfigType, Importance, Parsed, Validator,
 };
-use crate::definitions::connector::is_word;
+use crate::definitions::connector::equals_ignore_case;
 
 const PROTOCOL: &str = "connect.protocol";
 const SESSION_TIMEOUT_MS: &str = "session.timeout.ms";
@@ -18,9 +18,9 @@ const INSTANCE_NAME: &str = "worker.instance.name";
 const KEY_TTL_MS: &str = "inter.worker.key.ttl.ms";
 
 pub(crate) fn group_def() -> ConfigDef {
-    let millis = |name, default: &str, least, doc: &str| {
+    let millis = |name, default: &str, min, doc: &str| {
         let key = ConfigKey::with_default(name, ConfigType::Int, default);
-        key.doc(Importance::Low, doc).check(Validator::at_least(least))
+        key.doc(Importance::Low, doc).check(Validator::at_least(min))
     };
     ConfigDef::new()
         .define(ConfigKey::with_default(PROTOCOL, ConfigType::String, "sessioned").doc(
@@ -89,11 +89,11 @@ pub(crate) struct GroupSettings {
 impl GroupSettings {
     pub(super) fn new(parsed: &Parsed) -> Result<GroupSettings, Vec<ConfigProblem>> {
         let millis = |key| parsed.int(key).and_then(|ms| u32::try_from(ms).ok()).unwrap_or(0);
-        let refuse = |key: &str, why: &str| {
-            Err(vec![ConfigProblem { key: key.to_owned(), message: format!("{key} {why}") }])
+        let reject = |key: &str, reason: &str| {
+            Err(vec![ConfigProblem { key: key.to_owned(), message: format!("{key} {reason}") }])
         };
         let Some(protocol) = parsed.text(PROTOCOL).and_then(Protocol::from_config) else {
-            return refuse(PROTOCOL, "must be eager, compatible or sessioned");
+            return reject(PROTOCOL, "must be eager, compatible or sessioned");
         };
         let settings = GroupSettings {
             protocol,
@@ -103,7 +103,7 @@ impl GroupSettings {
             max_delay_ms: millis(MAX_DELAY_MS),
             sync_timeout_ms: millis(SYNC_TIMEOUT_MS),
             key_ttl_ms: millis(KEY_TTL_MS).into(),
-            fences_leaders: !is_word(parsed, EXACTLY_ONCE, "disabled"),
+            fences_leaders: !equals_ignore_case(parsed, EXACTLY_ONCE, "disabled"),
             instance_name: parsed
                 .text(INSTANCE_NAME)
                 .filter(|name| !name.is_empty())
@@ -112,8 +112,9 @@ impl GroupSettings {
         // The lease lasts 90% of the shorter timeout.
         let timeout_ms = settings.session_timeout_ms.min(settings.rebalance_timeout_ms);
         if u64::from(settings.heartbeat_interval_ms) * 10 >= u64::from(timeout_ms) * 9 {
-            let why = "must be below nine tenths of session.timeout.ms and of rebalance.timeout.ms";
-            return refuse(HEARTBEAT_INTERVAL_MS, why);
+            let reason =
+                "must be below nine tenths of session.timeout.ms and of rebalance.timeout.ms";
+            return reject(HEARTBEAT_INTERVAL_MS, reason);
         }
         Ok(settings)
     }

@@ -67,6 +67,6 @@ fn check(
     name: &str,
     error: fn(String) -> ReservedError,
 ) -> Result<(), ReservedError> {
-    let is_reserved = !name.is_empty() && reserved.iter().any(|it| it == name);
+    let is_reserved = !name.is_empty() && reserved.iter().any(|item| item == name);
     if is_reserved { Err(error(name.to_owned())) } else { Ok(()) }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::budget::Budget;
 use super::reserved::{READ_ONLY_TOPICS, Reserved};
 use crate::api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Parsed, Validator};
-use crate::definitions::connector::{is_word, one_of_any_case};
+use crate::definitions::connector::{equals_ignore_case, one_of_any_case};
 
 pub(crate) const EXACTLY_ONCE: &str = "exactly.once.source.support";
 const BUFFER_MEMORY: &str = "tasks.buffer.memory";
@@ -61,7 +61,7 @@ impl TaskSettings {
     pub(crate) fn new(parsed: &Parsed) -> TaskSettings {
         let number = |key| parsed.int(key).unwrap_or_default().unsigned_abs();
         TaskSettings {
-            exactly_once: is_word(parsed, EXACTLY_ONCE, "enabled"),
+            exactly_once: equals_ignore_case(parsed, EXACTLY_ONCE, "enabled"),
             group_id: Arc::new(DEFAULT_GROUP_ID.to_owned().into()),
             reserved: Reserved {
                 read_only_topics: parsed.list(READ_ONLY_TOPICS).to_vec(),

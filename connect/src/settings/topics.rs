@@ -74,11 +74,11 @@ impl WorkerConfig {
 }
 
 fn number<N: FromStr>(properties: &Config, key: &str) -> Result<Option<N>, ConfigProblem> {
-    let wrong = |text: &String| ConfigProblem {
+    let invalid = |text: &String| ConfigProblem {
         key: key.to_owned(),
         message: format!("'{key}' must be a whole number, it is '{text}'"),
     };
-    properties.get(key).map(|text| text.trim().parse().map_err(|_| wrong(text))).transpose()
+    properties.get(key).map(|text| text.trim().parse().map_err(|_| invalid(text))).transpose()
 }
 
 impl WorkerSettings {

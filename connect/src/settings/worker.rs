@@ -180,9 +180,10 @@ impl WorkerSettings {
         plugins: &Plugins,
         properties: Config,
     ) -> Result<WorkerSettings, Vec<ConfigProblem>> {
-        let (providers, Resolved { config, hidden }) = Providers::of_worker(plugins, properties)?;
+        let (providers, Resolved { config, redactor }) =
+            Providers::from_worker_config(plugins, properties)?;
         let settings =
-            WorkerSettings::new(config).map_err(|problems| hidden.in_problems(problems))?;
+            WorkerSettings::new(config).map_err(|problems| redactor.redact_problems(problems))?;
         Ok(WorkerSettings { providers, ..settings })
     }
 
@@ -209,12 +210,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_and_problems() {
+    fn applies_defaults_and_rejects_invalid_values() {
         let settings = WorkerSettings::new(Config::new()).unwrap();
         assert_eq!(settings.offset_flush_interval, Duration::from_secs(1));
         assert!(settings.converter_class("key.converter").ends_with("JsonConverter"));
-        let wrong = Config::from([(OFFSET_FLUSH_INTERVAL_MS.to_owned(), "soon".to_owned())]);
-        let problems = WorkerSettings::new(wrong).unwrap_err();
+        let invalid = Config::from([(OFFSET_FLUSH_INTERVAL_MS.to_owned(), "soon".to_owned())]);
+        let problems = WorkerSettings::new(invalid).unwrap_err();
         assert_eq!(problems[0].key, OFFSET_FLUSH_INTERVAL_MS);
     }
 }

@@ -18,8 +18,8 @@ use crate::herder::machine::Machine;
 use crate::herder::service::Phase;
 use crate::kafka::topic_log::Save;
 use crate::kafka::{OffsetStore, TopicLog};
-use crate::lifecycle::assembly::{Assembly, Running, Stores};
-use crate::lifecycle::{self, Life};
+use crate::lifecycle::builder::{HerderBuilder, Running, Stores};
+use crate::lifecycle::{self, Lifecycle};
 use crate::tasks::overrides;
 use crate::worker::{Mode, StartError, Worker, WorkerConfig, WorkerHandle};
 
@@ -69,32 +69,36 @@ impl Worker {
         let path = offsets.to_owned();
         let opened = tokio::task::spawn_blocking(move || OffsetFile::open(&path)).await;
         let file = opened.map_err(|error| offset_file::failed("open", offsets)(error.into()))??;
-        Ok(Worker::launch(config, Mode::Standalone, |life, stop| run(life, file, stop)).await?)
+        Ok(Worker::launch(config, Mode::Standalone, |lifecycle, stop| run(lifecycle, file, stop))
+            .await?)
     }
 }
 
-async fn run(life: Life, file: OffsetFile, stop: CancellationToken) {
-    let client = life.client.clone();
+async fn run(lifecycle: Lifecycle, file: OffsetFile, stop: CancellationToken) {
+    let client = lifecycle.client.clone();
     let producer = Producer::new(&client, overrides::patient_producer());
     let file = Arc::new(Mutex::new(file));
-    if let Some(running) = stop.run_until_cancelled(start(&life, &client, &producer, &file)).await {
-        life.phase.send_replace(Phase::Started(Arc::clone(&running.worker)));
+    if let Some(running) =
+        stop.run_until_cancelled(start(&lifecycle, &client, &producer, &file)).await
+    {
+        lifecycle.phase.send_replace(Phase::Started(Arc::clone(&running.worker)));
         stop.cancelled().await;
         running.close().await;
     }
-    life.phase.send_replace(Phase::Closed);
+    lifecycle.phase.send_replace(Phase::Closed);
     lifecycle::close(&producer).await;
     file.lock().close();
 }
 
 async fn start(
-    life: &Life,
+    lifecycle: &Lifecycle,
     client: &Client,
     producer: &Producer,
     file: &Arc<Mutex<OffsetFile>>,
 ) -> Running {
-    let cluster = life.keep_trying(|| async { client.admin().describe_cluster().await }).await;
-    let assembly = Assembly::new(Machine::new(life.names.worker_id()), Role::default());
+    let cluster =
+        lifecycle.retry_startup(|| async { client.admin().describe_cluster().await }).await;
+    let builder = HerderBuilder::new(Machine::new(lifecycle.names.worker_id()), Role::default());
     let saved = file.lock().records().collect();
     let file = Arc::clone(file);
     let save: Save =
@@ -103,9 +107,9 @@ async fn start(
         client: client.clone(),
         producer: producer.clone(),
         cluster_id: cluster.cluster_id.unwrap_or_default(),
-        offsets: OffsetStore::local(OFFSETS, saved, save, assembly.skipped.of(OFFSETS)),
-        configs: TopicLog::local(CONFIGS, assembly.config_reader(CONFIGS), None),
+        offsets: OffsetStore::local(OFFSETS, saved, save, builder.skipped.counter(OFFSETS)),
+        configs: TopicLog::local(CONFIGS, builder.config_reader(CONFIGS), None),
         statuses: None,
     };
-    assembly.launch(life, stores)
+    builder.launch(lifecycle, stores)
 }

@@ -63,7 +63,9 @@ impl OffsetFile {
         let lock = disk::lock(&path)?;
         let entries = read(&path)?;
         let mut stored_keys = BTreeMap::<_, Vec<_>>::new();
-        for (partition, key) in entries.keys().filter_map(|key| Some((partition_of(key)?, key))) {
+        for (partition, key) in
+            entries.keys().filter_map(|key| Some((parse_partition_key(key)?, key)))
+        {
             stored_keys.entry(partition).or_default().push(key.clone());
         }
         let mut file = OffsetFile { entries, stored_keys, path, lock: Some(lock) };
@@ -85,7 +87,8 @@ impl OffsetFile {
         let mut entries = self.entries.clone();
         for LogRecord { key, value } in records {
             let key = key.clone().unwrap_or_default();
-            let stored = partition_of(&key).and_then(|partition| self.stored_keys.get(&partition));
+            let stored =
+                parse_partition_key(&key).and_then(|partition| self.stored_keys.get(&partition));
             for key in stored.map_or(std::slice::from_ref(&key), Vec::as_slice) {
                 match value {
                     Some(value) => entries.insert(key.clone(), value.clone()),
@@ -115,7 +118,7 @@ pub(super) fn failed(
 }
 
 /// Parses a key's connector and partition, normalizing the JSON.
-fn partition_of(key: &[u8]) -> Option<(String, String)> {
+fn parse_partition_key(key: &[u8]) -> Option<(String, String)> {
     let (connector, partition): (String, OffsetMap) = serde_json::from_slice(key).ok()?;
     Some((connector, canonical(&partition)))
 }

@@ -1,7 +1,7 @@
 //! Waits for the acknowledgements of a source task's records, in order, and commits the offsets
 //! after them.
 
-mod taking;
+mod collect;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::sent_run::SentRun;
 use super::tolerance::ErrorHandler;
 use crate::api::{ConnectError, OffsetMap};
 use crate::kafka::OffsetStore;
-use taking::End;
+use collect::End;
 
 /// A record that was sent to the producer, or skipped and therefore has no delivery.
 #[derive(Debug)]

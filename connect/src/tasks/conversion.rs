@@ -111,7 +111,8 @@ impl SinkConversion {
     }
 
     /// Fills in the key, value and headers from the raw bytes. Returns `false` if the record was
-    /// skipped. Records are large, so moving them through futures would cost more than most converters.
+    /// skipped. Records are large, so moving them through futures would cost more than most
+    /// converters.
     pub(super) async fn convert_in_place(
         &self,
         record: &mut SinkRecord,
@@ -127,7 +128,7 @@ impl SinkConversion {
             (Stage::ValueConverter, &converters.value, raw.value.as_ref(), value),
         ] {
             let read =
-                || converter.to_connect_with(topic, &raw.headers, bytes).map(|it| *part = it);
+                || converter.to_connect_with(topic, &raw.headers, bytes).map(|item| *part = item);
             if stages.run(stage, read).await?.is_none() {
                 return Ok(false);
             }
@@ -211,7 +212,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_consumed_record_is_converted_with_its_bytes_kept() {
+    async fn conversion_keeps_raw_bytes() {
         let record = consumed(&[0, 0, 0, 0, 0, 0, 0, 7]);
         let converted =
             sink("none").convert(record.topic_partition(), record).await.unwrap().unwrap();
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_broken_record_is_skipped_or_ends_the_task() {
+    async fn invalid_record_is_skipped_or_fails_task() {
         let record = consumed(b"no long");
         let partition = record.topic_partition();
         assert!(sink("all").convert(partition.clone(), record.clone()).await.unwrap().is_none());
@@ -266,7 +267,7 @@ mod tests {
 
     /// These futures are created and moved for every record.
     #[test]
-    fn the_futures_of_a_record_are_small() {
+    fn per_record_futures_are_small() {
         let (converters, errors, classes) = parts(sink_def(), "all");
         let source = SourceConversion { converters, errors, classes };
         let record = consumed(b"");
@@ -280,7 +281,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_source_record_becomes_bytes() {
+    async fn serializes_source_record() {
         let (converters, errors, classes) = parts(sink_def(), "all");
         let source = SourceConversion { converters, errors, classes };
         let mut record = ConnectRecord {

@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connector_overrides_the_worker_with_class_and_configuration() {
+    fn connector_converter_overrides_worker_converter() {
         let plugins = Plugins::builtin();
         let worker = config(&[
             ("value.converter", "org.apache.kafka.connect.json.JsonConverter"),

@@ -7,8 +7,8 @@ use client::{Client, Delivery, ProduceError, Producer};
 use parking_lot::Mutex;
 use protocol::Str;
 
-use super::letter::{Header, Letter, Summary, context_headers};
-use super::source_letter;
+use super::dead_letter::{DeadLetter, Header, Summary, context_headers};
+use super::source_dead_letter;
 use super::tolerance::Incident;
 use crate::api::{ConnectError, SourceRecord};
 use crate::kafka::TopicSpec;
@@ -29,7 +29,7 @@ pub struct DeadLetters {
     /// One flush at a time.
     flushing: tokio::sync::Mutex<()>,
     /// Error headers of the source record being skipped.
-    refusal: Mutex<Option<Vec<Header>>>,
+    current_headers: Mutex<Option<Vec<Header>>>,
 }
 
 /// An unacknowledged dead letter.
@@ -37,7 +37,7 @@ pub struct DeadLetters {
 struct Pending {
     delivery: Delivery,
     /// The fallback if the topic rejects the letter. `None` if the letter is already a summary.
-    about: Option<Summary>,
+    summary: Option<Summary>,
 }
 
 impl DeadLetters {
@@ -50,7 +50,7 @@ impl DeadLetters {
             context_headers,
             pending,
             flushing: tokio::sync::Mutex::default(),
-            refusal: Mutex::new(None),
+            current_headers: Mutex::new(None),
         }
     }
 
@@ -62,7 +62,7 @@ impl DeadLetters {
     /// Creates the topic, unless it is known to exist.
     pub(super) async fn create_topic(&self) -> Result<(), ConnectError> {
         let Some((client, spec)) = self.to_create.lock().clone() else { return Ok(()) };
-        spec.create_when_possible(&client.admin(), Duration::ZERO)
+        spec.create_with_retry(&client.admin(), Duration::ZERO)
             .await
             .map_err(|e| ConnectError::fatal(format!("cannot use the dead letter topic: {e}")))?;
         *self.to_create.lock() = None;
@@ -84,50 +84,51 @@ impl DeadLetters {
         let concerned = concerned.into();
         let context = context_headers(id, concerned, error);
         let Some((partition, offset, raw)) = concerned.consumed else {
-            *self.refusal.lock() = Some(context);
+            *self.current_headers.lock() = Some(context);
             return Ok(());
         };
         let origin = format!("{partition}@{offset}");
         let summary = Summary { origin, timestamp_ms: concerned.timestamp_ms, context };
-        self.send_letter(Letter::new(&self.topic, raw, summary, self.context_headers)).await
+        self.send_dead_letter(DeadLetter::new(&self.topic, raw, summary, self.context_headers))
+            .await
     }
 
     /// Returns the current source record's dead letter, if it failed rather than being filtered
     /// out.
-    pub(super) fn take_letter(&self, record: &SourceRecord) -> Option<Letter> {
-        let context = self.refusal.lock().take()?;
-        let (raw, summary) = source_letter::describe(record, context);
-        Some(Letter::new(&self.topic, &raw, summary, self.context_headers))
+    pub(super) fn take_dead_letter(&self, record: &SourceRecord) -> Option<DeadLetter> {
+        let context = self.current_headers.lock().take()?;
+        let (raw, summary) = source_dead_letter::describe(record, context);
+        Some(DeadLetter::new(&self.topic, &raw, summary, self.context_headers))
     }
 
-    pub(super) async fn send_letter(&self, letter: Letter) -> Result<(), ConnectError> {
+    pub(super) async fn send_dead_letter(&self, letter: DeadLetter) -> Result<(), ConnectError> {
         if self.pending.lock().len() >= MAX_PENDING {
             self.flush().await?;
         }
-        let about = Some(letter.summary);
+        let summary = Some(letter.summary);
         match self.producer.send(letter.whole).await {
             Ok(delivery) => {
-                self.pending.lock().push_back(Pending { delivery, about });
+                self.pending.lock().push_back(Pending { delivery, summary });
                 Ok(())
             }
-            Err(refusal) => self.send_without_record(about, &refusal).await,
+            Err(current_headers) => self.send_without_record(summary, &current_headers).await,
         }
     }
 
     /// Resends a dead letter without its record, if the record caused the error.
     async fn send_without_record(
         &self,
-        about: Option<Summary>,
+        summary: Option<Summary>,
         error: &ProduceError,
     ) -> Result<(), ConnectError> {
-        let Some(about) = about.filter(|_| error.is_about_record()) else {
-            return Err(self.lost(error));
+        let Some(summary) = summary.filter(|_| error.is_about_record()) else {
+            return Err(self.delivery_error(error));
         };
         tracing::warn!(topic = %self.topic, %error,
             "the dead letter topic rejected a record; writing only its location");
-        let letter = about.into_record(&self.topic, error);
-        let delivery = self.producer.send(letter).await.map_err(|e| self.lost(&e))?;
-        self.pending.lock().push_back(Pending { delivery, about: None });
+        let letter = summary.into_record(&self.topic, error);
+        let delivery = self.producer.send(letter).await.map_err(|e| self.delivery_error(&e))?;
+        self.pending.lock().push_back(Pending { delivery, summary: None });
         Ok(())
     }
 
@@ -139,17 +140,17 @@ impl DeadLetters {
     pub async fn flush(&self) -> Result<(), ConnectError> {
         let _one = self.flushing.lock().await;
         loop {
-            let Some(Pending { delivery, about }) = self.pending.lock().front().cloned() else {
+            let Some(Pending { delivery, summary }) = self.pending.lock().front().cloned() else {
                 return Ok(());
             };
             if let Err(error) = delivery.await {
-                self.send_without_record(about, &error).await?;
+                self.send_without_record(summary, &error).await?;
             }
             self.pending.lock().pop_front();
         }
     }
 
-    fn lost(&self, error: &ProduceError) -> ConnectError {
+    fn delivery_error(&self, error: &ProduceError) -> ConnectError {
         ConnectError::fatal(format!(
             "Could not write to the dead letter topic {}: {error}",
             self.topic

@@ -1,8 +1,8 @@
 //! Exactly-once sources (KIP-618): a task writes its records, its dead letters and its offsets in
 //! the same transactions.
 //!
-//! * `boundary`: transaction boundaries. `writer`, `letters`: transaction contents. `uncommitted`:
-//!   acknowledgements.
+//! * `boundary`: transaction boundaries. `writer`, `dead_letters`: transaction contents.
+//!   `uncommitted`: acknowledgements.
 //! * `checks`: configuration validation.
 //!
 //! Safety depends on the startup order:
@@ -16,7 +16,7 @@
 
 mod boundary;
 pub(crate) mod checks;
-mod letters;
+mod dead_letters;
 mod uncommitted;
 mod writer;
 
@@ -28,10 +28,10 @@ use client::{
 pub(super) use self::boundary::Boundary;
 use self::writer::TransactionWriter;
 use super::overrides;
-use super::source_task::polling::Polling;
+use super::source_task::polling::SourceLoop;
 use crate::api::ConnectError;
 
-impl Polling {
+impl SourceLoop {
     /// Runs until it is stopped or fails. No transaction is left open.
     pub(super) async fn run_exactly_once(
         mut self,
@@ -48,7 +48,7 @@ impl Polling {
         let taking_over = async {
             owner.fence_predecessors().await?;
             supervision.check_ownership().await;
-            producer.init_transactions().await.map_err(not_initialised)?;
+            producer.init_transactions().await.map_err(init_error)?;
             owner.configs_are_current().await
         };
         match stop.run_until_cancelled(taking_over).await.transpose()? {
@@ -58,7 +58,7 @@ impl Polling {
             }
             None => return Ok(()),
         }
-        self.supervision.progress.set_commit_interval(boundary.longest_wait(timeout));
+        self.supervision.progress.set_commit_interval(boundary.max_commit_delay(timeout));
         if let Some(context) = boundary.context() {
             self.task.set_transaction_context(context);
         }
@@ -74,7 +74,7 @@ impl Polling {
     }
 }
 
-fn not_initialised(error: TransactionError) -> ConnectError {
+fn init_error(error: TransactionError) -> ConnectError {
     let message = format!("cannot initialise the transactional producer: {error}");
     match error {
         TransactionError::Fatal(_) => ConnectError::Fatal(message),

@@ -12,7 +12,7 @@ pub const TRYING_AGAIN: &str = "trying again: ";
 /// Delay before restarting after a retriable failure.
 const RESTART_DELAY: Duration = Duration::from_secs(5);
 
-pub(super) const BACK_OFF: Duration = Duration::from_millis(500);
+pub(super) const BACKOFF: Duration = Duration::from_millis(500);
 
 /// Sleeps for `time`. Returns `false` if stopped first.
 pub(super) async fn wait(stop: &CancellationToken, time: Duration) -> bool {

@@ -48,9 +48,9 @@ mod tests {
 
     /// A converter that needs this many sequential fetches.
     #[derive(Debug)]
-    struct Needs(AtomicU32);
+    struct FetchingConverter(AtomicU32);
 
-    impl Converter for Needs {
+    impl Converter for FetchingConverter {
         fn from_connect(&self, _: &str, _: &SchemaAndValue) -> Result<Option<Bytes>, DataError> {
             match self.0.load(Ordering::Relaxed) {
                 0 => Ok(None),
@@ -73,7 +73,7 @@ mod tests {
         let policy = ErrorPolicy::new(&sink_def().parse(&Config::new()).0);
         let errors = ErrorHandler { id: TaskId::new("a", 0), policy, dead_letters: None };
         for (count, works) in [(0, true), (5, true), (1000, false)] {
-            let converter = Needs(AtomicU32::new(count));
+            let converter = FetchingConverter(AtomicU32::new(count));
             let written = convert(&errors, &converter, || {
                 converter.from_connect("t", &SchemaAndValue::default())
             });

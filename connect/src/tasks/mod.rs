@@ -11,7 +11,7 @@
 //! * [`conversion`]: between Kafka's bytes and Connect's values, record by record.
 //! * `transform`: applies a connector's transformations to a record.
 //! * `fetching`: conversions that need a schema first.
-//! * [`tolerance`], [`dead_letters`], `letter`, `source_letter`: record error handling.
+//! * [`tolerance`], [`dead_letters`], `dead_letter`, `source_dead_letter`: record error handling.
 //! * `supervision`, [`progress`], `stall`: lease checks and progress tracking.
 
 mod acknowledgements;
@@ -19,6 +19,7 @@ pub mod client_settings;
 pub mod committer;
 pub mod conversion;
 pub mod converters;
+mod dead_letter;
 pub mod dead_letters;
 pub mod event;
 pub(crate) mod exactly_once;
@@ -26,7 +27,6 @@ pub(crate) mod failure;
 pub mod fencing;
 mod fetching;
 pub(crate) mod keys;
-mod letter;
 pub(crate) mod metrics;
 pub mod overrides;
 pub mod owner;
@@ -36,7 +36,7 @@ pub mod reporting;
 mod sent_run;
 pub(crate) mod shared;
 pub(crate) mod sink_task;
-mod source_letter;
+mod source_dead_letter;
 pub mod source_offsets;
 pub(crate) mod source_task;
 mod stall;

@@ -5,9 +5,9 @@
 //! Unsupported keys are errors in a connector's configuration. In the worker's they are ignored,
 //! since another program may share the file.
 
+mod forbidden;
 mod keys;
 pub(crate) mod policy;
-mod refused;
 pub(crate) mod security;
 
 use std::time::Duration;
@@ -58,7 +58,7 @@ pub fn producer(worker: &Config, connector: &Config) -> Result<ProducerConfig, V
     let mut set = |key: &str, value: &str| {
         set_producer(&mut config, key, value).map(|()| has_batch_size |= key == BATCH_SIZE)
     };
-    pass_over(worker, "producer.", &mut set);
+    apply_ignoring_errors(worker, "producer.", &mut set);
     apply(connector, PRODUCER_OVERRIDE, set)?;
     // A task's unacknowledged records may not fill large batches, so each would linger in full.
     if !has_batch_size && config.linger_ms <= default_linger_ms {
@@ -105,7 +105,7 @@ pub fn consumer(worker: &Config, connector: &Config) -> Result<ConsumerConfig, V
         session_timeout_ms: SESSION_TIMEOUT_MS,
         ..ConsumerConfig::default()
     };
-    pass_over(worker, "consumer.", |key, value| set_consumer(&mut config, key, value));
+    apply_ignoring_errors(worker, "consumer.", |key, value| set_consumer(&mut config, key, value));
     apply(connector, CONSUMER_OVERRIDE, |key, value| set_consumer(&mut config, key, value))?;
     Ok(config)
 }
@@ -127,7 +127,7 @@ fn apply(
     if problems.is_empty() { Ok(()) } else { Err(problems) }
 }
 
-fn pass_over(
+fn apply_ignoring_errors(
     config: &Config,
     prefix: &str,
     set: impl FnMut(&str, &str) -> Result<(), SettingError>,

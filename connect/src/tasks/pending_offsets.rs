@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_partition_has_the_offset_of_its_last_record() {
+    fn keeps_last_offset_per_partition() {
         let map = |number: usize| OffsetMap::from_iter([("n".to_owned(), number.into())]);
         // Equal partitions need not be the same allocation.
         let batches = [0, 1, 2, 0].map(|number| SourceOffsets::new(Arc::new(map(number)), map));

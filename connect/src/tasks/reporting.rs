@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::Mutex;
 
 use super::event::{Epoch, TaskEvent, TaskListener, TopicUse};
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use connect_group::TaskId;
 
 /// The reporter for one run of a task.
@@ -49,7 +49,7 @@ impl Reporter {
 
     /// Reports what the task is waiting for, if it changed.
     pub async fn note(&mut self, note: Option<String>) {
-        let note = note.map(|note| Hidden::of_task().in_message(note));
+        let note = note.map(|note| Redactor::current().redact_message(note));
         self.set_note(|notes| &mut notes.own, note).await;
     }
 
@@ -59,7 +59,7 @@ impl Reporter {
     }
 
     /// Reports missing dead letters. The message remains until the task stops.
-    pub(super) async fn letters_missing(&self, note: String) {
+    pub(super) async fn report_missing_dead_letters(&self, note: String) {
         self.set_note(|notes| &mut notes.letters, Some(note)).await;
     }
 

@@ -92,9 +92,9 @@ pub(super) struct SentRun {
     /// among the sent ones.
     pub(super) failures: BoxFuture<'static, Vec<(usize, ProduceError)>>,
     /// Permits that limit the number of records awaiting the committer.
-    pub(super) places: Option<OwnedSemaphorePermit>,
+    pub(super) permits: Option<OwnedSemaphorePermit>,
     /// Set if the task requests acknowledgements.
-    pub(super) to_acknowledge: Option<(Arc<Deliveries>, Acknowledgements)>,
+    pub(super) pending_acks: Option<(Arc<Deliveries>, Acknowledgements)>,
 }
 
 impl From<Submitted> for SentRun {
@@ -106,7 +106,7 @@ impl From<Submitted> for SentRun {
             let Some(delivery) = delivery else { return Vec::new() };
             Vec::from_iter(delivery.await.err().map(|error| (0, error)))
         });
-        SentRun { origins, failures, places: None, to_acknowledge: None }
+        SentRun { origins, failures, permits: None, pending_acks: None }
     }
 }
 

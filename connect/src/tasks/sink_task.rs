@@ -1,13 +1,13 @@
 //! Runs a sink task: consume → convert → transform → put; offsets are committed after the task has
 //! flushed.
 //!
-//! * `consuming`: the loop; `partitions`: assignment changes; `state`: their shared state.
+//! * `poll_loop`: the loop; `partitions`: assignment changes; `state`: their shared state.
 //! * `buffer`: prefetch limits. `errant`: records that the task rejects.
 
 mod buffer;
-mod consuming;
 mod errant;
 mod partitions;
+mod poll_loop;
 mod state;
 
 use std::collections::{BTreeMap, HashSet};
@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::buffer::ConsumerBuffer;
-use self::errant::Errant;
+use self::errant::ErrantReporter;
 use self::state::SinkState;
 use super::conversion::SinkConversion;
 use super::reporting::Reporter;
@@ -29,7 +29,7 @@ use super::supervision::Supervision;
 use super::tolerance::{ErrorHandler, Stage};
 use crate::api::config::Config;
 use crate::api::{ConnectError, ConnectorContext, SinkOffsets, SinkTask, SinkTaskContext};
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use crate::transforms::Chain;
 
 /// Returns the consumer group ID of a sink.
@@ -81,7 +81,7 @@ impl<R: Into<Reporter>> SinkParts<R> {
             paused: self.paused,
             stop: self.stop,
         };
-        run.run_with(Chain::default(), None, Supervision::alone(Arc::default())).await
+        run.run_with(Chain::default(), None, Supervision::unsupervised(Arc::default())).await
     }
 }
 
@@ -108,11 +108,11 @@ impl SinkLoop {
                     topic_ids: BTreeMap::new(),
                     put: SinkOffsets::new(),
                     committed: SinkOffsets::new(),
-                    again: None,
-                    refusal: String::new(),
+                    retry_batch: None,
+                    retry_error: String::new(),
                     held: false,
                     due: Instant::now() + self.flush_interval,
-                    is_commit_wanted: false,
+                    commit_requested: false,
                     topics: HashSet::new(),
                     chain,
                     pattern,
@@ -134,11 +134,11 @@ impl SinkLoop {
         result: Result<(), ConnectError>,
     ) -> Result<(), ConnectError> {
         let ended = match result {
-            Ok(()) => self.give_up_partitions(&mut at, true).await,
+            Ok(()) => self.revoke_partitions(&mut at, true).await,
             // The task restarts automatically and would rewrite uncommitted records.
             Err(error) if error.is_retriable() => {
-                if let Err(error) = self.give_up_partitions(&mut at, true).await {
-                    let error = Hidden::of_task().in_error(error);
+                if let Err(error) = self.revoke_partitions(&mut at, true).await {
+                    let error = Redactor::current().redact_error(error);
                     tracing::warn!(task = %self.errors.id, %error, "the offsets are not committed");
                 }
                 Err(error)
@@ -154,10 +154,10 @@ impl SinkLoop {
         let context = SinkTaskContext {
             connector: self.connector.clone(),
             task: self.errors.id.task,
-            errant: Arc::new(Errant {
+            errant: Arc::new(ErrantReporter {
                 errors: Arc::clone(&self.errors),
                 class,
-                hidden: Hidden::of_task(),
+                redactor: Redactor::current(),
             }),
         };
         self.task.start(context, &self.config).await?;

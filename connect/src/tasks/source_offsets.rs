@@ -19,20 +19,20 @@ pub enum AlterError {
 }
 
 /// Returns a connector's configured offset topic. References in `config` are not resolved.
-pub(crate) fn own_topic<'a>(
+pub(crate) fn configured_topic<'a>(
     worker: &WorkerSettings,
     config: &'a Config,
 ) -> Result<Option<&'a str>, ConfigProblem> {
-    let refused = |why: &str| Err(ConfigProblem::invalid(OFFSETS_TOPIC, why));
+    let rejected = |reason: &str| Err(ConfigProblem::invalid(OFFSETS_TOPIC, reason));
     match config.get(OFFSETS_TOPIC).map_or("", |topic| topic.trim()) {
         "" => Ok(None),
         topic if topic.contains("${") => {
-            refused("a config provider cannot give this value, because it may be a secret")
+            rejected("a config provider cannot give this value, because it may be a secret")
         }
         topic if topic == worker.tasks.reserved.offset_topic => Ok(Some(topic)),
         topic => match worker.tasks.reserved.check_write(topic) {
             Ok(()) => Ok(Some(topic)),
-            Err(error) => refused(&error.to_string()),
+            Err(error) => rejected(&error.to_string()),
         },
     }
 }
@@ -51,7 +51,7 @@ pub async fn store(
     connector: &str,
     config: &Config,
 ) -> Result<OffsetStore, StoreError> {
-    let Ok(Some(topic)) = own_topic(&shared.settings, config) else {
+    let Ok(Some(topic)) = configured_topic(&shared.settings, config) else {
         return Ok(shared.offsets.clone());
     };
     let clients = (&shared.client, &shared.producer);
@@ -85,7 +85,7 @@ pub async fn alter(
     // Refresh to reuse each partition's existing key.
     store.refresh().await?;
     if shared.settings.tasks.exactly_once {
-        store.forget_in_fallback(connector, &changes).await?;
+        store.delete_from_fallback(connector, &changes).await?;
         // Avoid Kafka's `<group>-<connector>`, where connector `a-0` collides with task 0 of `a`.
         let id = TransactionConfig::new(format!(
             "{}-{connector}-offsets",

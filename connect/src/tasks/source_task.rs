@@ -20,7 +20,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::pipeline::Pipeline;
-use self::polling::Polling;
+use self::polling::SourceLoop;
 use super::conversion::SourceConversion;
 use super::progress::Progress;
 use super::reporting::Reporter;
@@ -62,7 +62,7 @@ impl<R: Into<Reporter>> SourceParts<R> {
     /// # Errors
     /// If the task fails.
     pub async fn run(self) -> Result<(), ConnectError> {
-        let supervision = Supervision::alone(Arc::clone(&self.progress));
+        let supervision = Supervision::unsupervised(Arc::clone(&self.progress));
         let pipeline = Pipeline::new(
             Chain::default(),
             self.conversion,
@@ -70,7 +70,7 @@ impl<R: Into<Reporter>> SourceParts<R> {
             Reserved::default(),
             None,
         );
-        let polling = Polling {
+        let polling = SourceLoop {
             task: self.task,
             config: self.config,
             context: self.context,

@@ -48,9 +48,9 @@ pub(super) struct Sample {
 
 /// Tracks how long a counter has been unchanged despite pending work.
 #[derive(Debug, Default)]
-struct Standstill(Option<(u64, Instant)>);
+struct StallTimer(Option<(u64, Instant)>);
 
-impl Standstill {
+impl StallTimer {
     fn length(&mut self, has_work: bool, count: u64, now: Instant) -> Duration {
         let unchanged = self.0.filter(|(before, _)| *before == count);
         self.0 = has_work.then(|| unchanged.unwrap_or((count, now)));
@@ -61,13 +61,13 @@ impl Standstill {
 /// Watches commits as well as steps, since a source keeps polling while records are unacknowledged.
 #[derive(Debug, Default)]
 struct Detector {
-    steps: Standstill,
-    commits: Standstill,
+    steps: StallTimer,
+    commits: StallTimer,
 }
 
 impl Detector {
     /// The step in which the task is stalled.
-    fn look(&mut self, sample: Sample, timeout: Duration, now: Instant) -> Option<Step> {
+    fn check(&mut self, sample: Sample, timeout: Duration, now: Instant) -> Option<Step> {
         let steps = self.steps.length(sample.step.is_some(), sample.advances, now);
         let commits = self.commits.length(sample.has_uncommitted, sample.committed, now);
         let is_overdue = commits >= timeout.saturating_add(sample.commit_interval);
@@ -84,7 +84,7 @@ pub(super) async fn watch(
     let mut detector = Detector::default();
     loop {
         tokio::time::sleep(timeout / SAMPLES_PER_TIMEOUT).await;
-        let step = detector.look(progress.sample(), timeout, Instant::now());
+        let step = detector.check(progress.sample(), timeout, Instant::now());
         let note = step.map(|step| {
             format!("stalled: no progress for {timeout:?} or more in {}", step.describe())
         });
@@ -121,7 +121,7 @@ mod tests {
             (216, waiting(1), None),
         ] {
             assert_eq!(
-                detector.look(sample, seconds(10), start + seconds(second)),
+                detector.check(sample, seconds(10), start + seconds(second)),
                 stalled,
                 "{second}"
             );

@@ -11,7 +11,7 @@ use crate::definitions::connector::{DLQ_TOPIC, TOPICS, TOPICS_REGEX};
 use crate::settings::reserved::Reserved;
 
 /// Interval and timeout for topic discovery.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(crate) struct Pattern {
@@ -79,12 +79,12 @@ impl Pattern {
     }
 
     /// Returns the matching topics if a refresh is due and succeeds.
-    pub(super) async fn topics_when_due(&mut self, client: &Client) -> Option<Vec<String>> {
+    pub(super) async fn refresh_if_due(&mut self, client: &Client) -> Option<Vec<String>> {
         if Instant::now() < self.due {
             return None;
         }
-        let topics = tokio::time::timeout(LOOK_INTERVAL, self.topics(client)).await;
-        self.due = Instant::now() + LOOK_INTERVAL;
+        let topics = tokio::time::timeout(REFRESH_INTERVAL, self.topics(client)).await;
+        self.due = Instant::now() + REFRESH_INTERVAL;
         let topics = topics.ok()?;
         topics
             .inspect_err(|error| tracing::warn!(%error, "cannot list the topics; trying again"))

@@ -15,7 +15,7 @@ pub(super) struct Supervision {
     pub(super) progress: Arc<Progress>,
     pub(super) budget: Arc<Budget>,
     /// Never cleared once set.
-    is_disowned: Arc<AtomicBool>,
+    lost_ownership: Arc<AtomicBool>,
 }
 
 impl Supervision {
@@ -24,16 +24,16 @@ impl Supervision {
         progress: Arc<Progress>,
         budget: Arc<Budget>,
     ) -> Supervision {
-        Supervision { owner, progress, budget, is_disowned: Arc::default() }
+        Supervision { owner, progress, budget, lost_ownership: Arc::default() }
     }
 
     /// For a task that runs outside of a worker.
-    pub(super) fn alone(progress: Arc<Progress>) -> Supervision {
+    pub(super) fn unsupervised(progress: Arc<Progress>) -> Supervision {
         Supervision::new(Arc::new(OnlyWorker), progress, Budget::new(usize::MAX))
     }
 
     fn may_run(&self) -> bool {
-        !self.is_disowned.load(Ordering::Relaxed) && self.owner.may_run()
+        !self.lost_ownership.load(Ordering::Relaxed) && self.owner.may_run()
     }
 
     /// Runs `work`, checking ownership on each wakeup and suspending while the task may not run.
@@ -52,8 +52,8 @@ impl Supervision {
             if ended.is_some() {
                 return ended;
             }
-            if self.is_disowned.load(Ordering::Relaxed) || !self.owner.resumes().await {
-                self.is_disowned.store(true, Ordering::Relaxed);
+            if self.lost_ownership.load(Ordering::Relaxed) || !self.owner.resumes().await {
+                self.lost_ownership.store(true, Ordering::Relaxed);
                 return None;
             }
         }

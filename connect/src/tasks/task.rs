@@ -28,7 +28,7 @@ use crate::plugins::AnyConnector;
 use connect_group::TaskId;
 
 /// How long a disowned task waits to be stopped, to avoid an immediate restart.
-const DISOWNED_DELAY: Duration = Duration::from_secs(1);
+const LOST_OWNERSHIP_DELAY: Duration = Duration::from_secs(1);
 
 /// Start parameters of a task.
 #[derive(Debug)]
@@ -48,7 +48,7 @@ pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start
     let (id, epoch) = (start.id.clone(), start.epoch);
     let (stop, events) = (start.stop.clone(), start.events.clone());
     let progress = Arc::clone(&start.progress);
-    let result = run_watched(owner, shared, start).await;
+    let result = run_monitored(owner, shared, start).await;
     progress.set_gauges(Vec::new());
     let mut restart = None;
     let event = match result {
@@ -76,7 +76,7 @@ pub async fn supervise_for(owner: Arc<dyn TaskOwner>, shared: Arc<Shared>, start
 
 /// Spawns the task, so that it can be aborted and stalls are detected even if a plugin blocks its
 /// thread.
-async fn run_watched(
+async fn run_monitored(
     owner: Arc<dyn TaskOwner>,
     shared: Arc<Shared>,
     start: TaskLaunch,
@@ -93,7 +93,7 @@ async fn run_watched(
     let mut task = tokio::spawn(async move {
         let ended = supervision.while_owned(running).await;
         if ended.is_none() {
-            wait(&stopped, DISOWNED_DELAY).await;
+            wait(&stopped, LOST_OWNERSHIP_DELAY).await;
         }
         ended.unwrap_or(Ok(()))
     });
@@ -116,20 +116,20 @@ async fn run_resolved(
     supervision: Supervision,
 ) -> Result<(), ConnectError> {
     let providers = shared.settings.providers();
-    let mut connector = providers.resolve_apart(&start.spec.connector).await?;
+    let mut connector = providers.resolve_async(&start.spec.connector).await?;
     if let Some(topic) = start.spec.connector.get(OFFSETS_TOPIC) {
         // Keep secrets out of topic names.
         connector.config.insert(OFFSETS_TOPIC.to_owned(), topic.clone());
     }
-    let task = providers.resolve_apart(&start.spec.task).await?;
-    let hidden = connector.hidden.and(&task.hidden);
+    let task = providers.resolve_async(&start.spec.task).await?;
+    let redactor = connector.redactor.and(&task.redactor);
     let spec = TaskSpec { connector: Arc::new(connector.config), task: Arc::new(task.config) };
     let running =
-        hidden.clone().around(run(&shared, TaskLaunch { spec, ..start }, reporter, supervision));
+        redactor.clone().around(run(&shared, TaskLaunch { spec, ..start }, reporter, supervision));
     let ended = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|panic| {
         Err(ConnectError::fatal(format!("the task panicked: {}", panic_message(panic.as_ref()))))
     });
-    ended.map_err(|error| hidden.in_error(error))
+    ended.map_err(|error| redactor.redact_error(error))
 }
 
 async fn run(

@@ -11,7 +11,7 @@ pub use self::policy::ErrorPolicy;
 use super::dead_letters::DeadLetters;
 use crate::api::{ConnectError, DataError};
 use crate::definitions::connector::ERRORS_LOG_INCLUDE_MESSAGES;
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use connect_group::TaskId;
 
 /// The error handler of one task.
@@ -65,7 +65,7 @@ impl ErrorHandler {
         concerned: impl Into<Incident<'_>>,
         error: ConnectError,
     ) -> Result<(), ConnectError> {
-        let (concerned, error) = (concerned.into(), Hidden::of_task().in_error(error));
+        let (concerned, error) = (concerned.into(), Redactor::current().redact_error(error));
         let error = self.log_and_tolerate(concerned, error)?;
         match &self.dead_letters {
             // Boxed to keep the per-record future small.
@@ -83,7 +83,7 @@ impl ErrorHandler {
         let (public, full) = match &error {
             ConnectError::Data(data) => data.detail().map(|detail| {
                 let hint = format!("{data} ({ERRORS_LOG_INCLUDE_MESSAGES}=true logs the details)");
-                let full = format!("{data}: {}", Hidden::of_task().in_message(detail));
+                let full = format!("{data}: {}", Redactor::current().redact_message(detail));
                 (DataError::new(hint).into(), DataError::new(full).into())
             }),
             _ => None,
@@ -101,7 +101,7 @@ impl ErrorHandler {
     /// Handles a produce failure. Only errors caused by the record are tolerated, not availability
     /// or authorization errors. The bytes are gone, so the failure is always logged and has no dead
     /// letter.
-    pub(super) fn not_produced(
+    pub(super) fn handle_produce_error(
         &self,
         topic: &str,
         error: &ProduceError,
@@ -111,8 +111,8 @@ impl ErrorHandler {
                 "cannot produce to the topic {topic}: {error}"
             )));
         }
-        let error = Hidden::of_task().in_error(ConnectError::fatal(error.to_string()));
-        let concerned = Incident::of_producer(topic);
+        let error = Redactor::current().redact_error(ConnectError::fatal(error.to_string()));
+        let concerned = Incident::for_producer(topic);
         self.log(concerned, &error);
         self.tolerate(concerned, &error)
     }
@@ -124,13 +124,14 @@ impl ErrorHandler {
         Err(ConnectError::fatal(format!(
             "Tolerance exceeded in error handler: {}{}: {error}",
             concerned.stage,
-            which_record(concerned),
+            describe_record(concerned),
         )))
     }
 
     fn log(&self, concerned: Incident<'_>, error: &ConnectError) {
-        let record = if self.policy.log_details { which_record(concerned) } else { String::new() };
-        let record = Hidden::of_task().in_message(record);
+        let record =
+            if self.policy.log_details { describe_record(concerned) } else { String::new() };
+        let record = Redactor::current().redact_message(record);
         tracing::error!(
             task = %self.id,
             stage = concerned.stage,
@@ -140,7 +141,7 @@ impl ErrorHandler {
     }
 }
 
-fn which_record(concerned: Incident<'_>) -> String {
+fn describe_record(concerned: Incident<'_>) -> String {
     match concerned.consumed {
         Some((partition, offset, _)) => format!(" (record {partition} at offset {offset})"),
         None => format!(" (record for topic {})", concerned.topic),

@@ -13,7 +13,7 @@ use crate::definitions::connector::{TOPIC_CREATION_DEFAULT_PREFIX, TOPIC_CREATIO
 use crate::kafka::TopicSpec;
 
 /// How long topic creation waits for starting brokers.
-const WAIT_FOR_MORE_BROKERS: Duration = Duration::from_secs(10);
+const BROKER_WAIT: Duration = Duration::from_secs(10);
 
 /// A source's topic creation settings. Without any, the broker's auto-creation applies.
 #[derive(Clone, Debug)]
@@ -37,7 +37,7 @@ impl TopicCreation {
         let groups = (*self.groups).as_ref().map_err(ConfigProblem::clone)?;
         let Some(template) = template(groups, topic)? else { return Ok(()) };
         let spec = TopicSpec { name: topic.to_owned(), ..template.clone() };
-        spec.create_when_possible(&self.client.admin(), WAIT_FOR_MORE_BROKERS)
+        spec.create_with_retry(&self.client.admin(), BROKER_WAIT)
             .await
             .map(|_| ())
             .map_err(|e| ConnectError::fatal(e.to_string()))
@@ -77,8 +77,8 @@ where
 {
     let count = keys.remove(key).as_deref().unwrap_or("-1").trim().parse::<T>().ok();
     count.filter(|count| matches!((*count).into(), -1 | 1..)).ok_or_else(|| {
-        let why = "expected a positive number, or -1 for the broker's default";
-        ConfigProblem::invalid(&format!("{prefix}{key}"), why)
+        let reason = "expected a positive number, or -1 for the broker's default";
+        ConfigProblem::invalid(&format!("{prefix}{key}"), reason)
     })
 }
 
@@ -94,7 +94,7 @@ fn groups(parsed: &Parsed, config: &Config) -> Result<Vec<Group>, ConfigProblem>
     }
     // As in Kafka, a group does not inherit topic configs.
     defaults.retain(|key, _| key == "partitions" || key == "replication.factor");
-    for name in parsed.list(TOPIC_CREATION_GROUPS).iter().rev().filter(|it| *it != "default") {
+    for name in parsed.list(TOPIC_CREATION_GROUPS).iter().rev().filter(|item| *item != "default") {
         let (prefix, mut keys) = (format!("topic.creation.{name}."), defaults.clone());
         keys.extend(with_prefix(config, &prefix));
         groups.push(Group::new(&prefix, keys)?);
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn names_the_invalid_key() {
+    fn error_names_invalid_key() {
         for (key, value) in [("a.include", "("), ("a.partitions", "0"), ("default.partitions", "0")]
         {
             let problem = parse(&format!("groups=a {key}={value}")).unwrap_err();

@@ -74,8 +74,8 @@ impl Link {
             let message = format!("transformation {}: {error}", self.alias);
             error.reworded(message)
         };
-        if let Some((predicate, wanted)) = &self.condition
-            && predicate.test(&record).map_err(named)? != *wanted
+        if let Some((predicate, expected)) = &self.condition
+            && predicate.test(&record).map_err(named)? != *expected
         {
             return Ok(Some(record));
         }

@@ -26,7 +26,7 @@ pub(crate) struct Link {
 type Predicates<'a> = BTreeMap<&'a str, Option<Arc<dyn Predicate>>>;
 
 /// The keys of one transformation or predicate.
-struct Part<'a> {
+struct AliasConfig<'a> {
     alias: &'a str,
     prefix: String,
     config: Config,
@@ -65,35 +65,36 @@ impl Chain {
 
 fn check_aliases(config: &Config, list: &str) -> Option<ConfigProblem> {
     let all: Vec<&str> = aliases(config, list).take(MAX_ALIASES + 1).collect();
-    let why = if all.len() > MAX_ALIASES {
+    let reason = if all.len() > MAX_ALIASES {
         format!("there are more than {MAX_ALIASES} aliases")
     } else if all.contains(&"") {
         "an alias is empty".to_owned()
     } else {
-        let (_, twice) = all.iter().enumerate().find(|(at, alias)| all[..*at].contains(alias))?;
+        let (_, twice) =
+            all.iter().enumerate().find(|(index, alias)| all[..*index].contains(alias))?;
         format!("the alias {twice} is listed twice")
     };
-    Some(ConfigProblem::invalid(list, why))
+    Some(ConfigProblem::invalid(list, reason))
 }
 
-fn parts<'a>(config: &'a Config, list: &'a str) -> impl Iterator<Item = Part<'a>> {
+fn parts<'a>(config: &'a Config, list: &'a str) -> impl Iterator<Item = AliasConfig<'a>> {
     aliases(config, list).map(move |alias| {
         let prefix = format!("{list}.{alias}.");
-        Part { alias, config: with_prefix(config, &prefix), prefix }
+        AliasConfig { alias, config: with_prefix(config, &prefix), prefix }
     })
 }
 
-impl Part<'_> {
+impl AliasConfig<'_> {
     fn class(&self) -> &str {
         self.config.get(TYPE).map_or("", |class| class.trim())
     }
 
-    fn problem(&self, key: &str, why: impl std::fmt::Display) -> ConfigProblem {
-        ConfigProblem::invalid(&format!("{}{key}", self.prefix), why)
+    fn problem(&self, key: &str, reason: impl std::fmt::Display) -> ConfigProblem {
+        ConfigProblem::invalid(&format!("{}{key}", self.prefix), reason)
     }
 
     /// Plugin errors do not identify a key.
-    fn refused(&self, error: DataError) -> ConfigProblem {
+    fn plugin_problem(&self, error: DataError) -> ConfigProblem {
         let message = format!("{} does not work: {error}", self.prefix.trim_end_matches('.'));
         ConfigProblem { key: format!("{}{TYPE}", self.prefix), message }
     }
@@ -101,7 +102,7 @@ impl Part<'_> {
     fn predicate(&self, plugins: &Plugins) -> Result<Arc<dyn Predicate>, ConfigProblem> {
         let unknown = || self.problem(TYPE, plugins.not_found(self.class()));
         let (_, plugin) = plugins.predicate(self.class()).ok_or_else(unknown)?;
-        plugin.make(&self.config).map(Arc::from).map_err(|error| self.refused(error))
+        plugin.make(&self.config).map(Arc::from).map_err(|error| self.plugin_problem(error))
     }
 
     fn link(&self, plugins: &Plugins, predicates: &Predicates) -> Result<Link, ConfigProblem> {
@@ -112,7 +113,8 @@ impl Part<'_> {
                 None => self.problem(TYPE, plugins.not_found(class)),
             });
         };
-        let transformation = plugin.make(&self.config).map_err(|error| self.refused(error))?;
+        let transformation =
+            plugin.make(&self.config).map_err(|error| self.plugin_problem(error))?;
         let (parsed, _) = common(TRANSFORMS).parse(&self.config);
         let condition = match parsed.text(PREDICATE).filter(|alias| !alias.is_empty()) {
             None if parsed.is_true(NEGATE) => {

@@ -31,10 +31,10 @@ const PAUSE: Duration = Duration::from_millis(300);
 const MAX_BUFFERED: usize = 100;
 
 /// Backoff after a retriable error, so that a task that fails immediately cannot starve timers.
-const BACK_OFF: Duration = Duration::from_millis(10);
+const BACKOFF: Duration = Duration::from_millis(10);
 
 /// Awaits a call, panicking on timeout.
-async fn in_time<T>(what: &str, call: impl Future<Output = T>) -> T {
+async fn with_timeout<T>(what: &str, call: impl Future<Output = T>) -> T {
     match tokio::time::timeout(PATIENCE, call).await {
         Ok(result) => result,
         Err(_) => panic!("{what} does not end within {PATIENCE:?}"),

@@ -1,6 +1,6 @@
 //! Sink conformance checks.
 
-mod pressure;
+mod backpressure;
 #[cfg(test)]
 mod tests;
 
@@ -15,7 +15,7 @@ use connect_api::{
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
+use crate::{BACKOFF, MAX_BUFFERED, definition, with_timeout};
 
 const BATCH: i64 = 10;
 
@@ -61,9 +61,9 @@ pub trait SinkUnderTest: Send {
 
 /// Notes the offsets of records that the task could not write.
 #[derive(Debug, Default)]
-struct Errant(Mutex<Vec<i64>>);
+struct ErrantReporter(Mutex<Vec<i64>>);
 
-impl ErrantRecordReporter for Errant {
+impl ErrantRecordReporter for ErrantReporter {
     fn report<'a>(
         &'a self,
         record: &'a SinkRecord,
@@ -77,7 +77,7 @@ impl ErrantRecordReporter for Errant {
 struct Running {
     task: Box<dyn SinkTask>,
     partition: TopicPartition,
-    errant: Arc<Errant>,
+    errant: Arc<ErrantReporter>,
     /// The next offset to deliver.
     next: i64,
     committed: i64,
@@ -94,7 +94,7 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     let committed = flush(test, &mut first).await;
     assert_eq!(committed, BATCH, "a flush lets less be committed than was put");
     close(first).await;
-    holds(test, 0..BATCH).await;
+    assert_stored(test, 0..BATCH).await;
 
     // A task killed between writing and committing, so the batch is redelivered.
     let mut killed = start(test, BATCH).await;
@@ -105,13 +105,13 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     assert_eq!(flush(test, &mut next).await, 2 * BATCH);
     // A task killed right after a commit.
     drop(next);
-    holds(test, 0..2 * BATCH).await;
+    assert_stored(test, 0..2 * BATCH).await;
     if test.writes_once() {
         let stored = test.stored().await.len();
         assert_eq!(stored as i64, 2 * BATCH, "records that were sent again are there twice");
     }
-    let committed = pressure::check(test, 2 * BATCH).await;
-    reports_what_it_cannot_write(test, committed).await;
+    let committed = backpressure::check(test, 2 * BATCH).await;
+    check_errant_records(test, committed).await;
 }
 
 /// Delivers records from the task's position up to `end`.
@@ -125,14 +125,14 @@ async fn start(test: &dyn SinkUnderTest, committed: i64) -> Running {
     let started = connector.start(context.clone(), &test.config());
     started.unwrap_or_else(|error| panic!("the connector does not start: {error}"));
     let config = definition::check(&*connector, &test.config(), 1).remove(0);
-    let (mut task, errant) = (connector.task(), Arc::new(Errant::default()));
+    let (mut task, errant) = (connector.task(), Arc::new(ErrantReporter::default()));
     let reporter = Arc::clone(&errant) as Arc<dyn ErrantRecordReporter>;
     let context = SinkTaskContext { connector: context, task: 0, errant: reporter };
-    let started = in_time("starting a task", task.start(context, &config)).await;
+    let started = with_timeout("starting a task", task.start(context, &config)).await;
     started.unwrap_or_else(|error| panic!("the task does not start: {error}"));
     let partition = test.record(0).original;
     let opened = OpenedPartition { partition: partition.clone(), committed: Some(committed) };
-    let begins = in_time("opening a partition", task.open(&[opened])).await;
+    let begins = with_timeout("opening a partition", task.open(&[opened])).await;
     let begins = begins.unwrap_or_else(|error| panic!("a partition cannot be opened: {error}"));
     // A sink that stores offsets with its data may override the start.
     let next = begins.get(&partition).copied().unwrap_or(committed);
@@ -144,10 +144,10 @@ async fn put(running: &mut Running, records: Vec<SinkRecord>) {
     let putting = async {
         while let Err(error) = running.task.put(&records).await {
             assert!(error.is_retriable(), "records are rejected: {error}");
-            tokio::time::sleep(BACK_OFF).await;
+            tokio::time::sleep(BACKOFF).await;
         }
     };
-    in_time("putting records", putting).await;
+    with_timeout("putting records", putting).await;
     running.next = records.last().map_or(running.next, |last| last.offset + 1);
 }
 
@@ -162,13 +162,13 @@ async fn flush(test: &dyn SinkUnderTest, running: &mut Running) -> i64 {
                 return end;
             };
             let reported = running.errant.0.lock().last().map_or(0, |offset| offset + 1);
-            holds(test, before.max(reported)..end).await;
+            assert_stored(test, before.max(reported)..end).await;
             tokio::time::sleep_until(wake.into()).await;
-            tokio::time::sleep(BACK_OFF).await;
+            tokio::time::sleep(BACKOFF).await;
             put(running, Vec::new()).await;
         }
     };
-    in_time("flushing", flushing).await
+    with_timeout("flushing", flushing).await
 }
 
 async fn commit(running: &mut Running) -> i64 {
@@ -184,23 +184,23 @@ async fn commit(running: &mut Running) -> i64 {
 }
 
 async fn close(mut running: Running) {
-    let closed = in_time("closing", running.task.close(&[running.partition.clone()])).await;
+    let closed = with_timeout("closing", running.task.close(&[running.partition.clone()])).await;
     closed.unwrap_or_else(|error| panic!("closing fails: {error}"));
-    in_time("stopping", running.task.stop()).await;
+    with_timeout("stopping", running.task.stop()).await;
 }
 
-async fn holds(test: &dyn SinkUnderTest, expected: std::ops::Range<i64>) {
-    let stored = in_time("looking into the system", test.stored()).await;
+async fn assert_stored(test: &dyn SinkUnderTest, expected: std::ops::Range<i64>) {
+    let stored = with_timeout("looking into the system", test.stored()).await;
     let missing: Vec<i64> = expected.filter(|offset| !stored.contains(offset)).collect();
     assert!(missing.is_empty(), "{missing:?} are committed, and not in the system");
 }
 
-async fn reports_what_it_cannot_write(test: &dyn SinkUnderTest, at: i64) {
-    let Some(bad) = test.bad_record(at) else { return };
-    let mut running = start(test, at).await;
-    put(&mut running, vec![bad, test.record(at + 1)]).await;
-    assert_eq!(flush(test, &mut running).await, at + 2);
-    assert_eq!(*running.errant.0.lock(), [at], "the record that cannot be written is reported");
+async fn check_errant_records(test: &dyn SinkUnderTest, index: i64) {
+    let Some(bad) = test.bad_record(index) else { return };
+    let mut running = start(test, index).await;
+    put(&mut running, vec![bad, test.record(index + 1)]).await;
+    assert_eq!(flush(test, &mut running).await, index + 2);
+    assert_eq!(*running.errant.0.lock(), [index], "the record that cannot be written is reported");
     close(running).await;
-    holds(test, at + 1..at + 2).await;
+    assert_stored(test, index + 1..index + 2).await;
 }

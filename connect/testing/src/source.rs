@@ -1,7 +1,7 @@
 //! Source conformance checks.
 
-mod in_system;
-mod pressure;
+mod backpressure;
+mod external_position;
 #[cfg(test)]
 mod tests;
 
@@ -18,7 +18,7 @@ use connect_api::{
 };
 use futures_util::future::BoxFuture;
 
-use crate::{BACK_OFF, MAX_BUFFERED, definition, in_time};
+use crate::{BACKOFF, MAX_BUFFERED, definition, with_timeout};
 
 /// Initial number of items in the source system.
 const FIRST: usize = 20;
@@ -89,15 +89,15 @@ fn content(record: &SourceRecord) -> (SchemaAndValue, SchemaAndValue) {
 /// # Panics
 /// If a check fails.
 pub async fn check_source(test: &mut dyn SourceUnderTest) {
-    if let Position::InSystem(number_of) = test.position() {
-        return in_system::check(test, number_of).await;
+    if let Position::InSystem(item_number) = test.position() {
+        return external_position::check(test, item_number).await;
     }
     test.add(FIRST).await;
     let all = read(&mut *start(test, Committed::default()).await, FIRST).await;
-    goes_on_after_each_record(test, &all).await;
-    loses_nothing_when_polls_are_dropped(test, &all).await;
-    let offsets = reads_what_comes_later(test, &all).await;
-    pressure::check(test, offsets).await;
+    check_resumes_at_each_offset(test, &all).await;
+    check_poll_is_cancel_safe(test, &all).await;
+    let offsets = check_reads_new_items(test, &all).await;
+    backpressure::check(test, offsets).await;
 }
 
 async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn SourceTask> {
@@ -108,7 +108,7 @@ async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn Source
     let config = definition::check(&*connector, &test.config(), 1).remove(0);
     let mut task = connector.task();
     let context = SourceTaskContext { connector: context, task: 0, offsets: Arc::new(offsets) };
-    let started = in_time("starting a task", task.start(context, &config)).await;
+    let started = with_timeout("starting a task", task.start(context, &config)).await;
     started.unwrap_or_else(|error| panic!("the task does not start: {error}"));
     task
 }
@@ -133,7 +133,7 @@ async fn poll_only(task: &mut dyn SourceTask) -> Vec<SourceRecord> {
     match task.poll().await {
         Ok(polled) if !polled.is_empty() => return polled,
         Err(error) if !error.is_retriable() => panic!("a poll fails: {error}"),
-        _ => tokio::time::sleep(BACK_OFF).await,
+        _ => tokio::time::sleep(BACKOFF).await,
     }
     Vec::new()
 }
@@ -145,27 +145,27 @@ async fn read(task: &mut dyn SourceTask, count: usize) -> Vec<SourceRecord> {
             records.extend(poll(task).await);
         }
     };
-    in_time("reading", reading).await;
+    with_timeout("reading", reading).await;
     assert_eq!(records.len(), count, "more records than there are things");
     records
 }
 
 /// A worker may be killed after any commit.
-async fn goes_on_after_each_record(test: &dyn SourceUnderTest, all: &[SourceRecord]) {
+async fn check_resumes_at_each_offset(test: &dyn SourceUnderTest, all: &[SourceRecord]) {
     let mut offsets = Committed::default();
-    for (at, record) in all.iter().enumerate() {
+    for (index, record) in all.iter().enumerate() {
         offsets.take(record);
-        let rest = &all[at + 1..];
+        let rest = &all[index + 1..];
         let mut task = start(test, offsets.clone()).await;
         let found = read(&mut *task, rest.len()).await;
         let same = found.iter().map(content).eq(rest.iter().map(content));
-        assert!(same, "after the offset of record {at} other records come than before");
-        in_time("stopping", task.stop()).await;
+        assert!(same, "after the offset of record {index} other records come than before");
+        with_timeout("stopping", task.stop()).await;
     }
 }
 
 /// Pausing or stopping a task cancels its pending poll.
-async fn loses_nothing_when_polls_are_dropped(test: &dyn SourceUnderTest, all: &[SourceRecord]) {
+async fn check_poll_is_cancel_safe(test: &dyn SourceUnderTest, all: &[SourceRecord]) {
     let mut task = start(test, Committed::default()).await;
     let (mut found, mut random) = (Vec::new(), fastrand::Rng::with_seed(1));
     let reading = async {
@@ -178,23 +178,23 @@ async fn loses_nothing_when_polls_are_dropped(test: &dyn SourceUnderTest, all: &
             }
         }
     };
-    in_time("reading with polls that are dropped", reading).await;
+    with_timeout("reading with polls that are dropped", reading).await;
     let same = found.iter().map(content).eq(all.iter().map(content));
     assert!(same, "records are missing, or come twice, where polls were dropped");
 }
 
 /// Returns the offsets after the added items.
-async fn reads_what_comes_later(test: &mut dyn SourceUnderTest, all: &[SourceRecord]) -> Committed {
+async fn check_reads_new_items(test: &mut dyn SourceUnderTest, all: &[SourceRecord]) -> Committed {
     let mut offsets = Committed::default();
     all.iter().for_each(|record| offsets.take(record));
     let mut task = start(test, offsets.clone()).await;
-    let nothing = in_time("a poll without anything new", task.poll()).await;
+    let nothing = with_timeout("a poll without anything new", task.poll()).await;
     let nothing = nothing.unwrap_or_else(|error| panic!("a poll without anything new: {error}"));
     assert!(nothing.is_empty(), "after the last offset the last record comes again");
     test.add(MORE).await;
     read(&mut *task, MORE).await.iter().for_each(|record| offsets.take(record));
-    let committed = in_time("noting a commit", task.committed()).await;
+    let committed = with_timeout("noting a commit", task.committed()).await;
     committed.unwrap_or_else(|error| panic!("noting a commit fails: {error}"));
-    in_time("stopping", task.stop()).await;
+    with_timeout("stopping", task.stop()).await;
     offsets
 }

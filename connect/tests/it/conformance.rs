@@ -45,7 +45,7 @@ impl SourceUnderTest for FileSource {
 }
 
 #[tokio::test]
-async fn the_file_source_conforms() {
+async fn file_source_conforms() {
     let dir = TempDir::new().unwrap();
     check_source(&mut FileSource { file: dir.path().join("in.txt"), lines: 0 }).await;
 }
@@ -91,7 +91,7 @@ impl SinkUnderTest for FileSink {
 }
 
 #[tokio::test]
-async fn the_file_sink_conforms() {
+async fn file_sink_conforms() {
     let dir = TempDir::new().unwrap();
     check_sink(&mut FileSink { file: dir.path().join("out.txt") }).await;
 }

@@ -9,7 +9,7 @@ use connect::config::{Config, ConfigDef};
 use futures_util::future::BoxFuture;
 use serde_json::json;
 
-use crate::support::{Platform, append};
+use crate::support::{TestEnv, append};
 
 #[derive(Clone, Debug, Default)]
 struct Registry {
@@ -50,43 +50,43 @@ impl ConverterPlugin for Registry {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn skips_no_record_during_registry_outage() {
-    let mut platform = Platform::without_worker().await;
-    let (mut worker, registry) = (platform.worker_config(), Registry::default());
+    let mut env = TestEnv::without_worker().await;
+    let (mut worker, registry) = (env.worker_config(), Registry::default());
     worker.plugins.add([Plugin::Converter("Registry", Arc::new(registry.clone()))]);
-    platform.start_worker_with(worker).await;
-    platform.produce("t", &[Some("a")]).await;
-    append(&platform.file("in"), "b\n");
+    env.start_worker_with(worker).await;
+    env.produce("t", &[Some("a")]).await;
+    append(&env.file("in"), "b\n");
     for (name, class, topic) in
         [("in", "FileStreamSource", "topic"), ("out", "FileStreamSink", "topics")]
     {
         let config = json!({ "connector.class": class, "file": name, topic: "t", "key.converter": "Registry", "errors.tolerance": "all" });
-        platform.create(name, config).await;
-        let failed = platform.until_state(name, Some(0), "FAILED").await;
+        env.create(name, config).await;
+        let failed = env.wait_for_state(name, Some(0), "FAILED").await;
         assert_eq!(failed["trace"], "trying again: the registry is unavailable");
     }
     registry.is_up.store(true, Ordering::Relaxed);
-    platform.until_lines("out", &["a", "b"]).await;
-    platform.stop_worker().await;
+    env.wait_for_lines("out", &["a", "b"]).await;
+    env.stop_worker().await;
 }
 
 /// Otherwise each of the restarts would write it again.
 #[tokio::test(flavor = "multi_thread")]
 async fn sink_commits_before_restarting() {
-    let mut platform = Platform::without_worker().await;
-    let (mut worker, registry) = (platform.worker_config(), Registry::default());
+    let mut env = TestEnv::without_worker().await;
+    let (mut worker, registry) = (env.worker_config(), Registry::default());
     worker.plugins.add([Plugin::Converter("Registry", Arc::new(registry.clone()))]);
     worker.properties.insert("offset.flush.interval.ms".into(), "3600000".into());
-    platform.start_worker_with(worker).await;
+    env.start_worker_with(worker).await;
     registry.is_up.store(true, Ordering::Relaxed);
-    platform.produce("t", &[Some("a")]).await;
+    env.produce("t", &[Some("a")]).await;
     let config = json!({ "connector.class": "FileStreamSink", "file": "out", "topics": "t", "key.converter": "Registry" });
-    platform.create("out", config).await;
-    platform.until_lines("out", &["a"]).await;
+    env.create("out", config).await;
+    env.wait_for_lines("out", &["a"]).await;
 
     registry.is_up.store(false, Ordering::Relaxed);
-    platform.produce("t", &[Some("b")]).await;
-    platform.until_state("out", Some(0), "FAILED").await;
-    let (_, offsets) = platform.get("/connectors/out/offsets").await;
+    env.produce("t", &[Some("b")]).await;
+    env.wait_for_state("out", Some(0), "FAILED").await;
+    let (_, offsets) = env.get("/connectors/out/offsets").await;
     assert_eq!(offsets["offsets"][0]["offset"]["kafka_offset"], 1, "{offsets}");
-    platform.stop_worker().await;
+    env.stop_worker().await;
 }

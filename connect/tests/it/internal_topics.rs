@@ -5,19 +5,19 @@ use connect::Worker;
 use connect::kafka::{TopicLog, TopicSpec};
 use serde_json::json;
 
-use crate::support::Platform;
+use crate::support::TestEnv;
 
-async fn put_sink(platform: &Platform) {
+async fn put_sink(env: &TestEnv) {
     let sink = json!({ "connector.class": "FileStreamSink", "file": "out.txt", "topics": "t" });
-    assert_eq!(platform.put("/connectors/sink/config", Some(sink)).await.0, 201);
+    assert_eq!(env.put("/connectors/sink/config", Some(sink)).await.0, 201);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_starts_though_everything_in_its_topics_has_expired() {
-    let mut platform = Platform::start().await;
-    put_sink(&platform).await;
-    platform.stop_worker().await;
-    let admin = platform.client().admin();
+async fn starts_when_internal_topic_records_have_expired() {
+    let mut env = TestEnv::start().await;
+    put_sink(&env).await;
+    env.stop_worker().await;
+    let admin = env.client().admin();
     let policy = |op| vec![("cleanup.policy".to_owned(), op)];
     let delete = ConfigOp::Set("delete".to_owned());
     admin.alter_topic_configs("connect-configs", policy(delete)).await.unwrap();
@@ -26,15 +26,15 @@ async fn a_worker_starts_though_everything_in_its_topics_has_expired() {
     assert!(deleted[0].1.as_ref().is_ok_and(|start| *start > 0), "{deleted:?}");
     let compact = ConfigOp::Set("compact".to_owned());
     admin.alter_topic_configs("connect-configs", policy(compact)).await.unwrap();
-    platform.start_worker().await;
-    put_sink(&platform).await;
-    platform.stop_worker().await;
+    env.start_worker().await;
+    put_sink(&env).await;
+    env.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rejects_non_compacted_internal_topic() {
-    let platform = Platform::without_worker().await;
-    let client = platform.client();
+    let env = TestEnv::without_worker().await;
+    let client = env.client();
     let start = |name: &'static str, policy: &'static str| {
         let client = client.clone();
         async move {
@@ -47,21 +47,21 @@ async fn rejects_non_compacted_internal_topic() {
         }
     };
     for (name, policy) in [("both", "compact,delete"), ("old", "delete")] {
-        let refused = start(name, policy).await.unwrap_err().to_string();
-        assert!(refused.contains("must have cleanup.policy=compact"), "{refused}");
+        let rejected = start(name, policy).await.unwrap_err().to_string();
+        assert!(rejected.contains("must have cleanup.policy=compact"), "{rejected}");
     }
     start("compacted", "compact").await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rejects_config_topic_with_multiple_partitions() {
-    let platform = Platform::without_worker().await;
+    let env = TestEnv::without_worker().await;
     let topic = TopicSpec::internal("connect-configs", 2, 1);
-    topic.create(&platform.client().admin()).await.unwrap();
-    let worker = Worker::start(platform.worker_config()).await.unwrap();
+    topic.create(&env.client().admin()).await.unwrap();
+    let worker = Worker::start(env.worker_config()).await.unwrap();
     crate::support::eventually("the worker reports why it does not start", || async {
         match worker.herder().connectors() {
-            Err(why) if why.to_string().contains("must have a single partition") => Ok(()),
+            Err(reason) if reason.to_string().contains("must have a single partition") => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })
@@ -70,23 +70,23 @@ async fn rejects_config_topic_with_multiple_partitions() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_that_cannot_be_read_are_skipped_and_counted() {
-    let mut platform = Platform::start().await;
-    put_sink(&platform).await;
-    platform.until_state("sink", Some(0), "RUNNING").await;
-    platform.stop_worker().await;
-    let producer = Producer::new(&platform.client(), ProducerConfig::default());
+async fn skips_and_counts_malformed_records() {
+    let mut env = TestEnv::start().await;
+    put_sink(&env).await;
+    env.wait_for_state("sink", Some(0), "RUNNING").await;
+    env.stop_worker().await;
+    let producer = Producer::new(&env.client(), ProducerConfig::default());
     for topic in ["connect-configs", "connect-offsets"] {
         let torn =
             ProducerRecord::new(topic, bytes::Bytes::from_static(b"{")).with_key("connector-torn");
         producer.send(torn).await.unwrap().await.unwrap();
     }
-    platform.start_worker().await;
-    platform.until_state("sink", Some(0), "RUNNING").await;
+    env.start_worker().await;
+    env.wait_for_state("sink", Some(0), "RUNNING").await;
     let metrics = transport::http::plain()
         .build()
         .unwrap()
-        .get(platform.url("/metrics"))
+        .get(env.url("/metrics"))
         .send()
         .await
         .unwrap()
@@ -101,13 +101,13 @@ async fn records_that_cannot_be_read_are_skipped_and_counted() {
     ] {
         assert!(metrics.lines().any(|of| of == line), "{line} is not in:\n{metrics}");
     }
-    platform.stop_worker().await;
+    env.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn uniform_topics_ignore_conflicting_keys() {
-    let platform = Platform::without_worker().await;
-    let mut config = platform.worker_config();
+    let env = TestEnv::without_worker().await;
+    let mut config = env.worker_config();
     let ignored = [
         ("config.storage.replication.factor", "3"),
         ("config.storage.min.insync.replicas", "2"),
@@ -118,7 +118,7 @@ async fn uniform_topics_ignore_conflicting_keys() {
     assert_eq!(config.take_uniform_topics().unwrap(), ignored.map(|(key, _)| key));
     let worker = Worker::start(config).await.unwrap();
     crate::support::eventually("the worker has read its topics", || async {
-        worker.herder().connectors().map_err(|why| why.to_string())
+        worker.herder().connectors().map_err(|reason| reason.to_string())
     })
     .await;
     worker.shutdown().await;

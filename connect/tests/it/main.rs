@@ -1,5 +1,6 @@
 //! A worker against a real broker, over real sockets and real files.
 
+mod authentication;
 mod conformance;
 mod crash;
 mod dead_letters;
@@ -8,7 +9,6 @@ mod fetching;
 mod group;
 mod internal_topics;
 mod live;
-mod logins;
 mod offsets;
 mod patches;
 mod pipeline;

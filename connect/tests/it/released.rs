@@ -61,7 +61,7 @@ const _: fn(SourceRun) -> mpsc::Sender<Message> = |run| run.reporter.events;
 const _: fn(SinkRun) -> mpsc::Sender<Message> = |run| run.reporter.events;
 
 #[tokio::test]
-async fn a_reporter_sends_each_note_once_to_the_executors_channel() {
+async fn reporter_sends_each_message_once() {
     let (events, mut sent) = mpsc::channel(9);
     let mut reporter = Reporter::new(TaskId::new("a", 0), 1, events, true);
     reporter.epoch = 2;
@@ -72,7 +72,7 @@ async fn a_reporter_sends_each_note_once_to_the_executors_channel() {
 }
 
 #[test]
-fn a_file_is_followed_from_a_position() {
+fn reader_tails_file_from_position() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("in.txt");
     let mut reader = FileReader::new(&path, 4);

@@ -2,11 +2,11 @@
 
 use serde_json::json;
 
-use crate::support::Platform;
+use crate::support::TestEnv;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_records_and_manages_offsets_on_the_named_cluster() {
-    let (mut local, remote) = tokio::join!(Platform::start(), Platform::without_worker());
+    let (mut local, remote) = tokio::join!(TestEnv::start(), TestEnv::without_worker());
     local.produce("t", &[Some("local")]).await;
     remote.produce("t", &[Some("a"), Some("b")]).await;
     let config = json!({
@@ -15,8 +15,8 @@ async fn reads_records_and_manages_offsets_on_the_named_cluster() {
         "consumer.override.client.dns.lookup": "use_all_dns_ips",
     });
     local.create("s", config).await;
-    local.until_idle("s").await;
-    local.until_lines("out", &["a", "b"]).await;
+    local.wait_until_idle("s").await;
+    local.wait_for_lines("out", &["a", "b"]).await;
     let offsets = local.get("/connectors/s/offsets").await.1;
     assert_eq!(offsets["offsets"][0]["offset"]["kafka_offset"], 2);
     local.put("/connectors/s/stop", None).await;

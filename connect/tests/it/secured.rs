@@ -4,7 +4,7 @@ use broker_testing::protected::ProtectedBroker;
 use connect::WorkerConfig;
 use serde_json::json;
 
-use crate::support::{Platform, TIMEOUT, append};
+use crate::support::{TIMEOUT, TestEnv, append};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tasks_use_worker_or_connector_credentials() {
@@ -13,34 +13,33 @@ async fn tasks_use_worker_or_connector_credentials() {
 
 async fn run_connectors() {
     let cluster = ProtectedBroker::start(&[("super.users", "User:broker;User:pat")]).await;
-    let mut platform = Platform::without_worker().await;
-    let mut config =
-        WorkerConfig { bootstrap: cluster.login_address(), ..platform.worker_config() };
+    let mut env = TestEnv::without_worker().await;
+    let mut config = WorkerConfig { bootstrap: cluster.login_address(), ..env.worker_config() };
     config.properties.extend(cluster.login_keys("PLAIN", "pat", r#"p\"a:t"#));
     config
         .properties
         .insert("connector.client.config.override.policy".to_owned(), "Principal".to_owned());
-    platform.start_worker_with(config).await;
-    append(&platform.file("in.txt"), "one\n");
+    env.start_worker_with(config).await;
+    append(&env.file("in.txt"), "one\n");
     let source =
         json!({ "connector.class": "FileStreamSource", "file": "in.txt", "topic": "lines" });
     let mut sink =
         json!({ "connector.class": "FileStreamSink", "file": "out.txt", "topics": "lines" });
-    platform.create("source", source).await;
-    platform.create("sink", sink.clone()).await;
-    platform.until_lines("out.txt", &["one"]).await;
+    env.create("source", source).await;
+    env.create("sink", sink.clone()).await;
+    env.wait_for_lines("out.txt", &["one"]).await;
 
     sink["file"] = json!("other.txt");
     sink["consumer.override.sasl.jaas.config"] = json!("M required username=pat password=s3cret;");
-    platform.create("stranger", sink.clone()).await;
-    let failed = platform.until_state("stranger", Some(0), "FAILED").await.to_string();
+    env.create("stranger", sink.clone()).await;
+    let failed = env.wait_for_state("stranger", Some(0), "FAILED").await.to_string();
     assert!(
         failed.contains("SASL_AUTHENTICATION_FAILED") && !failed.contains("s3cret"),
         "{failed}"
     );
 
     sink["consumer.override.max.poll.records"] = json!("1");
-    let (status, answer) = platform.put("/connectors/greedy/config", Some(sink)).await;
-    assert!(status == 400 && answer.to_string().contains("does not allow it"), "{answer}");
-    platform.stop_worker().await;
+    let (status, response) = env.put("/connectors/greedy/config", Some(sink)).await;
+    assert!(status == 400 && response.to_string().contains("does not allow it"), "{response}");
+    env.stop_worker().await;
 }

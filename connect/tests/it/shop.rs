@@ -69,12 +69,12 @@ impl Connector for Shop {
     }
 
     fn task_configs(&self, config: &Config, _: u32) -> Result<Vec<Config>, ConnectError> {
-        let of_table = |table| {
+        let table_config = |table| {
             let mut task = config.clone();
             task.insert("url".to_owned(), format!("shop/{table}/{}", config["pass"]));
             task
         };
-        Ok(tables(config)?.into_iter().map(of_table).collect())
+        Ok(tables(config)?.into_iter().map(table_config).collect())
     }
 
     fn task_class(&self) -> &'static str {

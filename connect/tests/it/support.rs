@@ -16,29 +16,29 @@ use tempfile::TempDir;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A broker, and one worker at a time on it.
-pub(crate) struct Platform {
+pub(crate) struct TestEnv {
     dir: TempDir,
     broker: TestBroker,
     worker: Option<WorkerHandle>,
     /// A separate runtime for a killable worker.
-    apart: Option<tokio::runtime::Runtime>,
+    killable_runtime: Option<tokio::runtime::Runtime>,
     pub(crate) flush_interval_ms: u32,
     http: reqwest::Client,
 }
 
-impl Platform {
-    pub(crate) async fn start() -> Platform {
-        let mut platform = Platform::without_worker().await;
-        platform.start_worker().await;
-        platform
+impl TestEnv {
+    pub(crate) async fn start() -> TestEnv {
+        let mut env = TestEnv::without_worker().await;
+        env.start_worker().await;
+        env
     }
 
-    pub(crate) async fn without_worker() -> Platform {
-        Platform::with_broker_configs(&[]).await
+    pub(crate) async fn without_worker() -> TestEnv {
+        TestEnv::with_broker_configs(&[]).await
     }
 
     /// Starts a platform without a worker.
-    pub(crate) async fn with_broker_configs(configs: &[(&str, &str)]) -> Platform {
+    pub(crate) async fn with_broker_configs(configs: &[(&str, &str)]) -> TestEnv {
         // `RUST_LOG=connect=debug` shows what a test's worker does.
         let filter = tracing_subscriber::EnvFilter::from_default_env();
         let _ = tracing_subscriber::fmt().with_env_filter(filter).with_test_writer().try_init();
@@ -46,7 +46,7 @@ impl Platform {
         std::fs::create_dir(dir.path().join("files")).unwrap();
         let http = transport::http::plain().build().unwrap();
         let broker = TestBroker::start(configs).await;
-        Platform { dir, broker, worker: None, apart: None, flush_interval_ms: 100, http }
+        TestEnv { dir, broker, worker: None, killable_runtime: None, flush_interval_ms: 100, http }
     }
 
     pub(crate) async fn start_broker(&mut self) {
@@ -95,24 +95,24 @@ impl Platform {
         self.worker = Some(worker);
     }
 
-    /// Starts a worker that [`Platform::kill_worker`] can kill.
-    pub(crate) async fn start_worker_apart(&mut self) {
-        let apart = tokio::runtime::Runtime::new().unwrap();
+    /// Starts a worker that [`TestEnv::kill_worker`] can kill.
+    pub(crate) async fn start_killable_worker(&mut self) {
+        let killable_runtime = tokio::runtime::Runtime::new().unwrap();
         let config = self.worker_config();
-        let worker = apart.spawn(async move {
+        let worker = killable_runtime.spawn(async move {
             let worker = Worker::start(config).await.unwrap();
             worker.herder().ready().await.unwrap();
             worker
         });
         self.worker = Some(worker.await.unwrap());
-        self.apart = Some(apart);
+        self.killable_runtime = Some(killable_runtime);
     }
 
     /// Kills the worker without committing or closing anything.
     pub(crate) fn kill_worker(&mut self) {
-        let apart = self.apart.take().unwrap();
+        let killable_runtime = self.killable_runtime.take().unwrap();
         // Use a separate thread, since a runtime must not block inside another.
-        std::thread::spawn(move || apart.shutdown_timeout(TIMEOUT)).join().unwrap();
+        std::thread::spawn(move || killable_runtime.shutdown_timeout(TIMEOUT)).join().unwrap();
         self.worker = None;
     }
 
@@ -157,7 +157,7 @@ impl Platform {
         self.request(Method::PUT, path, body).await
     }
 
-    pub(crate) async fn until_idle(&self, name: &str) {
+    pub(crate) async fn wait_until_idle(&self, name: &str) {
         let herder = self.herder();
         eventually(name, || async {
             match herder.idle(name).await.unwrap() {
@@ -169,7 +169,12 @@ impl Platform {
     }
 
     /// Waits until a connector (`None`) or one of its tasks has a state.
-    pub(crate) async fn until_state(&self, name: &str, task: Option<usize>, state: &str) -> Value {
+    pub(crate) async fn wait_for_state(
+        &self,
+        name: &str,
+        task: Option<usize>,
+        state: &str,
+    ) -> Value {
         eventually(name, || async {
             let (_, status) = self.get(&format!("/connectors/{name}/status")).await;
             let part = match task {
@@ -181,7 +186,7 @@ impl Platform {
         .await
     }
 
-    pub(crate) async fn until_lines(&self, file: &str, lines: &[&str]) {
+    pub(crate) async fn wait_for_lines(&self, file: &str, lines: &[&str]) {
         let path = self.file(file);
         let expected: String = lines.iter().map(|line| format!("{line}\n")).collect();
         eventually(file, || async {
@@ -216,8 +221,9 @@ impl Platform {
     }
 
     pub(crate) async fn create(&self, name: &str, config: Value) {
-        let (status, answer) = self.put(&format!("/connectors/{name}/config"), Some(config)).await;
-        assert_eq!(status, 201, "{answer}");
+        let (status, response) =
+            self.put(&format!("/connectors/{name}/config"), Some(config)).await;
+        assert_eq!(status, 201, "{response}");
     }
 
     pub(crate) async fn records(&self, topic: &'static str, count: usize) -> Vec<ConsumerRecord> {

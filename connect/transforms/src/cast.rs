@@ -9,9 +9,9 @@ use self::convert::{TARGETS, cast};
 use crate::cache::Cache;
 use crate::keys;
 use crate::maps::{Map, schemaless};
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
-use crate::structs::{self, Nulls, in_field};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
+use crate::structs::{self, Nulls, with_field_context};
 
 const SPEC: &str = "spec";
 
@@ -64,7 +64,7 @@ impl Spec {
     }
 }
 
-impl Configured for Cast {
+impl FromConfig for Cast {
     fn def() -> ConfigDef {
         let doc = "Fields and their new types, as id:int64,price:float64; or one type for the whole key or value.";
         let check = Validator::Custom(|text| {
@@ -75,18 +75,22 @@ impl Configured for Cast {
 
     fn new(config: &Parsed) -> Result<Cast, DataError> {
         let spec = Spec::parse(&config.list(SPEC).join(",")).map_err(|e| keys::invalid(SPEC, e))?;
-        Ok(Cast { spec, nulls: Nulls::of(config), plans: Cache::default() })
+        Ok(Cast { spec, nulls: Nulls::from_config(config), plans: Cache::default() })
     }
 }
 
-impl Change for Cast {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for Cast {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         match (&self.spec, &data.schema) {
             _ if data.value.is_null() => Ok(data),
             (Spec::Whole(to), None) => cast(None, data.value, *to).map(schemaless),
             (Spec::Whole(to), Some(schema)) => {
                 let plan = self.plans.get(schema, || {
-                    let builder = structs::described_as(schema, SchemaBuilder::new(*to));
+                    let builder = structs::copy_metadata(schema, SchemaBuilder::new(*to));
                     Ok(Plan { schema: cast_schema(builder, schema, *to)?, targets: Vec::new() })
                 })?;
                 Ok(SchemaAndValue::new(plan.schema.clone(), cast(Some(schema), data.value, *to)?))
@@ -95,7 +99,8 @@ impl Change for Cast {
                 let mut map = Map::require(data.value)?;
                 for (name, to) in casts {
                     let value = map.entry(name);
-                    *value = cast(None, std::mem::take(value), *to).map_err(in_field(name))?;
+                    *value =
+                        cast(None, std::mem::take(value), *to).map_err(with_field_context(name))?;
                 }
                 Ok(map.finish())
             }
@@ -128,7 +133,9 @@ impl Cast {
         let schema = of.schema().clone();
         let fields = self.nulls.values(of).into_iter().zip(schema.fields()).zip(targets);
         let values = fields.map(|((value, field), target)| match target {
-            Some(to) => cast(Some(&field.schema), value, *to).map_err(in_field(&field.name)),
+            Some(to) => {
+                cast(Some(&field.schema), value, *to).map_err(with_field_context(&field.name))
+            }
             None => Ok(value),
         });
         values.collect()
@@ -136,6 +143,6 @@ impl Cast {
 }
 
 fn cast_schema(builder: SchemaBuilder, source: &Schema, to: Type) -> Result<Schema, DataError> {
-    let default = cast(Some(source), structs::default_of(source), to)?;
+    let default = cast(Some(source), structs::default_value(source), to)?;
     Ok(structs::finish(builder, source.is_optional(), default))
 }

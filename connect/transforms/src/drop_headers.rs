@@ -4,14 +4,14 @@ use connect_api::config::{ConfigDef, Parsed};
 use connect_api::{ConnectRecord, DataError, Transformation};
 
 use crate::keys;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 
 const HEADERS: &str = "headers";
 
 #[derive(Debug)]
 pub(crate) struct DropHeaders(Vec<String>);
 
-impl Configured for DropHeaders {
+impl FromConfig for DropHeaders {
     fn def() -> ConfigDef {
         ConfigDef::new().define(keys::names(HEADERS, "The headers to remove."))
     }

@@ -5,8 +5,8 @@ use connect_api::{DataError, Schema, SchemaAndValue, Value};
 
 use crate::cache::Cache;
 use crate::maps::{Map, schemaless};
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::structs::{self, Nulls};
 use crate::{keys, path};
 
@@ -21,7 +21,7 @@ pub(crate) struct ExtractField {
     routes: Cache<Schema, Vec<(usize, Schema)>>,
 }
 
-impl Configured for ExtractField {
+impl FromConfig for ExtractField {
     fn def() -> ConfigDef {
         let doc = "V1: the field is a name. V2: it is a path such as address.city; a name with a dot stands in backticks.";
         let check = |text: &str| match text {
@@ -40,12 +40,16 @@ impl Configured for ExtractField {
             "V2" | "v2" => path::steps(field).map_err(|e| keys::invalid(FIELD, e))?,
             _ => vec![field.to_owned()],
         };
-        Ok(ExtractField { steps, nulls: Nulls::of(config), routes: Cache::default() })
+        Ok(ExtractField { steps, nulls: Nulls::from_config(config), routes: Cache::default() })
     }
 }
 
-impl Change for ExtractField {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for ExtractField {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         let SchemaAndValue { schema, mut value } = data;
         let Some(schema) = schema else {
             let inner = |value: Value, step: &String| match value {

@@ -3,12 +3,12 @@
 use connect_api::config::{ConfigDef, Parsed};
 use connect_api::{ConnectRecord, DataError, Transformation};
 
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 
 #[derive(Debug)]
 pub(crate) struct Filter;
 
-impl Configured for Filter {
+impl FromConfig for Filter {
     fn def() -> ConfigDef {
         ConfigDef::new()
     }

@@ -7,8 +7,8 @@ use connect_api::{DataError, Field, Schema, SchemaAndValue, Type, Value};
 use crate::cache::Cache;
 use crate::keys;
 use crate::maps::{self, Map};
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::structs::{self, Nulls};
 
 const DELIMITER: &str = "delimiter";
@@ -30,7 +30,7 @@ struct Parent<'a> {
     default: &'a Value,
 }
 
-impl Configured for Flatten {
+impl FromConfig for Flatten {
     fn def() -> ConfigDef {
         let doc = "The delimiter between the names of a field and its nested field.";
         ConfigDef::new().define(keys::text_or(DELIMITER, ".", doc))
@@ -42,14 +42,18 @@ impl Configured for Flatten {
     }
 }
 
-impl Change for Flatten {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for Flatten {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         match &data.schema {
             _ if data.value.is_null() => Ok(data),
             None => {
                 let mut flat = Map::default();
                 self.pairs(Map::require(data.value)?, "", 0, &mut flat)?;
-                Ok(flat.without_repeats().finish())
+                Ok(flat.deduplicate().finish())
             }
             Some(_) => {
                 let value = structs::require(data.value)?;
@@ -85,7 +89,7 @@ impl Flatten {
     }
 
     fn schema(&self, source: &Schema) -> Result<Schema, DataError> {
-        let default = &structs::default_of(source);
+        let default = &structs::default_value(source);
         let parent = Parent { name: "", depth: 0, is_optional: source.is_optional(), default };
         let mut fields = Vec::new();
         self.fields(source, &parent, &mut fields)?;
@@ -96,7 +100,7 @@ impl Flatten {
         for (index, Field { name, schema }) in of.fields().iter().enumerate() {
             let name = self.join(parent.name, name, parent.depth)?;
             let is_optional = parent.is_optional || schema.is_optional();
-            let default = match (structs::default_of(schema), parent.default) {
+            let default = match (structs::default_value(schema), parent.default) {
                 (Value::Null, Value::Struct(outer)) => Nulls::Replace.field(outer, index),
                 (own, _) => own,
             };

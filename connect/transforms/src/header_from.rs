@@ -6,8 +6,8 @@ use connect_api::{DataError, Header, Schema, SchemaAndValue, Value};
 use crate::cache::Cache;
 use crate::keys;
 use crate::maps::{self, Map, schemaless};
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::structs::{self, Nulls, Selection};
 
 const FIELDS: &str = "fields";
@@ -31,7 +31,7 @@ struct Plan {
     left: Selection,
 }
 
-impl Configured for HeaderFrom {
+impl FromConfig for HeaderFrom {
     fn def() -> ConfigDef {
         let operation = keys::text(OPERATION, "'move' removes the fields, 'copy' leaves them.");
         ConfigDef::new()
@@ -51,14 +51,18 @@ impl Configured for HeaderFrom {
             fields: fields.to_vec(),
             headers: names.iter().map(header).collect(),
             moves: keys::get(config, OPERATION) == "move",
-            nulls: Nulls::of(config),
+            nulls: Nulls::from_config(config),
             plans: Cache::default(),
         })
     }
 }
 
-impl Change for HeaderFrom {
-    fn change(&self, data: SchemaAndValue, rest: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for HeaderFrom {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        rest: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         let Some(schema) = data.schema else {
             let mut map = Map::require(data.value)?;
             let copy = |field: &String| schemaless(maps::get(&map.0, field).clone());
@@ -75,14 +79,14 @@ impl Change for HeaderFrom {
         };
         self.add(rest, plan.taken.iter().map(copy));
         if self.moves {
-            return plan.left.of(self.nulls.values(value));
+            return plan.left.apply(self.nulls.values(value));
         }
         Ok(SchemaAndValue::new(schema, Value::Struct(value)))
     }
 }
 
 impl HeaderFrom {
-    fn add(&self, rest: &mut Rest, values: impl Iterator<Item = SchemaAndValue>) {
+    fn add(&self, rest: &mut RecordContext, values: impl Iterator<Item = SchemaAndValue>) {
         let headers = self.headers.iter().zip(values);
         rest.record
             .headers

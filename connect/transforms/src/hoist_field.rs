@@ -5,8 +5,8 @@ use connect_api::{DataError, Schema, SchemaAndValue, SchemaBuilder, Value};
 
 use crate::cache::Cache;
 use crate::maps::Map;
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::{keys, structs};
 
 const FIELD: &str = "field";
@@ -17,7 +17,7 @@ pub(crate) struct HoistField {
     schemas: Cache<Schema, Schema>,
 }
 
-impl Configured for HoistField {
+impl FromConfig for HoistField {
     fn def() -> ConfigDef {
         ConfigDef::new().define(keys::text(FIELD, "The name of the field."))
     }
@@ -27,8 +27,12 @@ impl Configured for HoistField {
     }
 }
 
-impl Change for HoistField {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for HoistField {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         let Some(inner) = data.schema else {
             return Ok(Map(vec![(Value::string(&self.field), data.value)]).finish());
         };

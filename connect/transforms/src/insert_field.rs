@@ -7,8 +7,8 @@ use connect_api::{DataError, Field, Schema, SchemaAndValue, SchemaBuilder, Type,
 
 use crate::cache::Cache;
 use crate::maps::Map;
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::structs::{self, Nulls};
 use crate::{keys, times};
 
@@ -40,7 +40,7 @@ pub(crate) struct InsertField {
     schemas: Cache<Schema, Schema>,
 }
 
-impl Configured for InsertField {
+impl FromConfig for InsertField {
     fn def() -> ConfigDef {
         let fields = KEYS.iter().fold(ConfigDef::new(), |def, (key, _, what)| {
             let doc = format!("The field for {what}. It is optional, unless ! follows its name.");
@@ -51,8 +51,10 @@ impl Configured for InsertField {
     }
 
     fn new(config: &Parsed) -> Result<InsertField, DataError> {
-        let given = KEYS.iter().filter_map(|(key, content, _)| Some((config.text(key)?, *content)));
-        let fields: Vec<_> = given.map(|(name, content)| (field(name, content), content)).collect();
+        let provided =
+            KEYS.iter().filter_map(|(key, content, _)| Some((config.text(key)?, *content)));
+        let fields: Vec<_> =
+            provided.map(|(name, content)| (field(name, content), content)).collect();
         let text = config.text(STATIC_VALUE).map_or(Value::Null, Value::string);
         if fields.is_empty() {
             let keys = KEYS.map(|(key, ..)| key).join(", ");
@@ -61,7 +63,12 @@ impl Configured for InsertField {
         if text.is_null() && fields.iter().any(|(_, content)| *content == Content::Static) {
             return Err(keys::invalid(STATIC_VALUE, "static.field needs a value"));
         }
-        Ok(InsertField { fields, text, nulls: Nulls::of(config), schemas: Cache::default() })
+        Ok(InsertField {
+            fields,
+            text,
+            nulls: Nulls::from_config(config),
+            schemas: Cache::default(),
+        })
     }
 }
 
@@ -76,8 +83,12 @@ fn field(name: &str, content: Content) -> Field {
     Field { name: name.strip_suffix(['!', '?']).unwrap_or(name).to_owned(), schema }
 }
 
-impl Change for InsertField {
-    fn change(&self, data: SchemaAndValue, rest: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for InsertField {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        rest: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         if data.value.is_null() {
             return Ok(data);
         }
@@ -108,7 +119,11 @@ impl Change for InsertField {
 }
 
 impl InsertField {
-    fn value(&self, content: Content, Rest { record, offset }: &Rest) -> Result<Value, DataError> {
+    fn value(
+        &self,
+        content: Content,
+        RecordContext { record, offset }: &RecordContext,
+    ) -> Result<Value, DataError> {
         Ok(match content {
             Content::Topic => Value::String(record.topic.clone()),
             Content::Partition => record.kafka_partition.map_or(Value::Null, Value::Int32),

@@ -8,7 +8,7 @@ use connect_api::{
 
 use crate::java::number::parse;
 use crate::keys;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 
 const HEADER: &str = "header";
 const LITERAL: &str = "value.literal";
@@ -16,7 +16,7 @@ const LITERAL: &str = "value.literal";
 #[derive(Debug)]
 pub(crate) struct InsertHeader(Header);
 
-impl Configured for InsertHeader {
+impl FromConfig for InsertHeader {
     fn def() -> ConfigDef {
         ConfigDef::new()
             .define(keys::text(HEADER, "The name of the header."))

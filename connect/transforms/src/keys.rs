@@ -39,8 +39,8 @@ pub(crate) fn get<'a>(config: &'a Parsed, key: &str) -> &'a str {
     config.text(key).unwrap_or_default()
 }
 
-pub(crate) fn invalid(key: &str, why: impl std::fmt::Display) -> DataError {
-    DataError::new(format!("Invalid value for configuration {key}: {why}"))
+pub(crate) fn invalid(key: &str, reason: impl std::fmt::Display) -> DataError {
+    DataError::new(format!("Invalid value for configuration {key}: {reason}"))
 }
 
 /// Looks up the value of `key` in `words`, ignoring case.

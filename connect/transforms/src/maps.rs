@@ -58,7 +58,7 @@ impl Map {
     }
 
     /// Deduplicates fields, keeping each name's first position and last value.
-    pub(crate) fn without_repeats(self) -> Map {
+    pub(crate) fn deduplicate(self) -> Map {
         let mut places = HashMap::with_capacity(self.0.len());
         let mut pairs: Vec<(Value, Value)> = Vec::with_capacity(self.0.len());
         for (key, value) in self.0 {

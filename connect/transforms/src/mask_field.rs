@@ -7,9 +7,9 @@ use connect_api::{DataError, Schema, SchemaAndValue, Value};
 use crate::cache::Cache;
 use crate::java::number::from_decimal;
 use crate::maps::Map;
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
-use crate::structs::{self, Nulls, in_field};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
+use crate::structs::{self, Nulls, with_field_context};
 use crate::{keys, times};
 
 const FIELDS: &str = "fields";
@@ -24,7 +24,7 @@ pub(crate) struct MaskField {
     masks: Cache<Schema, Vec<bool>>,
 }
 
-impl Configured for MaskField {
+impl FromConfig for MaskField {
     fn def() -> ConfigDef {
         let doc = "The replacement for strings and numbers. By default: 0, false, the empty string, and so on.";
         ConfigDef::new()
@@ -37,18 +37,22 @@ impl Configured for MaskField {
         Ok(MaskField {
             fields: config.list(FIELDS).to_vec(),
             replacement: config.text(REPLACEMENT).map(str::to_owned),
-            nulls: Nulls::of(config),
+            nulls: Nulls::from_config(config),
             masks: Cache::default(),
         })
     }
 }
 
-impl Change for MaskField {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for MaskField {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         if data.schema.is_none() {
             let mut map = Map::require(data.value)?;
             for name in &self.fields {
-                self.mask(None, map.entry(name)).map_err(in_field(name))?;
+                self.mask(None, map.entry(name)).map_err(with_field_context(name))?;
             }
             return Ok(map.finish());
         }
@@ -60,7 +64,7 @@ impl Change for MaskField {
         let mut values = self.nulls.values(value);
         for ((value, field), is_masked) in values.iter_mut().zip(schema.fields()).zip(&*masks) {
             if *is_masked {
-                self.mask(Some(&field.schema), value).map_err(in_field(&field.name))?;
+                self.mask(Some(&field.schema), value).map_err(with_field_context(&field.name))?;
             }
         }
         structs::make(&schema, values)
@@ -70,21 +74,22 @@ impl Change for MaskField {
 impl MaskField {
     fn mask(&self, schema: Option<&Schema>, value: &mut Value) -> Result<(), DataError> {
         let Some(type_) = value.type_() else { return Ok(()) };
-        let given = self.replacement.as_deref();
-        let masked = match (&*value, given) {
-            (Value::String(_), _) => Some(Value::string(given.unwrap_or_default())),
+        let provided = self.replacement.as_deref();
+        let masked = match (&*value, provided) {
+            (Value::String(_), _) => Some(Value::string(provided.unwrap_or_default())),
             (Value::Bytes(_), _) => schema
                 .and_then(decimal_scale)
-                .and_then(|scale| decimal_from_str(given.unwrap_or("0"), scale))
+                .and_then(|scale| decimal_from_str(provided.unwrap_or("0"), scale))
                 .map(|unscaled| Value::Bytes(unscaled.into())),
             (Value::Array(_), None) => Some(Value::Array(Vec::new())),
             (Value::Map(_), None) => Some(Value::Map(Vec::new())),
             (Value::Boolean(_), Some(_)) => None,
             (value, Some(_)) if times::to_ms(schema, value).is_some() => None,
-            _ => from_decimal(given.unwrap_or("0"), type_),
+            _ => from_decimal(provided.unwrap_or("0"), type_),
         };
-        let how = if given.is_some() { " with this replacement" } else { "" };
-        *value = masked.ok_or_else(|| DataError::new(format!("cannot mask this {type_}{how}")))?;
+        let suffix = if provided.is_some() { " with this replacement" } else { "" };
+        *value =
+            masked.ok_or_else(|| DataError::new(format!("cannot mask this {type_}{suffix}")))?;
         Ok(())
     }
 }

@@ -2,10 +2,10 @@
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a name begins with a backtick and has none at its end")]
-pub(crate) struct OpenBacktick;
+pub(crate) struct UnclosedBacktick;
 
 /// The names along a path, from the outermost. There is at least one.
-pub(crate) fn steps(path: &str) -> Result<Vec<String>, OpenBacktick> {
+pub(crate) fn steps(path: &str) -> Result<Vec<String>, UnclosedBacktick> {
     let mut steps = Vec::new();
     let mut rest = Some(path);
     while let Some(text) = rest {
@@ -22,7 +22,7 @@ pub(crate) fn steps(path: &str) -> Result<Vec<String>, OpenBacktick> {
 
 /// Parses a quoted name and the remaining path. The name ends at an unescaped backtick followed by
 /// a dot or the end of the path.
-fn unquote(mut text: &str) -> Result<(String, Option<&str>), OpenBacktick> {
+fn unquote(mut text: &str) -> Result<(String, Option<&str>), UnclosedBacktick> {
     let mut name = String::new();
     while let Some((part, after)) = text.split_once("`.") {
         match part.strip_suffix('\\') {
@@ -32,7 +32,7 @@ fn unquote(mut text: &str) -> Result<(String, Option<&str>), OpenBacktick> {
         text = after;
     }
     let last = text.strip_suffix('`').filter(|last| !last.ends_with('\\'));
-    Ok((name + last.ok_or(OpenBacktick)?, None))
+    Ok((name + last.ok_or(UnclosedBacktick)?, None))
 }
 
 #[cfg(test)]
@@ -45,14 +45,14 @@ mod tests {
     fn backticks_keep_dots_in_a_name() {
         assert_eq!(steps("a.b").unwrap(), ["a", "b"]);
         assert_eq!(steps("`a.b`.c`d.").unwrap(), ["a.b", "c`d", ""]);
-        assert_eq!(steps("a.`b.c"), Err(OpenBacktick));
+        assert_eq!(steps("a.`b.c"), Err(UnclosedBacktick));
     }
 
     proptest! {
         #![proptest_config(crate::tests::seeded())]
 
         #[test]
-        fn quoted_names_read_back(names in prop::collection::vec("[aé.`]{0,5}", 1..4)) {
+        fn quoted_names_round_trip(names in prop::collection::vec("[aé.`]{0,5}", 1..4)) {
             let quote = |name: &String| format!("`{}`", name.replace("`.", "\\`."));
             let path = names.iter().map(quote).collect::<Vec<_>>().join(".");
             prop_assert_eq!(steps(&path), Ok(names));

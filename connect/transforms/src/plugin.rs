@@ -10,20 +10,20 @@ use connect_api::{
 
 use crate::debezium::{EventRouter, TableRouter};
 use crate::predicates::{HasHeaderKey, RecordIsTombstone, TopicNameMatches};
-use crate::side::{Change, OnSide, Side};
+use crate::side::{DataTransform, KeyValueTransformation, Side};
 use crate::third_party::{
     ChangeTopicCase, ConditionFilter, ExtractTimestamp, ExtractTopic, MessageTimestampRouter,
     SetNull, TimestampNowField, TombstoneHandler,
 };
 
-pub(crate) trait Configured: Sized + Send + Sync + 'static {
+pub(crate) trait FromConfig: Sized + Send + Sync + 'static {
     fn def() -> ConfigDef;
 
     /// Each key of `config` has already been validated individually.
     fn new(config: &Parsed) -> Result<Self, DataError>;
 }
 
-pub(crate) fn configure<T: Configured>(config: &Config) -> Result<T, DataError> {
+pub(crate) fn configure<T: FromConfig>(config: &Config) -> Result<T, DataError> {
     let (parsed, problems) = T::def().parse(config);
     match problems.into_iter().next() {
         Some(problem) => Err(DataError::new(problem.message)),
@@ -32,9 +32,9 @@ pub(crate) fn configure<T: Configured>(config: &Config) -> Result<T, DataError> 
 }
 
 /// A plugin that operates on whole records.
-struct Whole<T>(PhantomData<T>);
+struct RecordPlugin<T>(PhantomData<T>);
 
-impl<T: Configured + Transformation> TransformationPlugin for Whole<T> {
+impl<T: FromConfig + Transformation> TransformationPlugin for RecordPlugin<T> {
     fn config_def(&self) -> ConfigDef {
         T::def()
     }
@@ -44,7 +44,7 @@ impl<T: Configured + Transformation> TransformationPlugin for Whole<T> {
     }
 }
 
-impl<T: Configured + Predicate> PredicatePlugin for Whole<T> {
+impl<T: FromConfig + Predicate> PredicatePlugin for RecordPlugin<T> {
     fn config_def(&self) -> ConfigDef {
         T::def()
     }
@@ -55,15 +55,15 @@ impl<T: Configured + Predicate> PredicatePlugin for Whole<T> {
 }
 
 /// A plugin that operates on keys or values.
-struct Sided<T>(Side, PhantomData<T>);
+struct KeyValuePlugin<T>(Side, PhantomData<T>);
 
-impl<T: Configured + Change> TransformationPlugin for Sided<T> {
+impl<T: FromConfig + DataTransform> TransformationPlugin for KeyValuePlugin<T> {
     fn config_def(&self) -> ConfigDef {
         T::def()
     }
 
     fn make(&self, config: &Config) -> Result<Box<dyn Transformation>, DataError> {
-        Ok(Box::new(OnSide { side: self.0, change: configure::<T>(config)? }))
+        Ok(Box::new(KeyValueTransformation { side: self.0, change: configure::<T>(config)? }))
     }
 }
 
@@ -75,11 +75,11 @@ macro_rules! sided {
     ($($module:ident::$name:ident),+ $(,)?) => {[$(
         Plugin::Transformation(
             class!(stringify!($name), "$Key"),
-            Arc::new(Sided::<crate::$module::$name>(Side::Key, PhantomData)),
+            Arc::new(KeyValuePlugin::<crate::$module::$name>(Side::Key, PhantomData)),
         ),
         Plugin::Transformation(
             class!(stringify!($name), "$Value"),
-            Arc::new(Sided::<crate::$module::$name>(Side::Value, PhantomData)),
+            Arc::new(KeyValuePlugin::<crate::$module::$name>(Side::Value, PhantomData)),
         ),
     )+]};
 }
@@ -88,7 +88,7 @@ macro_rules! whole {
     ($($module:ident::$name:ident),+ $(,)?) => {[$(
         Plugin::Transformation(
             class!(stringify!($name)),
-            Arc::new(Whole::<crate::$module::$name>(PhantomData)),
+            Arc::new(RecordPlugin::<crate::$module::$name>(PhantomData)),
         ),
     )+]};
 }
@@ -97,7 +97,7 @@ macro_rules! predicates {
     ($($name:ident),+) => {[$(
         Plugin::Predicate(
             class!("predicates.", stringify!($name)),
-            Arc::new(Whole::<$name>(PhantomData)),
+            Arc::new(RecordPlugin::<$name>(PhantomData)),
         ),
     )+]};
 }
@@ -128,11 +128,11 @@ pub fn plugins() -> Vec<Plugin> {
     let debezium = [
         Plugin::Transformation(
             "io.debezium.transforms.ByLogicalTableRouter",
-            Arc::new(Whole::<TableRouter>(PhantomData)),
+            Arc::new(RecordPlugin::<TableRouter>(PhantomData)),
         ),
         Plugin::Transformation(
             "io.debezium.transforms.outbox.EventRouter",
-            Arc::new(Whole::<EventRouter>(PhantomData)),
+            Arc::new(RecordPlugin::<EventRouter>(PhantomData)),
         ),
     ];
     sided.into_iter().chain(whole).chain(debezium).chain(third_party()).chain(predicates).collect()
@@ -146,22 +146,22 @@ macro_rules! package {
 
 fn third_party() -> impl Iterator<Item = Plugin> {
     let confluent = package! { "io.confluent.connect.transforms":
-        "Drop$Key" => Sided::<SetNull>(Side::Key, PhantomData),
-        "Drop$Value" => Sided::<SetNull>(Side::Value, PhantomData),
+        "Drop$Key" => KeyValuePlugin::<SetNull>(Side::Key, PhantomData),
+        "Drop$Value" => KeyValuePlugin::<SetNull>(Side::Value, PhantomData),
         "ExtractTopic$Header" => ExtractTopic::Header,
         "ExtractTopic$Key" => ExtractTopic::Key,
         "ExtractTopic$Value" => ExtractTopic::Value,
-        "Filter$Key" => Whole::<ConditionFilter<true>>(PhantomData),
-        "Filter$Value" => Whole::<ConditionFilter<false>>(PhantomData),
-        "MessageTimestampRouter" => Whole::<MessageTimestampRouter>(PhantomData),
-        "TombstoneHandler" => Whole::<TombstoneHandler>(PhantomData),
+        "Filter$Key" => RecordPlugin::<ConditionFilter<true>>(PhantomData),
+        "Filter$Value" => RecordPlugin::<ConditionFilter<false>>(PhantomData),
+        "MessageTimestampRouter" => RecordPlugin::<MessageTimestampRouter>(PhantomData),
+        "TombstoneHandler" => RecordPlugin::<TombstoneHandler>(PhantomData),
     };
     let common = package! { "com.github.jcustenborder.kafka.connect.transform.common":
-        "ChangeTopicCase" => Whole::<ChangeTopicCase>(PhantomData),
-        "ExtractTimestamp$Key" => Sided::<ExtractTimestamp>(Side::Key, PhantomData),
-        "ExtractTimestamp$Value" => Sided::<ExtractTimestamp>(Side::Value, PhantomData),
-        "TimestampNowField$Key" => Sided::<TimestampNowField>(Side::Key, PhantomData),
-        "TimestampNowField$Value" => Sided::<TimestampNowField>(Side::Value, PhantomData),
+        "ChangeTopicCase" => RecordPlugin::<ChangeTopicCase>(PhantomData),
+        "ExtractTimestamp$Key" => KeyValuePlugin::<ExtractTimestamp>(Side::Key, PhantomData),
+        "ExtractTimestamp$Value" => KeyValuePlugin::<ExtractTimestamp>(Side::Value, PhantomData),
+        "TimestampNowField$Key" => KeyValuePlugin::<TimestampNowField>(Side::Key, PhantomData),
+        "TimestampNowField$Value" => KeyValuePlugin::<TimestampNowField>(Side::Value, PhantomData),
     };
     confluent.into_iter().chain(common)
 }

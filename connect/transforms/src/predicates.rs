@@ -6,7 +6,7 @@ use connect_api::{ConnectRecord, DataError, Predicate};
 use crate::cache::Cache;
 use crate::java::Regex;
 use crate::keys;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 
 const NAME: &str = "name";
 const PATTERN: &str = "pattern";
@@ -14,7 +14,7 @@ const PATTERN: &str = "pattern";
 #[derive(Debug)]
 pub(crate) struct HasHeaderKey(String);
 
-impl Configured for HasHeaderKey {
+impl FromConfig for HasHeaderKey {
     fn def() -> ConfigDef {
         let name = keys::text(NAME, "The name of the header.");
         ConfigDef::new().define(name.check(Validator::NonEmpty))
@@ -34,7 +34,7 @@ impl Predicate for HasHeaderKey {
 #[derive(Debug)]
 pub(crate) struct RecordIsTombstone;
 
-impl Configured for RecordIsTombstone {
+impl FromConfig for RecordIsTombstone {
     fn def() -> ConfigDef {
         ConfigDef::new()
     }
@@ -53,10 +53,10 @@ impl Predicate for RecordIsTombstone {
 #[derive(Debug)]
 pub(crate) struct TopicNameMatches {
     pattern: Regex,
-    answers: Cache<String, bool>,
+    results: Cache<String, bool>,
 }
 
-impl Configured for TopicNameMatches {
+impl FromConfig for TopicNameMatches {
     fn def() -> ConfigDef {
         let doc = "A Java regular expression that the whole topic name must match.";
         ConfigDef::new().define(keys::text(PATTERN, doc).check(keys::REGEX))
@@ -67,7 +67,7 @@ impl Configured for TopicNameMatches {
             "" => return Err(keys::invalid(PATTERN, "String must be non-empty")),
             text => Regex::new(text).map_err(|e| keys::invalid(PATTERN, e))?,
         };
-        Ok(TopicNameMatches { pattern, answers: Cache::default() })
+        Ok(TopicNameMatches { pattern, results: Cache::default() })
     }
 }
 
@@ -78,6 +78,6 @@ impl Predicate for TopicNameMatches {
 
     fn test(&self, record: &ConnectRecord) -> Result<bool, DataError> {
         let topic = record.topic.as_str();
-        Ok(*self.answers.get(topic, || Ok(self.pattern.matches(topic)?))?)
+        Ok(*self.results.get(topic, || Ok(self.pattern.matches(topic)?))?)
     }
 }

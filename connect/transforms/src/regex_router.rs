@@ -4,7 +4,7 @@ use connect_api::config::{ConfigDef, Parsed};
 use connect_api::{ConnectRecord, DataError, Transformation};
 
 use crate::keys;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 use crate::rename::Rename;
 
 const REGEX: &str = "regex";
@@ -13,7 +13,7 @@ const REPLACEMENT: &str = "replacement";
 #[derive(Debug)]
 pub(crate) struct RegexRouter(Rename);
 
-impl Configured for RegexRouter {
+impl FromConfig for RegexRouter {
     fn def() -> ConfigDef {
         let doc = "A Java regular expression. A topic whose whole name matches it is renamed.";
         ConfigDef::new()

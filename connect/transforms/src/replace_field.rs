@@ -8,8 +8,8 @@ use connect_api::{DataError, Schema, SchemaAndValue, Value};
 use crate::cache::Cache;
 use crate::keys;
 use crate::maps::{self, Map};
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::structs::{self, Nulls, Selection};
 
 const EXCLUDE: &str = "exclude";
@@ -39,7 +39,7 @@ fn renames(text: &str) -> Result<HashMap<String, String>, InvalidRename> {
     text.split_terminator(',').map(pair).collect()
 }
 
-impl Configured for ReplaceField {
+impl FromConfig for ReplaceField {
     fn def() -> ConfigDef {
         let list = |name, doc| {
             ConfigKey::with_default(name, ConfigType::List, "").doc(Importance::Medium, doc)
@@ -65,19 +65,23 @@ impl Configured for ReplaceField {
             exclude: names(EXCLUDE, BLACKLIST),
             include: names(INCLUDE, WHITELIST),
             renames: renames(&pairs).map_err(|e| keys::invalid(RENAMES, e))?,
-            nulls: Nulls::of(config),
+            nulls: Nulls::from_config(config),
             selections: Cache::default(),
         })
     }
 }
 
-impl Change for ReplaceField {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for ReplaceField {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         if data.value.is_null() {
             return Ok(data);
         }
         if data.schema.is_none() {
-            return Ok(self.of_map(Map::require(data.value)?).finish());
+            return Ok(self.apply_to_map(Map::require(data.value)?).finish());
         }
         let value = structs::require(data.value)?;
         let name = |name: &str| {
@@ -86,7 +90,7 @@ impl Change for ReplaceField {
         };
         let selection =
             self.selections.get(value.schema(), || Selection::new(value.schema(), name));
-        selection?.of(self.nulls.values(value))
+        selection?.apply(self.nulls.values(value))
     }
 }
 
@@ -95,7 +99,7 @@ impl ReplaceField {
         !self.exclude.contains(name) && (self.include.is_empty() || self.include.contains(name))
     }
 
-    fn of_map(&self, mut map: Map) -> Map {
+    fn apply_to_map(&self, mut map: Map) -> Map {
         map.0.retain(|(key, _)| maps::name(key).map_or(self.include.is_empty(), |n| self.keeps(n)));
         if self.renames.is_empty() {
             return map;
@@ -105,7 +109,7 @@ impl ReplaceField {
                 *key = Value::string(new);
             }
         }
-        map.without_repeats()
+        map.deduplicate()
     }
 }
 
@@ -114,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn honours_former_key_names() {
+    fn accepts_deprecated_key_names() {
         for (key, value) in [(BLACKLIST, "card"), (WHITELIST, "id")] {
             let (config, _) = ReplaceField::def().parse(&[(key.into(), value.into())].into());
             let transformation = ReplaceField::new(&config).unwrap();

@@ -5,8 +5,8 @@ use connect_api::{DataError, Schema, SchemaAndValue, Value};
 
 use crate::cache::Cache;
 use crate::keys;
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
 use crate::structs::{self, Nulls};
 
 const NAME: &str = "schema.name";
@@ -20,7 +20,7 @@ pub(crate) struct SetSchemaMetadata {
     schemas: Cache<Schema, Schema>,
 }
 
-impl Configured for SetSchemaMetadata {
+impl FromConfig for SetSchemaMetadata {
     fn def() -> ConfigDef {
         let version = ConfigKey::optional(VERSION, ConfigType::Int);
         ConfigDef::new()
@@ -37,12 +37,21 @@ impl Configured for SetSchemaMetadata {
                 "there is nothing to set; give {NAME} or {VERSION}"
             )));
         }
-        Ok(SetSchemaMetadata { name, version, nulls: Nulls::of(config), schemas: Cache::default() })
+        Ok(SetSchemaMetadata {
+            name,
+            version,
+            nulls: Nulls::from_config(config),
+            schemas: Cache::default(),
+        })
     }
 }
 
-impl Change for SetSchemaMetadata {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for SetSchemaMetadata {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         let schema = match &data.schema {
             Some(source) => self.schemas.get(source, || Ok(self.schema(source)))?,
             None if data.value.is_null() => return Ok(data),

@@ -9,7 +9,7 @@ pub(crate) enum Side {
 }
 
 impl Side {
-    fn of(self, record: &mut ConnectRecord) -> &mut SchemaAndValue {
+    fn select(self, record: &mut ConnectRecord) -> &mut SchemaAndValue {
         match self {
             Side::Key => &mut record.key,
             Side::Value => &mut record.value,
@@ -18,32 +18,36 @@ impl Side {
 }
 
 /// The record that a key or value was taken out of.
-pub(crate) struct Rest {
+pub(crate) struct RecordContext {
     pub record: ConnectRecord,
     /// The Kafka offset of a sink record.
     pub offset: Option<i64>,
 }
 
-pub(crate) trait Change: Send + Sync + std::fmt::Debug {
-    fn change(&self, data: SchemaAndValue, rest: &mut Rest) -> Result<SchemaAndValue, DataError>;
+pub(crate) trait DataTransform: Send + Sync + std::fmt::Debug {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        rest: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError>;
 }
 
 #[derive(Debug)]
-pub(crate) struct OnSide<C> {
+pub(crate) struct KeyValueTransformation<C> {
     pub side: Side,
     pub change: C,
 }
 
-impl<C: Change> Transformation for OnSide<C> {
+impl<C: DataTransform> Transformation for KeyValueTransformation<C> {
     fn apply(
         &self,
         mut record: ConnectRecord,
         offset: Option<i64>,
     ) -> Result<Option<ConnectRecord>, DataError> {
-        let data = std::mem::take(self.side.of(&mut record));
-        let mut rest = Rest { record, offset };
+        let data = std::mem::take(self.side.select(&mut record));
+        let mut rest = RecordContext { record, offset };
         let changed = self.change.change(data, &mut rest)?;
-        *self.side.of(&mut rest.record) = changed;
+        *self.side.select(&mut rest.record) = changed;
         Ok(Some(rest.record))
     }
 }

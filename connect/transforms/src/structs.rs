@@ -22,13 +22,13 @@ impl Nulls {
         )
     }
 
-    pub(crate) fn of(config: &Parsed) -> Nulls {
+    pub(crate) fn from_config(config: &Parsed) -> Nulls {
         if config.is_true(REPLACE_NULL) { Nulls::Replace } else { Nulls::Keep }
     }
 
     pub(crate) fn read(self, value: Value, schema: &Schema) -> Value {
         match (self, value) {
-            (Nulls::Replace, Value::Null) => default_of(schema),
+            (Nulls::Replace, Value::Null) => default_value(schema),
             (_, value) => value,
         }
     }
@@ -48,7 +48,7 @@ impl Nulls {
 }
 
 /// The default value of a schema, or null.
-pub(crate) fn default_of(schema: &Schema) -> Value {
+pub(crate) fn default_value(schema: &Schema) -> Value {
     match schema.default_value() {
         // A schema cannot contain itself, so the default struct's schema lacks the default.
         Some(Value::Struct(inner)) => {
@@ -85,7 +85,7 @@ pub(crate) fn make(schema: &Schema, values: Vec<Value>) -> Result<SchemaAndValue
 }
 
 /// Gives a builder the name, version, documentation and parameters of `source`.
-pub(crate) fn described_as(source: &Schema, mut builder: SchemaBuilder) -> SchemaBuilder {
+pub(crate) fn copy_metadata(source: &Schema, mut builder: SchemaBuilder) -> SchemaBuilder {
     if let Some(name) = source.name() {
         builder = builder.name(name);
     }
@@ -107,7 +107,7 @@ pub(crate) fn copy(source: &Schema) -> SchemaBuilder {
     };
     let fields = source.fields().iter();
     let builder = fields.fold(builder, |builder, one| builder.field(&one.name, one.schema.clone()));
-    described_as(source, builder)
+    copy_metadata(source, builder)
 }
 
 /// Builds a schema. A null `default` means no default.
@@ -116,7 +116,7 @@ pub(crate) fn finish(builder: SchemaBuilder, optional: bool, default: Value) -> 
     if default.is_null() { builder.build() } else { builder.default_value(default).build() }
 }
 
-pub(crate) fn of_fields(
+pub(crate) fn struct_builder(
     fields: impl IntoIterator<Item = Field>,
 ) -> Result<SchemaBuilder, DataError> {
     let mut names = HashSet::new();
@@ -133,7 +133,7 @@ pub(crate) fn with_fields(
     source: &Schema,
     fields: impl IntoIterator<Item = Field>,
 ) -> Result<Schema, DataError> {
-    Ok(described_as(source, of_fields(fields)?).build())
+    Ok(copy_metadata(source, struct_builder(fields)?).build())
 }
 
 /// Copies `source` with new field types. `convert` converts any default value.
@@ -143,7 +143,7 @@ pub(crate) fn retyped(
     convert: impl FnOnce(Struct) -> Result<Vec<Value>, DataError>,
 ) -> Result<Schema, DataError> {
     let plain = with_fields(source, fields)?;
-    let default = match default_of(source) {
+    let default = match default_value(source) {
         Value::Struct(default) => make(&plain, convert(default)?)?.value,
         _ => Value::Null,
     };
@@ -169,13 +169,13 @@ impl Selection {
         Ok(Selection { schema: with_fields(source, fields.into_iter().flatten())?, is_kept })
     }
 
-    pub(crate) fn of(&self, values: Vec<Value>) -> Result<SchemaAndValue, DataError> {
+    pub(crate) fn apply(&self, values: Vec<Value>) -> Result<SchemaAndValue, DataError> {
         let values = values.into_iter().zip(&self.is_kept);
         make(&self.schema, values.filter_map(|(value, kept)| kept.then_some(value)).collect())
     }
 }
 
 /// Adds the field name to an error.
-pub(crate) fn in_field(name: &str) -> impl FnOnce(DataError) -> DataError {
+pub(crate) fn with_field_context(name: &str) -> impl FnOnce(DataError) -> DataError {
     move |error| DataError::new(format!("field {name:?}: {error}"))
 }

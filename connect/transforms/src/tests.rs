@@ -40,13 +40,13 @@ fn map(name: &str, value: Value) -> SchemaAndValue {
 }
 
 #[test]
-fn a_date_before_1970_is_cast_to_a_date() {
+fn casts_date_before_epoch() {
     let day = SchemaAndValue::new(times::schema(DATE).build(), Value::Int32(-1));
     assert_eq!(apply("Cast$Value", &[("spec", "string")], day), Ok(Value::string("1969-12-31")));
 }
 
 #[test]
-fn a_masked_decimal_keeps_its_scale() {
+fn masked_decimal_keeps_scale() {
     let schema = SchemaBuilder::structure().field("price", decimal(2).build()).build();
     let priced =
         |cents: u8| structs::make(&schema, vec![Value::Bytes(vec![cents].into())]).unwrap();
@@ -55,7 +55,7 @@ fn a_masked_decimal_keeps_its_scale() {
 }
 
 #[test]
-fn a_schema_of_any_type_can_be_named() {
+fn sets_name_of_any_schema_type() {
     let value = SchemaAndValue::new(Schema::int8(), Value::Int8(1));
     let named = make("SetSchemaMetadata$Value", &[("schema.name", "count")]).unwrap();
     let record = named.apply(ConnectRecord { value, ..ConnectRecord::default() }, None).unwrap();
@@ -85,7 +85,7 @@ fn errors_name_the_field_and_not_its_value() {
 }
 
 #[test]
-fn flattening_has_a_limit_on_depth() {
+fn flatten_enforces_depth_limit() {
     let deep = (0..200).fold(schemaless(Value::Null), |inner, _| map("a", inner.value));
     assert!(apply("Flatten$Value", &[], deep).unwrap_err().to_string().contains("nested"));
 }

@@ -10,9 +10,9 @@ use self::conversion::Conversion;
 use crate::cache::Cache;
 use crate::keys;
 use crate::maps::{Map, schemaless};
-use crate::plugin::Configured;
-use crate::side::{Change, Rest};
-use crate::structs::{self, Nulls, in_field};
+use crate::plugin::FromConfig;
+use crate::side::{DataTransform, RecordContext};
+use crate::structs::{self, Nulls, with_field_context};
 
 const FIELD: &str = "field";
 
@@ -26,7 +26,7 @@ pub(crate) struct TimestampConverter {
     plans: Cache<Schema, (Schema, Option<usize>)>,
 }
 
-impl Configured for TimestampConverter {
+impl FromConfig for TimestampConverter {
     fn def() -> ConfigDef {
         let field =
             keys::text_or(FIELD, "", "The field to convert. Empty: the whole key or value.");
@@ -37,14 +37,18 @@ impl Configured for TimestampConverter {
         Ok(TimestampConverter {
             field: keys::get(config, FIELD).to_owned(),
             conversion: Conversion::new(config)?,
-            nulls: Nulls::of(config),
+            nulls: Nulls::from_config(config),
             plans: Cache::default(),
         })
     }
 }
 
-impl Change for TimestampConverter {
-    fn change(&self, data: SchemaAndValue, _: &mut Rest) -> Result<SchemaAndValue, DataError> {
+impl DataTransform for TimestampConverter {
+    fn change(
+        &self,
+        data: SchemaAndValue,
+        _: &mut RecordContext,
+    ) -> Result<SchemaAndValue, DataError> {
         let SchemaAndValue { schema, value } = data;
         match schema {
             None if value.is_null() || self.field.is_empty() => {
@@ -53,7 +57,10 @@ impl Change for TimestampConverter {
             None => {
                 let mut map = Map::require(value)?;
                 let value = map.entry(&self.field);
-                *value = self.conversion.convert(None, value).map_err(in_field(&self.field))?;
+                *value = self
+                    .conversion
+                    .convert(None, value)
+                    .map_err(with_field_context(&self.field))?;
                 Ok(map.finish())
             }
             Some(source) if self.field.is_empty() => {
@@ -91,7 +98,7 @@ impl TimestampConverter {
         let found = index.and_then(|index| values.get_mut(index).zip(schema.fields().get(index)));
         if let Some((value, field)) = found {
             let converted = self.conversion.convert(Some(&field.schema), value);
-            *value = converted.map_err(in_field(&self.field))?;
+            *value = converted.map_err(with_field_context(&self.field))?;
         }
         Ok(values)
     }

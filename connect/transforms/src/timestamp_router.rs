@@ -5,7 +5,7 @@ use connect_api::{ConnectRecord, DataError, Transformation};
 
 use crate::java::DateFormat;
 use crate::keys;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 
 const TOPIC_FORMAT: &str = "topic.format";
 const TIMESTAMP_FORMAT: &str = "timestamp.format";
@@ -16,7 +16,7 @@ pub(crate) struct TimestampRouter {
     timestamp: DateFormat,
 }
 
-impl Configured for TimestampRouter {
+impl FromConfig for TimestampRouter {
     fn def() -> ConfigDef {
         let topic =
             "The new name; ${topic} stands for the old one, ${timestamp} for the timestamp.";

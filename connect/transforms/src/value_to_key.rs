@@ -6,7 +6,7 @@ use connect_api::{ConnectRecord, DataError, Field, Schema, Transformation, Value
 use crate::cache::Cache;
 use crate::keys;
 use crate::maps::{self, Map};
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 use crate::structs::{self, Nulls};
 
 const FIELDS: &str = "fields";
@@ -19,7 +19,7 @@ pub(crate) struct ValueToKey {
     plans: Cache<Schema, (Schema, Vec<usize>)>,
 }
 
-impl Configured for ValueToKey {
+impl FromConfig for ValueToKey {
     fn def() -> ConfigDef {
         let fields = keys::names(FIELDS, "The fields of the value that the key is made of.");
         ConfigDef::new().define(fields).define(Nulls::key())
@@ -29,7 +29,7 @@ impl Configured for ValueToKey {
         let mut fields = config.list(FIELDS).to_vec();
         let mut seen = std::collections::HashSet::new();
         fields.retain(|name| seen.insert(name.clone()));
-        Ok(ValueToKey { fields, nulls: Nulls::of(config), plans: Cache::default() })
+        Ok(ValueToKey { fields, nulls: Nulls::from_config(config), plans: Cache::default() })
     }
 }
 
@@ -65,6 +65,6 @@ impl ValueToKey {
             fields.push(Field { name: name.clone(), schema: schema.clone() });
             indexes.push(index);
         }
-        Ok((structs::of_fields(fields)?.build(), indexes))
+        Ok((structs::struct_builder(fields)?.build(), indexes))
     }
 }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use connect_api::Value;
 
-use crate::coverage::Selected;
-use crate::error::Failure;
+use crate::coverage::SelectedTable;
+use crate::error::CdcError;
 use crate::incremental::{Keyset, Watermark};
 use crate::output::Output;
 use crate::selection::TableName;
@@ -13,9 +13,9 @@ use crate::settings::Settings;
 use crate::table::Table;
 
 /// A pending database operation.
-pub(crate) trait Call<T>: Future<Output = Result<T, Failure>> + Send {}
+pub(crate) trait Call<T>: Future<Output = Result<T, CdcError>> + Send {}
 
-impl<T, F: Future<Output = Result<T, Failure>> + Send> Call<T> for F {}
+impl<T, F: Future<Output = Result<T, CdcError>> + Send> Call<T> for F {}
 
 /// A row and the version of the table that describes it.
 pub(crate) type Row = (Arc<Table>, Vec<Value>);
@@ -34,7 +34,11 @@ pub(crate) trait Backend: Sync {
     fn execute(session: &mut Self::Session, sql: &str) -> impl Call<()>;
 
     /// Lists the tables that pass the filters, and the signal table, sorted by name.
-    fn tables(&self, settings: &Settings, session: &mut Self::Session) -> impl Call<Vec<Selected>>;
+    fn tables(
+        &self,
+        settings: &Settings,
+        session: &mut Self::Session,
+    ) -> impl Call<Vec<SelectedTable>>;
 
     /// Starts a read-only transaction that sees every change streamed so far. A commit reaches the
     /// log before it becomes visible. `streamed` has the ids of recent PostgreSQL transactions.

@@ -5,17 +5,17 @@ use connect_api::{
     ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask,
 };
 
-use crate::error::{ANSWER_TIMEOUT, Failure, within};
+use crate::error::{CdcError, RESPONSE_TIMEOUT, with_timeout};
 use crate::position::Position;
 use crate::postgres::certificate;
-use crate::settings::{Database, Product, Settings, TABLE};
-use crate::task::CaptureTask;
+use crate::settings::{Database, DatabaseKind, Settings, TABLE};
+use crate::task::CdcTask;
 use crate::{keys, mysql, postgres};
 
 #[derive(Debug)]
-pub(crate) struct CaptureConnector(pub(crate) Product);
+pub(crate) struct CdcConnector(pub(crate) DatabaseKind);
 
-impl Connector for CaptureConnector {
+impl Connector for CdcConnector {
     fn config_def(&self) -> ConfigDef {
         keys::def(self.0)
     }
@@ -30,15 +30,16 @@ impl Connector for CaptureConnector {
             if settings.server.files_mut().any(|file| file.is_relative()) {
                 return Ok(());
             }
-            let checking = async || within(ANSWER_TIMEOUT / 2, check_server(&settings)).await;
-            let checked = connect_databases::block_on(checking).map_err(Failure::from);
-            checked.flatten().map_err(|failure| ConfigProblem::invalid(keys::HOST, failure))
+            let checking =
+                async || with_timeout(RESPONSE_TIMEOUT / 2, check_server(&settings)).await;
+            let checked = connect_databases::block_on(checking).map_err(CdcError::from);
+            checked.flatten().map_err(|error| ConfigProblem::invalid(keys::HOST, error))
         }))
     }
 
     fn file_keys(&self) -> &'static [&'static str] {
         match self.0 {
-            Product::Postgres => &[keys::AUTHORITY, certificate::CHAIN, certificate::KEY],
+            DatabaseKind::Postgres => &[keys::AUTHORITY, certificate::CHAIN, certificate::KEY],
             _ => &[keys::AUTHORITY],
         }
     }
@@ -49,23 +50,23 @@ impl Connector for CaptureConnector {
 
     fn task_class(&self) -> &'static str {
         match self.0 {
-            Product::Postgres => "io.debezium.connector.postgresql.PostgresConnectorTask",
-            Product::MySql => "io.debezium.connector.mysql.MySqlConnectorTask",
-            Product::MariaDb => "io.debezium.connector.mariadb.MariaDbConnectorTask",
+            DatabaseKind::Postgres => "io.debezium.connector.postgresql.PostgresConnectorTask",
+            DatabaseKind::MySql => "io.debezium.connector.mysql.MySqlConnectorTask",
+            DatabaseKind::MariaDb => "io.debezium.connector.mariadb.MariaDbConnectorTask",
         }
     }
 }
 
-async fn check_server(settings: &Settings) -> Result<(), Failure> {
+async fn check_server(settings: &Settings) -> Result<(), CdcError> {
     match &settings.database {
         Database::Postgres(options) => postgres::check(settings, options).await,
         Database::MySql(options) => mysql::check(settings, options).await,
     }
 }
 
-impl SourceConnector for CaptureConnector {
+impl SourceConnector for CdcConnector {
     fn task(&self) -> Box<dyn SourceTask> {
-        Box::new(CaptureTask::new(self.0))
+        Box::new(CdcTask::new(self.0))
     }
 
     fn exactly_once_support(&self, _config: &Config) -> ExactlyOnceSupport {
@@ -113,16 +114,16 @@ mod tests {
             "topic.prefix=p;database.hostname=db;database.user=u;database.dbname=shop",
         );
         let (own, table) = (json!({"server": "p"}), json!({"server": "p", "table": "public.t"}));
-        let (place, key) = (json!({"lsn_commit": 7}), json!({"key": r#"[["id",""]]"#}));
+        let (log_position, key) = (json!({"lsn_commit": 7}), json!({"key": r#"[["id",""]]"#}));
         for (partition, offset, is_ok) in [
-            (&own, &place, true),
+            (&own, &log_position, true),
             (&table, &key, true),
             (&table, &json!(null), true),
-            (&table, &place, false),
+            (&table, &log_position, false),
             (&own, &key, false),
         ] {
             let change = (partition.as_object().unwrap().clone(), offset.as_object().cloned());
-            let altered = CaptureConnector(Product::Postgres).alter_offsets(&config, &[change]);
+            let altered = CdcConnector(DatabaseKind::Postgres).alter_offsets(&config, &[change]);
             assert_eq!(altered.is_ok(), is_ok, "{partition} {offset}");
         }
     }

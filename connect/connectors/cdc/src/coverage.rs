@@ -6,9 +6,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use crate::backend::Backend;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::TableName;
-use crate::task::{Concern, Shared};
+use crate::task::{Shared, WarningKind};
 
 const INTERVAL: Duration = Duration::from_secs(600);
 const INTERVAL_AFTER_WARNING: Duration = Duration::from_secs(30);
@@ -16,29 +16,29 @@ const MAX_LISTED: usize = 10;
 
 /// A table that passes the filters.
 #[derive(Debug)]
-pub(crate) struct Selected {
+pub(crate) struct SelectedTable {
     pub(crate) name: TableName,
     /// The reason that the server does not send its changes, with the remedy.
-    pub(crate) obstacle: Option<String>,
+    pub(crate) skip_reason: Option<String>,
 }
 
 pub(crate) async fn check<B: Backend>(
     backend: &B,
     session: &mut B::Session,
     shared: &Shared,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     let settings = &shared.settings;
     let tables = backend.tables(settings, session).await?;
     let names: Vec<_> = tables.iter().map(|table| &table.name).collect();
-    let mut problems = settings.selection.unmatched(settings.product, &names);
+    let mut problems = settings.selection.unmatched(settings.database_kind, &names);
     problems.extend(tables.iter().filter_map(|table| {
-        Some(format!("{} is not captured: {}", table.name, table.obstacle.as_ref()?))
+        Some(format!("{} is not captured: {}", table.name, table.skip_reason.as_ref()?))
     }));
     if problems.len() > MAX_LISTED {
         let rest = problems.split_off(MAX_LISTED);
         problems.push(format!("and {} more", rest.len()));
     }
-    shared.set_warning(Concern::Coverage, (!problems.is_empty()).then(|| problems.join("; ")));
+    shared.set_warning(WarningKind::Coverage, (!problems.is_empty()).then(|| problems.join("; ")));
     Ok(())
 }
 
@@ -51,7 +51,10 @@ pub(crate) async fn watch(backend: &impl Backend, shared: &Shared) -> Infallible
         if let Ok(mut session) = backend.connect(&shared.settings).await {
             check(backend, &mut session, shared).await.ok();
         }
-        interval =
-            if shared.has_warning(Concern::Coverage) { INTERVAL_AFTER_WARNING } else { INTERVAL };
+        interval = if shared.has_warning(WarningKind::Coverage) {
+            INTERVAL_AFTER_WARNING
+        } else {
+            INTERVAL
+        };
     }
 }

@@ -20,7 +20,7 @@ impl Cursor {
         (length <= self.0.len()).then(|| self.0.advance(length))
     }
 
-    pub(crate) fn byte(&mut self) -> Option<u8> {
+    pub(crate) fn read_u8(&mut self) -> Option<u8> {
         self.0.try_get_u8().ok()
     }
 
@@ -59,15 +59,15 @@ impl Cursor {
     }
 
     /// Reads a NUL-terminated string.
-    pub(crate) fn terminated(&mut self) -> Option<String> {
+    pub(crate) fn read_cstring(&mut self) -> Option<String> {
         let text = self.take(self.0.iter().position(|byte| *byte == 0)?)?;
         self.skip(1)?;
         Some(String::from_utf8_lossy(&text).into_owned())
     }
 
     /// Reads a MySQL length-encoded integer.
-    pub(crate) fn packed(&mut self) -> Option<usize> {
-        let number = match self.byte()? {
+    pub(crate) fn read_length_encoded_int(&mut self) -> Option<usize> {
+        let number = match self.read_u8()? {
             252 => self.read_uint_le(2)?,
             253 => self.read_uint_le(3)?,
             254 => self.read_uint_le(8)?,
@@ -76,9 +76,9 @@ impl Cursor {
         number.try_into().ok()
     }
 
-    /// Reads bytes prefixed with a [`Cursor::packed`] length.
-    pub(crate) fn counted(&mut self) -> Option<Bytes> {
-        let length = self.packed()?;
+    /// Reads bytes prefixed with a [`Cursor::read_length_encoded_int`] length.
+    pub(crate) fn read_length_prefixed(&mut self) -> Option<Bytes> {
+        let length = self.read_length_encoded_int()?;
         self.take(length)
     }
 }

@@ -49,7 +49,7 @@ pub(crate) struct Source {
 impl Source {
     /// The table's name is empty for a change to a whole database.
     pub(crate) fn new(settings: &Settings, table: &TableName) -> Source {
-        let connector = settings.product.name();
+        let connector = settings.database_kind.name();
         let mark =
             enumeration("Enum", SNAPSHOT_MARKS).optional().default_value(Value::string("false"));
         let source = SchemaBuilder::structure()
@@ -135,7 +135,7 @@ impl Envelope {
             Operation::Truncate => "t",
         };
         let [ms, us, ns] = times(now_us());
-        structure(
+        build_struct(
             &self.schema,
             vec![before, after, source, transaction, Value::String(code.into()), ms, us, ns],
         )
@@ -166,7 +166,10 @@ fn schema(name: String, row: &Schema, source: &Schema) -> Schema {
         .build()
 }
 
-pub(crate) fn structure(schema: &Schema, values: Vec<Value>) -> Result<SchemaAndValue, DataError> {
+pub(crate) fn build_struct(
+    schema: &Schema,
+    values: Vec<Value>,
+) -> Result<SchemaAndValue, DataError> {
     Ok(SchemaAndValue::new(schema.clone(), Value::Struct(Struct::new(schema.clone(), values)?)))
 }
 
@@ -181,7 +184,7 @@ pub(crate) fn context_headers(settings: &Settings) -> Vec<Header> {
     let headers = [
         ("connectorLogicalName", &*settings.prefix),
         ("taskId", "0"),
-        ("connectorName", settings.product.name()),
+        ("connectorName", settings.database_kind.name()),
         ("runId", &run),
     ];
     let header = |(name, value)| {

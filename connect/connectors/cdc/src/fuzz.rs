@@ -17,7 +17,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn no_bytes_make_a_parser_panic(
+        fn arbitrary_bytes_never_panic(
             bytes in vec(prop_oneof![0u8..20, any::<u8>()], 0..80),
             text in "(UPDATE |DROP TABLE |WITH |P|\\{)?[-0-9/*!M#'`\"\\\\(),.:+ žTS]{0,30}",
         ) {

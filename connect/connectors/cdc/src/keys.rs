@@ -5,7 +5,7 @@
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use connect_databases::keys::{MAX_NUMBER, flag, number, optional, text};
 
-use crate::settings::Product;
+use crate::settings::DatabaseKind;
 use crate::table::rules;
 use crate::{legacy, mysql, postgres, signal, unsupported};
 
@@ -54,12 +54,12 @@ fn lists(what: &str, form: &str) -> [ConfigKey; 2] {
     })
 }
 
-pub(crate) fn def(product: Product) -> ConfigDef {
-    let (port, times, own) = match product {
-        Product::Postgres => (5432, "adaptive", postgres::keys()),
+pub(crate) fn def(database_kind: DatabaseKind) -> ConfigDef {
+    let (port, times, own) = match database_kind {
+        DatabaseKind::Postgres => (5432, "adaptive", postgres::keys()),
         _ => (3306, "adaptive_time_microseconds", mysql::keys()),
     };
-    let namespace = product.namespace();
+    let namespace = database_kind.namespace();
     let connection = [
         ConfigKey::optional(PREFIX, ConfigType::String).doc(
             Importance::High,
@@ -177,14 +177,18 @@ pub(crate) fn def(product: Product) -> ConfigDef {
         ),
     ];
     let def = (connection.into_iter().chain(own))
-        .chain(postgres::certificate::keys().into_iter().filter(|_| product == Product::Postgres))
+        .chain(
+            postgres::certificate::keys()
+                .into_iter()
+                .filter(|_| database_kind == DatabaseKind::Postgres),
+        )
         .chain(lists(namespace, namespace))
         .chain(lists("table", &format!("{namespace}.table")))
         .chain(lists("column", &format!("{namespace}.table.column")))
         .chain(records)
         .chain(rules::keys())
         .chain(signal::keys())
-        .chain(unsupported::keys(product))
+        .chain(unsupported::keys(database_kind))
         .fold(ConfigDef::new(), ConfigDef::define);
     legacy::keys(|key| def.key(key).is_some()).into_iter().fold(def, ConfigDef::define)
 }

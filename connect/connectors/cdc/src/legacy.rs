@@ -33,17 +33,17 @@ pub(crate) fn keys(is_defined: impl Fn(&str) -> bool) -> Vec<ConfigKey> {
 /// A configuration with `topic.prefix` was written for a Debezium that ignores the former names.
 /// Its filters still apply, since ignoring one would publish data that was meant to be excluded.
 pub(crate) fn upgrade(config: &Config) -> Config {
-    let given = |key: &str| config.get(key).filter(|value| !value.trim().is_empty());
-    let (mut upgraded, is_legacy) = (config.clone(), given(PREFIX).is_none());
+    let provided = |key: &str| config.get(key).filter(|value| !value.trim().is_empty());
+    let (mut upgraded, is_legacy) = (config.clone(), provided(PREFIX).is_none());
     for (old, new) in RENAMED {
-        if let (Some(value), None) = (given(old), given(new))
+        if let (Some(value), None) = (provided(old), provided(new))
             && (is_legacy || new.ends_with(".list"))
         {
             upgraded.insert(new.to_owned(), value.clone());
         }
     }
     let is_true = |value: &String| value.trim().eq_ignore_ascii_case("true");
-    if is_legacy && given("sanitize.field.names").is_some_and(is_true) {
+    if is_legacy && provided("sanitize.field.names").is_some_and(is_true) {
         upgraded.entry(FIELD_NAMES.to_owned()).or_insert_with(|| "avro".to_owned());
     }
     upgraded

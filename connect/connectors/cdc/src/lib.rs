@@ -56,20 +56,20 @@ mod unwrap;
 use std::sync::Arc;
 
 use connect_api::Plugin;
-use connector::CaptureConnector;
-use settings::Product;
+use connector::CdcConnector;
+use settings::DatabaseKind;
 
 /// Returns the connectors and the transformations with their class names.
 pub fn plugins() -> Vec<Plugin> {
     vec![
         Plugin::Source("io.debezium.connector.postgresql.PostgresConnector", || {
-            Box::new(CaptureConnector(Product::Postgres))
+            Box::new(CdcConnector(DatabaseKind::Postgres))
         }),
         Plugin::Source("io.debezium.connector.mysql.MySqlConnector", || {
-            Box::new(CaptureConnector(Product::MySql))
+            Box::new(CdcConnector(DatabaseKind::MySql))
         }),
         Plugin::Source("io.debezium.connector.mariadb.MariaDbConnector", || {
-            Box::new(CaptureConnector(Product::MariaDb))
+            Box::new(CdcConnector(DatabaseKind::MariaDb))
         }),
         Plugin::Transformation(
             "io.debezium.transforms.ExtractNewRecordState",

@@ -12,9 +12,9 @@ use std::time::{Duration, Instant};
 use connect_api::{ConnectRecord, DataError, Header, OffsetMap, Schema, SourceBatch, Value};
 use tokio::sync::mpsc;
 
-use crate::envelope::{context_headers, named_struct, now_us, structure};
-use crate::error::Failure;
-use crate::position::{Place, Position};
+use crate::envelope::{build_struct, context_headers, named_struct, now_us};
+use crate::error::CdcError;
+use crate::position::{LogPosition, Position};
 use crate::selection::TableName;
 use crate::settings::{Settings, SnapshotMode, TABLE};
 use crate::task::Shared;
@@ -25,11 +25,11 @@ pub(crate) use self::snapshots::Channels;
 use self::snapshots::Snapshots;
 use self::transaction::Transaction;
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 const MAX_TABLES: usize = 100_000;
 
 /// Maximum time that the stored offset may lag the position when heartbeats are off.
-const MAX_SILENCE: Duration = Duration::from_secs(10);
+const MAX_IDLE_TIME: Duration = Duration::from_secs(10);
 
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
@@ -97,7 +97,7 @@ impl Output {
         self.position.as_ref()
     }
 
-    pub(crate) fn forget_position(&mut self) {
+    pub(crate) fn clear_position(&mut self) {
         self.position = None;
     }
 
@@ -107,9 +107,9 @@ impl Output {
     }
 
     /// Sets the initial position.
-    pub(crate) fn start_at(&mut self, place: Place) {
+    pub(crate) fn start_at(&mut self, log_position: LogPosition) {
         let in_snapshot = self.needs_snapshot();
-        self.position.get_or_insert(Position::at(place, in_snapshot));
+        self.position.get_or_insert(Position::at(log_position, in_snapshot));
         self.encode_progress();
     }
 
@@ -149,10 +149,12 @@ impl Output {
     }
 
     /// Advances to a transaction boundary before which everything has been read.
-    pub(crate) fn move_to(&mut self, place: Place) {
+    pub(crate) fn move_to(&mut self, log_position: LogPosition) {
         self.changes = 0;
-        if let Some(position) = self.position.as_mut().filter(|position| position.place != place) {
-            (position.place, position.step) = (place, 0);
+        if let Some(position) =
+            self.position.as_mut().filter(|position| position.log_position != log_position)
+        {
+            (position.log_position, position.step) = (log_position, 0);
             self.ahead_since.get_or_insert_with(Instant::now);
         }
     }
@@ -183,26 +185,26 @@ impl Output {
         self.batch.len() >= self.shared.settings.batch || self.bytes >= MAX_BATCH_BYTES
     }
 
-    pub(crate) async fn hand_over_if_full(&mut self) {
+    pub(crate) async fn send_batch_if_full(&mut self) {
         if self.is_full() {
-            self.hand_over().await;
+            self.send_batch().await;
         }
     }
 
     /// Sends the batch once the task has capacity. Cancel safe.
-    pub(crate) async fn hand_over(&mut self) {
+    pub(crate) async fn send_batch(&mut self) {
         if !self.has_records() {
             return;
         }
         // The task is gone, so the reader is about to be aborted.
-        let Ok(room) = self.sender.reserve().await else { return std::future::pending().await };
-        room.send(self.batch.take());
+        let Ok(capacity) = self.sender.reserve().await else { return std::future::pending().await };
+        capacity.send(self.batch.take());
         self.bytes = 0;
     }
 
     /// Unless the configuration asks for heartbeats, the record is empty, and the worker only
     /// stores its offset.
-    pub(crate) fn heartbeat(&mut self) -> Result<(), Failure> {
+    pub(crate) fn heartbeat(&mut self) -> Result<(), CdcError> {
         self.last_heartbeat = Instant::now();
         let settings = &self.shared.settings;
         let record = settings.heartbeat.map(|_| record(settings)).transpose()?;
@@ -210,10 +212,10 @@ impl Output {
         Ok(())
     }
 
-    pub(crate) fn heartbeat_if_due(&mut self, now: Instant) -> Result<(), Failure> {
+    pub(crate) fn heartbeat_if_due(&mut self, now: Instant) -> Result<(), CdcError> {
         let is_due = match self.shared.settings.heartbeat {
             Some(interval) => now >= self.last_heartbeat + interval,
-            None => self.ahead_since.is_some_and(|since| now >= since + MAX_SILENCE),
+            None => self.ahead_since.is_some_and(|since| now >= since + MAX_IDLE_TIME),
         };
         if is_due && !self.is_full() { self.heartbeat() } else { Ok(()) }
     }
@@ -229,20 +231,22 @@ impl Output {
     }
 
     /// Waits until the log position and snapshot tables are committed to Kafka.
-    pub(crate) async fn store_position(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn store_position(&mut self) -> Result<(), CdcError> {
         if !self.is_position_stored() {
             self.heartbeat()?;
-            self.hand_over().await;
+            self.send_batch().await;
         }
         while !self.is_position_stored() {
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
         Ok(())
     }
 
     fn is_position_stored(&self) -> bool {
         let both = self.shared.stored().ok().flatten().zip(self.position());
-        both.is_some_and(|(stored, own)| stored.place == own.place && stored.tables == own.tables)
+        both.is_some_and(|(stored, own)| {
+            stored.log_position == own.log_position && stored.tables == own.tables
+        })
     }
 
     fn table_partition(&self, table: &TableName) -> OffsetMap {
@@ -268,7 +272,7 @@ impl Output {
 fn record(settings: &Settings) -> Result<ConnectRecord, DataError> {
     let one = |name: &str, field: &str, schema, value| {
         let name = format!("io.debezium.connector.common.{name}");
-        structure(&named_struct(name).field(field, schema).build(), vec![value])
+        build_struct(&named_struct(name).field(field, schema).build(), vec![value])
     };
     Ok(ConnectRecord {
         topic: (&settings.heartbeat_topic).into(),

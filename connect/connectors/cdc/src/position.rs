@@ -4,7 +4,7 @@ use connect_api::{ConnectError, OffsetMap};
 use serde_json::Value as Json;
 
 use crate::incremental::Progress;
-use crate::settings::Product;
+use crate::settings::DatabaseKind;
 
 /// Limited because every offset lists them. An evicted one is treated as predating the first start.
 const MAX_XA_PREPARED: usize = 1000;
@@ -30,7 +30,7 @@ impl From<OffsetError> for ConnectError {
 
 /// A log position. All earlier transactions have been delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum LogPosition {
     /// Transactions are in the order of their commit records.
     Lsn(u64),
     /// A binlog position, specific to one `server`. `created` (in seconds) detects a file name
@@ -38,26 +38,26 @@ pub(crate) enum Place {
     Binlog { server: Option<u64>, file: String, created: Option<u64>, pos: u64 },
 }
 
-impl Place {
+impl LogPosition {
     /// Returns whether `self` is at or after `other` in the same log.
-    pub(crate) fn has_reached(&self, other: &Place) -> bool {
+    pub(crate) fn has_reached(&self, other: &LogPosition) -> bool {
         self.rank() >= other.rank()
     }
 
     fn rank(&self) -> (usize, &str, u64) {
         match self {
-            Place::Lsn(lsn) => (0, "", *lsn),
+            LogPosition::Lsn(lsn) => (0, "", *lsn),
             // The file's number can outgrow its padding.
-            Place::Binlog { file, pos, .. } => (file.len(), file, *pos),
+            LogPosition::Binlog { file, pos, .. } => (file.len(), file, *pos),
         }
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
-    pub(crate) place: Place,
-    /// How much of the transaction at `place` has been delivered. Each change takes three steps,
-    /// because it gives up to three records.
+    pub(crate) log_position: LogPosition,
+    /// How much of the transaction at `log_position` has been delivered. Each change takes three
+    /// steps, because it gives up to three records.
     pub(crate) step: u64,
     /// Whether a snapshot must complete before streaming.
     pub(crate) in_snapshot: bool,
@@ -65,19 +65,19 @@ pub(crate) struct Position {
     pub(crate) tables: Vec<u32>,
     /// Whether the XA transactions prepared at the first start are unknown.
     pub(crate) is_xa_unknown: bool,
-    /// If so, hashes of those prepared in the log before `place` and still open.
+    /// If so, hashes of those prepared in the log before `log_position` and still open.
     pub(crate) xa_prepared: Vec<u64>,
-    /// The PostgreSQL timeline whose history includes `place`.
+    /// The PostgreSQL timeline whose history includes `log_position`.
     pub(crate) timeline: Option<u64>,
     /// The encoded [`Progress`] of incremental snapshots.
     pub(crate) incremental: Option<String>,
 }
 
 impl Position {
-    pub(crate) fn at(place: Place, in_snapshot: bool) -> Position {
+    pub(crate) fn at(log_position: LogPosition, in_snapshot: bool) -> Position {
         let (tables, xa_prepared) = (Vec::new(), Vec::new());
         Position {
-            place,
+            log_position,
             step: 0,
             in_snapshot,
             tables,
@@ -108,12 +108,12 @@ impl Position {
     }
 
     pub(crate) fn offset(&self) -> OffsetMap {
-        let keys = if matches!(self.place, Place::Lsn(_)) { 3 } else { 7 };
+        let keys = if matches!(self.log_position, LogPosition::Lsn(_)) { 3 } else { 7 };
         let mut offset = OffsetMap::with_capacity(keys);
         let mut put = |key: &str, value: Json| offset.insert(key.to_owned(), value);
-        match &self.place {
-            Place::Lsn(lsn) => put("lsn_commit", (*lsn).into()),
-            Place::Binlog { server, file, created, pos } => {
+        match &self.log_position {
+            LogPosition::Lsn(lsn) => put("lsn_commit", (*lsn).into()),
+            LogPosition::Binlog { server, file, created, pos } => {
                 put("file", file.as_str().into());
                 put("pos", (*pos).into());
                 created.and_then(|created| put("created", created.into()));
@@ -145,22 +145,25 @@ impl Position {
     }
 
     /// Parses a Vltava or Debezium offset. The latter resumes at the start of its transaction.
-    pub(crate) fn read(product: Product, offset: &OffsetMap) -> Result<Position, OffsetError> {
+    pub(crate) fn read(
+        database_kind: DatabaseKind,
+        offset: &OffsetMap,
+    ) -> Result<Position, OffsetError> {
         let number = |key: &'static str| match offset.get(key) {
             None | Some(Json::Null) => Ok(None),
             Some(value) => (value.as_u64().or_else(|| value.as_str()?.trim().parse().ok()))
                 .map(Some)
                 .ok_or(OffsetError::NotInteger(key)),
         };
-        let place = if product == Product::Postgres {
-            Place::Lsn(
+        let log_position = if database_kind == DatabaseKind::Postgres {
+            LogPosition::Lsn(
                 number("lsn_commit")?
                     .or(number("lsn")?)
                     .ok_or(OffsetError::Missing("lsn_commit"))?,
             )
         } else {
             let file = offset.get("file").and_then(Json::as_str).map(str::trim);
-            Place::Binlog {
+            LogPosition::Binlog {
                 server: number("server")?,
                 file: file
                     .filter(|file| !file.is_empty())
@@ -189,7 +192,7 @@ impl Position {
             return Err(OffsetError::InvalidIncremental);
         }
         Ok(Position {
-            place,
+            log_position,
             step: number("step")?.unwrap_or(0),
             in_snapshot,
             tables,

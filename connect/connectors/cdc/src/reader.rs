@@ -6,19 +6,19 @@ use std::time::{Duration, Instant};
 use backoff::Backoff;
 
 use crate::backend::Backend;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::{Channels, Output};
 use crate::settings::{Database, SnapshotMode};
-use crate::task::{Concern, Shared};
+use crate::task::{Shared, WarningKind};
 use crate::{coverage, incremental, signal};
 
 const BACKOFF: Backoff = Backoff::from_millis(50, 10_000);
 
 /// An attempt that lasts this long resets the backoff.
-const LONG_ATTEMPT: Duration = Duration::from_secs(30);
+const BACKOFF_RESET_AFTER: Duration = Duration::from_secs(30);
 
 /// Runs the reader. Returns `Ok` only with `snapshot.mode=initial_only`.
-pub(crate) async fn run(output: Output, channels: Channels) -> Result<(), Failure> {
+pub(crate) async fn run(output: Output, channels: Channels) -> Result<(), CdcError> {
     match &output.shared().settings.database {
         Database::Postgres(options) => Box::pin(run_on(options, output, channels)).await,
         Database::MySql(options) => Box::pin(run_on(options, output, channels)).await,
@@ -26,7 +26,11 @@ pub(crate) async fn run(output: Output, channels: Channels) -> Result<(), Failur
 }
 
 /// The background jobs use separate connections, so a slow query does not delay changes.
-async fn run_on(backend: &impl Backend, output: Output, channels: Channels) -> Result<(), Failure> {
+async fn run_on(
+    backend: &impl Backend,
+    output: Output,
+    channels: Channels,
+) -> Result<(), CdcError> {
     let (shared, signal_offsets) = (output.shared(), output.signal_offsets());
     tokio::select! {
         result = read(backend, output) => result,
@@ -51,41 +55,41 @@ async fn run_heartbeat_query<B: Backend>(backend: &B, shared: &Shared) -> Infall
             };
             B::execute(&mut session, sql).await?;
             idle = Some(session);
-            Ok::<_, Failure>(())
+            Ok::<_, CdcError>(())
         };
         let warning =
             running.await.err().map(|error| format!("heartbeat.action.query failed: {error}"));
-        shared.set_warning(Concern::HeartbeatQuery, warning);
+        shared.set_warning(WarningKind::HeartbeatQuery, warning);
     }
 }
 
-async fn read(backend: &impl Backend, mut output: Output) -> Result<(), Failure> {
+async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError> {
     let shared = output.shared();
     let (settings, mut retries) = (&shared.settings, 0_u32);
     while settings.snapshot != SnapshotMode::InitialOnly || output.needs_snapshot() {
-        let began = Instant::now();
+        let started = Instant::now();
         let result = backend.read(settings, &mut output).await;
         output.discard_chunk();
-        output.hand_over().await;
-        if began.elapsed() > LONG_ATTEMPT {
+        output.send_batch().await;
+        if started.elapsed() > BACKOFF_RESET_AFTER {
             retries = 0;
         }
-        let failure = match result {
+        let error = match result {
             Ok(()) => continue,
-            Err(Failure::Passing(failure))
+            Err(CdcError::Retriable(error))
                 if settings.max_retries.is_none_or(|max| retries < max) =>
             {
-                failure
+                error
             }
-            Err(Failure::Gap(cause)) if settings.snapshot == SnapshotMode::WhenNeeded => {
-                output.forget_position();
+            Err(CdcError::LogGap(cause)) if settings.snapshot == SnapshotMode::WhenNeeded => {
+                output.clear_position();
                 format!("{cause}, so a new snapshot is taken")
             }
-            Err(failure) => return Err(failure),
+            Err(error) => return Err(error),
         };
-        tracing::warn!(prefix = settings.prefix, failure, "failed to read changes; trying again");
+        tracing::warn!(prefix = settings.prefix, error, "failed to read changes; trying again");
         let server = &settings.server;
-        let note = format!("waits for {}:{}: {failure}; trying again", server.host, server.port);
+        let note = format!("waits for {}:{}: {error}; trying again", server.host, server.port);
         shared.set_note(Some(note));
         retries = retries.saturating_add(1);
         tokio::time::sleep(BACKOFF.delay(retries)).await;

@@ -7,9 +7,9 @@ use connect_databases::keys::Values;
 use connect_transforms::java::Regex;
 use serde::{Deserialize, Serialize};
 
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::keys::{IGNORE_BUILT_IN, KEY_COLUMNS, SNAPSHOT_TABLES};
-use crate::settings::Product;
+use crate::settings::DatabaseKind;
 use crate::signal;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -56,9 +56,9 @@ impl Patterns {
         unused.map(|(item, _)| format!("\"{item}\" in {} matches no {what}", self.key)).collect()
     }
 
-    pub(crate) fn matches(&self, name: &str) -> Result<bool, Failure> {
+    pub(crate) fn matches(&self, name: &str) -> Result<bool, CdcError> {
         self.items.iter().try_fold(false, |found, (_, regex)| {
-            let failed = |error| Failure::Fatal(format!("failed to match {name}: {error}"));
+            let failed = |error| CdcError::Fatal(format!("failed to match {name}: {error}"));
             Ok(found || regex.matches(name).map_err(failed)?)
         })
     }
@@ -88,7 +88,7 @@ impl Filter {
         }
     }
 
-    fn passes(&self, name: &str) -> Result<bool, Failure> {
+    fn accepts(&self, name: &str) -> Result<bool, CdcError> {
         Ok(self.patterns.matches(name)? == self.includes)
     }
 }
@@ -108,24 +108,27 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    pub(crate) fn new(product: Product, values: &Values) -> Result<Selection, ConfigProblem> {
+    pub(crate) fn new(
+        database_kind: DatabaseKind,
+        values: &Values,
+    ) -> Result<Selection, ConfigProblem> {
         let entries = values.text(KEY_COLUMNS).unwrap_or("").split(';');
         let keys = entries.filter(|entry| !entry.trim().is_empty()).map(|entry| {
-            let wrong =
+            let invalid =
                 || ConfigProblem::invalid(KEY_COLUMNS, "write each entry as table:column,column");
-            let (table, columns) = entry.rsplit_once(':').ok_or_else(wrong)?;
+            let (table, columns) = entry.rsplit_once(':').ok_or_else(invalid)?;
             let columns = columns.split(',').map(|column| column.trim().to_owned());
             Ok((Patterns::new(KEY_COLUMNS, table)?, columns.collect()))
         });
         Ok(Selection {
-            built_in: match product {
-                Product::Postgres => &["pg_catalog", "information_schema"],
+            built_in: match database_kind {
+                DatabaseKind::Postgres => &["pg_catalog", "information_schema"],
                 _ if !values.is_true(IGNORE_BUILT_IN) => {
                     &["performance_schema", "information_schema"]
                 }
                 _ => &["mysql", "sys", "performance_schema", "information_schema"],
             },
-            namespaces: Filter::new(values, product.namespace())?,
+            namespaces: Filter::new(values, database_kind.namespace())?,
             tables: Filter::new(values, "table")?,
             columns: Filter::new(values, "column")?,
             snapshot: Patterns::new(SNAPSHOT_TABLES, values.text(SNAPSHOT_TABLES).unwrap_or(""))?,
@@ -134,12 +137,12 @@ impl Selection {
         })
     }
 
-    pub(crate) fn has_namespace(&self, namespace: &str) -> Result<bool, Failure> {
-        Ok(!self.built_in.contains(&namespace) && self.namespaces.passes(namespace)?)
+    pub(crate) fn has_namespace(&self, namespace: &str) -> Result<bool, CdcError> {
+        Ok(!self.built_in.contains(&namespace) && self.namespaces.accepts(namespace)?)
     }
 
-    pub(crate) fn has_table(&self, table: &TableName) -> Result<bool, Failure> {
-        Ok(self.has_namespace(&table.namespace)? && self.tables.passes(&table.to_string())?)
+    pub(crate) fn has_table(&self, table: &TableName) -> Result<bool, CdcError> {
+        Ok(self.has_namespace(&table.namespace)? && self.tables.accepts(&table.to_string())?)
     }
 
     pub(crate) fn is_signal_table(&self, table: &TableName) -> bool {
@@ -147,21 +150,26 @@ impl Selection {
     }
 
     /// Returns whether the table's changes are decoded, for records or for signals.
-    pub(crate) fn reads_table(&self, table: &TableName) -> Result<bool, Failure> {
+    pub(crate) fn reads_table(&self, table: &TableName) -> Result<bool, CdcError> {
         Ok(self.is_signal_table(table) || self.has_table(table)?)
     }
 
     /// Describes the entries of the configuration that select none of `tables`.
-    pub(crate) fn unmatched(&self, product: Product, tables: &[&TableName]) -> Vec<String> {
+    pub(crate) fn unmatched(
+        &self,
+        database_kind: DatabaseKind,
+        tables: &[&TableName],
+    ) -> Vec<String> {
         let names: Vec<_> = tables.iter().map(ToString::to_string).collect();
-        let what = format!("captured table (names have the form {}.table)", product.namespace());
+        let what =
+            format!("captured table (names have the form {}.table)", database_kind.namespace());
         let lists = (self.tables.includes.then_some(&self.tables.patterns).into_iter())
             .chain([&self.snapshot])
             .chain(self.keys.iter().map(|(tables, _)| tables));
         let mut found: Vec<_> = lists.flat_map(|list| list.unmatched(&names, &what)).collect();
         if self.namespaces.includes {
             let names: Vec<_> = tables.iter().map(|table| table.namespace.clone()).collect();
-            let what = format!("{} with a captured table", product.namespace());
+            let what = format!("{} with a captured table", database_kind.namespace());
             found.extend(self.namespaces.patterns.unmatched(&names, &what));
         }
         if let Some(name) = &self.signal_table
@@ -172,17 +180,17 @@ impl Selection {
         found
     }
 
-    pub(crate) fn is_in_snapshot(&self, table: &TableName) -> Result<bool, Failure> {
+    pub(crate) fn is_in_snapshot(&self, table: &TableName) -> Result<bool, CdcError> {
         Ok(self.has_table(table)?
             && (self.snapshot.items.is_empty() || self.snapshot.matches(&table.to_string())?))
     }
 
-    pub(crate) fn has_column(&self, table: &TableName, column: &str) -> Result<bool, Failure> {
-        self.columns.passes(&format!("{table}.{column}"))
+    pub(crate) fn has_column(&self, table: &TableName, column: &str) -> Result<bool, CdcError> {
+        self.columns.accepts(&format!("{table}.{column}"))
     }
 
     /// Returns the table's configured key columns.
-    pub(crate) fn key(&self, table: &TableName) -> Result<Option<&[String]>, Failure> {
+    pub(crate) fn key(&self, table: &TableName) -> Result<Option<&[String]>, CdcError> {
         for (tables, columns) in &self.keys {
             if tables.matches(&table.to_string())? {
                 return Ok(Some(columns));

@@ -22,25 +22,25 @@ use crate::{keys, legacy, mysql, postgres, signal, unsupported};
 pub(crate) const TABLE: &str = "table";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Product {
+pub(crate) enum DatabaseKind {
     Postgres,
     MySql,
     MariaDb,
 }
 
-impl Product {
+impl DatabaseKind {
     /// Returns the connector's name in records.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Product::Postgres => "postgresql",
-            Product::MySql => "mysql",
-            Product::MariaDb => "mariadb",
+            DatabaseKind::Postgres => "postgresql",
+            DatabaseKind::MySql => "mysql",
+            DatabaseKind::MariaDb => "mariadb",
         }
     }
 
     /// Returns the product's term for a table namespace.
     pub(crate) fn namespace(self) -> &'static str {
-        if self == Product::Postgres { "schema" } else { "database" }
+        if self == DatabaseKind::Postgres { "schema" } else { "database" }
     }
 }
 
@@ -95,7 +95,7 @@ pub(crate) enum Database {
 
 #[derive(Debug)]
 pub(crate) struct Settings {
-    pub(crate) product: Product,
+    pub(crate) database_kind: DatabaseKind,
     pub(crate) server: Server,
     pub(crate) database: Database,
     pub(crate) prefix: String,
@@ -123,12 +123,15 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn new(product: Product, config: &Config) -> Result<Settings, ConfigProblem> {
+    pub(crate) fn new(
+        database_kind: DatabaseKind,
+        config: &Config,
+    ) -> Result<Settings, ConfigProblem> {
         let config = &legacy::upgrade(config);
-        let values = Values::read(&keys::def(product), config)?;
-        unsupported::check(product, config)?;
-        let (database, tls) = match product {
-            Product::Postgres => {
+        let values = Values::read(&keys::def(database_kind), config)?;
+        unsupported::check(database_kind, config)?;
+        let (database, tls) = match database_kind {
+            DatabaseKind::Postgres => {
                 (Database::Postgres(postgres::Options::new(&values)?), postgres::tls_mode(&values)?)
             }
             _ => (Database::MySql(mysql::Options::new(&values)?), mysql::tls_mode(&values)?),
@@ -139,10 +142,10 @@ impl Settings {
         let transaction_topic =
             [&*prefix, &topic_part(&values, keys::TRANSACTION_TOPIC)?].join(&delimiter);
         Ok(Settings {
-            product,
+            database_kind,
             server: Server::new(&values, tls)?,
             database,
-            selection: Selection::new(product, &values)?,
+            selection: Selection::new(database_kind, &values)?,
             snapshot: values.choice(keys::SNAPSHOT_MODE, &SNAPSHOT_MODES)?,
             modes: Modes::new(&values)?,
             tombstones: values.is_true(keys::TOMBSTONES),
@@ -211,12 +214,12 @@ impl Server {
     }
 }
 
-pub(crate) fn is_legal_in_topic(c: char) -> bool {
+pub(crate) fn is_valid_topic_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || "._-".contains(c)
 }
 
 fn topic_part(values: &Values, key: &str) -> Result<String, ConfigProblem> {
-    let part = values.text(key).filter(|text| text.chars().all(is_legal_in_topic));
+    let part = values.text(key).filter(|text| text.chars().all(is_valid_topic_char));
     part.map(str::to_owned).ok_or_else(|| {
         ConfigProblem::invalid(key, "specify a name of letters, digits, '.', '_' and '-'")
     })

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use connect_api::Value;
 
 use crate::envelope::{Operation, Origin, now_us};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::Output;
 use crate::table::Table;
 
@@ -40,7 +40,7 @@ impl<'a> Snapshot<'a> {
         table: &Arc<Table>,
         row: Vec<Value>,
         bytes: usize,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         let mark = match &self.held {
             None => "first",
             Some((held, ..)) if Arc::ptr_eq(held, table) || held.name() == table.name() => "true",
@@ -49,22 +49,22 @@ impl<'a> Snapshot<'a> {
         self.release((mark != "true").then_some("last_in_data_collection"))?;
         self.held = Some((Arc::clone(table), row, mark));
         self.output.count_bytes(bytes);
-        self.output.hand_over_if_full().await;
+        self.output.send_batch_if_full().await;
         Ok(())
     }
 
     /// Emits the last record, whose offset marks the snapshot as complete.
-    pub(crate) async fn finish(mut self) -> Result<(), Failure> {
+    pub(crate) async fn finish(mut self) -> Result<(), CdcError> {
         self.output.end_snapshot();
         match self.held {
             Some(_) => self.release(Some("last"))?,
             None => self.output.heartbeat()?,
         }
-        self.output.hand_over().await;
+        self.output.send_batch().await;
         Ok(())
     }
 
-    fn release(&mut self, last: Option<&'static str>) -> Result<(), Failure> {
+    fn release(&mut self, last: Option<&'static str>) -> Result<(), CdcError> {
         if let Some((table, row, mark)) = self.held.take() {
             let origin = Origin {
                 time_us: self.time_us,

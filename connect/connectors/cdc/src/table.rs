@@ -12,10 +12,10 @@ use protocol::Str;
 pub(crate) use self::definition::{Column, Definition, SourceType};
 use self::definition::{adjusted, check_names, key_columns};
 use self::rules::Rewrite;
-use crate::envelope::{Envelope, Operation, Origin, structure};
-use crate::error::Failure;
+use crate::envelope::{Envelope, Operation, Origin, build_struct};
+use crate::error::CdcError;
 use crate::selection::TableName;
-use crate::settings::{Product, Settings, is_legal_in_topic};
+use crate::settings::{DatabaseKind, Settings, is_valid_topic_char};
 
 #[derive(Debug)]
 pub(crate) struct Table {
@@ -25,7 +25,7 @@ pub(crate) struct Table {
     key: Vec<usize>,
     key_schema: Schema,
     /// Whether each column is included in the record value.
-    is_shown: Vec<bool>,
+    is_included: Vec<bool>,
     row_schema: Schema,
     envelope: Envelope,
     /// Required columns made optional after a null was seen.
@@ -41,10 +41,10 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    pub(crate) fn new(settings: &Settings, definition: Definition) -> Result<Table, Failure> {
+    pub(crate) fn new(settings: &Settings, definition: Definition) -> Result<Table, CdcError> {
         let Definition { name, columns, .. } = &definition;
         let parts = [&*settings.prefix, &name.namespace, &name.name];
-        let topic = parts.join(&settings.delimiter).replace(|c| !is_legal_in_topic(c), "_");
+        let topic = parts.join(&settings.delimiter).replace(|c| !is_valid_topic_char(c), "_");
         let named = |last: &str| {
             let whole = format!("{}.{last}", parts.join("."));
             let parts = whole.split('.').map(|part| adjusted(part, settings.avro_schema_names));
@@ -59,16 +59,17 @@ impl Table {
             let mut column = columns[*index].clone();
             // MySQL keys have never had defaults. Adding one would change the serialized keys,
             // and so their partitions.
-            column.default.take_if(|_| settings.product != Product::Postgres);
+            column.default.take_if(|_| settings.database_kind != DatabaseKind::Postgres);
             with(fields, &column)
         });
-        let is_shown = columns.iter().map(|column| {
+        let is_included = columns.iter().map(|column| {
             Ok(column.schema.is_some() && settings.selection.has_column(name, &column.name)?)
         });
-        let is_shown = is_shown.collect::<Result<Vec<bool>, Failure>>()?;
-        let shown = columns.iter().zip(&is_shown).filter_map(|(column, is)| is.then_some(column));
+        let is_included = is_included.collect::<Result<Vec<bool>, CdcError>>()?;
+        let displayed =
+            columns.iter().zip(&is_included).filter_map(|(column, is)| is.then_some(column));
         let (mut fields, mut rewrites) = (SchemaBuilder::structure(), Vec::new());
-        for (index, mut column) in shown.cloned().enumerate() {
+        for (index, mut column) in displayed.cloned().enumerate() {
             rewrites
                 .extend(rules::apply(settings, name, &mut column)?.map(|rewrite| (index, rewrite)));
             fields = with(fields, &column);
@@ -85,7 +86,7 @@ impl Table {
             key_schema.name(named("Key")).build(),
             Envelope::new(settings, name, named("Envelope"), &row_schema),
         );
-        let is_decoded = |index: &usize| is_shown[*index] || key.contains(index);
+        let is_decoded = |index: &usize| is_included[*index] || key.contains(index);
         let identity = definition.primary_key().filter(|primary| primary.iter().all(is_decoded));
         let identity = identity.unwrap_or_else(|| key.clone());
         let describe = |index: &usize| {
@@ -101,7 +102,7 @@ impl Table {
             topic: topic.into(),
             key,
             key_schema,
-            is_shown,
+            is_included,
             row_schema,
             envelope,
             relaxed: Vec::new(),
@@ -153,12 +154,12 @@ impl Table {
 
     /// Returns whether records use the column. Unused columns are null in rows.
     pub(crate) fn needs(&self, column: usize) -> bool {
-        self.is_shown[column] || self.key.contains(&column) || self.has_signals
+        self.is_included[column] || self.key.contains(&column) || self.has_signals
     }
 
-    pub(crate) fn unreadable(&self, column: usize) -> Failure {
+    pub(crate) fn decode_error(&self, column: usize) -> CdcError {
         let (table, column) = (self.name(), &self.definition.columns[column].name);
-        Failure::Fatal(format!(
+        CdcError::Fatal(format!(
             "a value of {table}.{column} cannot be converted; leave the column out with column.exclude.list"
         ))
     }
@@ -175,7 +176,7 @@ impl Table {
         transaction: Value,
     ) -> Result<ConnectRecord, DataError> {
         let key = match after.as_ref().or(before.as_ref()) {
-            Some(row) if !self.key.is_empty() => structure(
+            Some(row) if !self.key.is_empty() => build_struct(
                 &self.key_schema,
                 self.key.iter().map(|index| row[*index].clone()).collect(),
             )?,
@@ -193,8 +194,8 @@ impl Table {
     fn image(&self, row: Option<Vec<Value>>) -> Result<Value, DataError> {
         let Some(mut row) = row else { return Ok(Value::Null) };
         if row.len() != self.row_schema.fields().len() {
-            let mut is_shown = self.is_shown.iter();
-            row.retain(|_| is_shown.next() == Some(&true));
+            let mut is_included = self.is_included.iter();
+            row.retain(|_| is_included.next() == Some(&true));
         }
         for (index, rewrite) in &self.rewrites {
             rewrite.apply(&mut row[*index])?;

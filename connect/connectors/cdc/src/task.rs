@@ -15,17 +15,17 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::Output;
 use crate::position::{OffsetError, Position};
 use crate::reader;
-use crate::settings::{Product, Settings, SnapshotMode};
+use crate::settings::{DatabaseKind, Settings, SnapshotMode};
 
 const POLL: Duration = Duration::from_millis(100);
 
 /// The subject of a warning. Each has at most one warning at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Concern {
+pub(crate) enum WarningKind {
     Coverage,
     HeartbeatQuery,
     Signal,
@@ -42,7 +42,7 @@ pub(crate) struct Shared {
     /// Reason that the reader is waiting.
     note: Mutex<Option<String>>,
     /// Problems that do not stop the reader.
-    warnings: Mutex<BTreeMap<Concern, String>>,
+    warnings: Mutex<BTreeMap<WarningKind, String>>,
     /// Tells the reader that a chunk or a signal has arrived.
     pub(crate) wake: Notify,
 }
@@ -61,7 +61,7 @@ impl Shared {
 
     pub(crate) fn stored(&self) -> Result<Option<Position>, OffsetError> {
         let offset = self.stored_offset(&self.settings.partition());
-        offset.map(|offset| Position::read(self.settings.product, &offset)).transpose()
+        offset.map(|offset| Position::read(self.settings.database_kind, &offset)).transpose()
     }
 
     pub(crate) fn stored_offset(&self, partition: &OffsetMap) -> Option<OffsetMap> {
@@ -78,19 +78,19 @@ impl Shared {
     }
 
     /// Sets or clears a warning in the task's status, and logs it if it is new.
-    pub(crate) fn set_warning(&self, concern: Concern, warning: Option<String>) {
+    pub(crate) fn set_warning(&self, kind: WarningKind, warning: Option<String>) {
         let mut warnings = self.warnings.lock();
-        let previous = warnings.remove(&concern);
+        let previous = warnings.remove(&kind);
         if let Some(warning) = warning {
             if previous.as_ref() != Some(&warning) {
                 tracing::warn!(prefix = self.settings.prefix, "{warning}");
             }
-            warnings.insert(concern, warning);
+            warnings.insert(kind, warning);
         }
     }
 
-    pub(crate) fn has_warning(&self, concern: Concern) -> bool {
-        self.warnings.lock().contains_key(&concern)
+    pub(crate) fn has_warning(&self, kind: WarningKind) -> bool {
+        self.warnings.lock().contains_key(&kind)
     }
 
     fn status(&self) -> Option<String> {
@@ -106,8 +106,8 @@ impl Shared {
 }
 
 #[derive(Debug)]
-pub(crate) struct CaptureTask {
-    product: Product,
+pub(crate) struct CdcTask {
+    database_kind: DatabaseKind,
     running: Option<Running>,
 }
 
@@ -116,23 +116,23 @@ struct Running {
     shared: Arc<Shared>,
     batches: mpsc::Receiver<Vec<SourceBatch>>,
     /// None when it has ended.
-    reader: Option<AbortOnDropHandle<Result<(), Failure>>>,
+    reader: Option<AbortOnDropHandle<Result<(), CdcError>>>,
 }
 
-impl CaptureTask {
-    pub(crate) fn new(product: Product) -> CaptureTask {
-        CaptureTask { product, running: None }
+impl CdcTask {
+    pub(crate) fn new(database_kind: DatabaseKind) -> CdcTask {
+        CdcTask { database_kind, running: None }
     }
 }
 
-impl SourceTask for CaptureTask {
+impl SourceTask for CdcTask {
     fn start<'a>(
         &'a mut self,
         context: SourceTaskContext,
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            let mut settings = Settings::new(self.product, config)?;
+            let mut settings = Settings::new(self.database_kind, config)?;
             for file in settings.server.files_mut() {
                 *file = context.connector.file(&file.to_string_lossy());
             }
@@ -144,10 +144,10 @@ impl SourceTask for CaptureTask {
                 ));
             }
             let offset = shared.stored_offset(&shared.settings.partition());
-            if offset.is_some_and(|it| it.contains_key("incremental_snapshot_collections")) {
+            if offset.is_some_and(|item| item.contains_key("incremental_snapshot_collections")) {
                 let warning =
                     "Debezium's incremental snapshot is unfinished; send its signal again";
-                shared.set_warning(Concern::Signal, Some(warning.to_owned()));
+                shared.set_warning(WarningKind::Signal, Some(warning.to_owned()));
             }
             let (sender, batches) = mpsc::channel(1);
             let (output, channels) = Output::new(Arc::clone(&shared), position, sender);
@@ -172,7 +172,7 @@ impl SourceTask for CaptureTask {
                 (Ok(None), Some(reader)) => {
                     let ended = reader
                         .await
-                        .map_err(|error| Failure::Fatal(format!("the reader failed: {error}")));
+                        .map_err(|error| CdcError::Fatal(format!("the reader failed: {error}")));
                     running.reader = None;
                     ended.flatten().map_err(|failure| ConnectError::fatal(failure.to_string()))?;
                 }

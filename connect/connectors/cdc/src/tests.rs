@@ -8,12 +8,12 @@ use connect_api::{
 use futures_util::FutureExt;
 use proptest::prelude::*;
 
-use crate::connector::CaptureConnector;
+use crate::connector::CdcConnector;
 use crate::envelope::Origin;
 use crate::output::{Change, Channels, Output};
-use crate::position::{Place, Position};
+use crate::position::{LogPosition, Position};
 use crate::selection::TableName;
-use crate::settings::{Product, Settings};
+use crate::settings::{DatabaseKind, Settings};
 use crate::table::{Column, Definition, Table};
 use crate::task::Shared;
 
@@ -63,7 +63,7 @@ pub(crate) struct Fixture {
 impl Fixture {
     pub(crate) fn new(pairs: &str, offset: Option<&OffsetMap>) -> Fixture {
         let settings = Settings::new(
-            Product::Postgres,
+            DatabaseKind::Postgres,
             &config(&format!("{BASE};snapshot.mode=no_data;{pairs}")),
         )
         .unwrap();
@@ -79,11 +79,11 @@ impl Fixture {
         let table =
             Table::new(&settings, Definition { name, columns, key: vec!["id".into()] }).unwrap();
         let (sender, batches) = tokio::sync::mpsc::channel(1);
-        let position = offset.map(|offset| Position::read(Product::Postgres, offset).unwrap());
+        let position = offset.map(|offset| Position::read(DatabaseKind::Postgres, offset).unwrap());
         let (mut output, channels) =
             Output::new(Arc::new(Shared::new(settings, Arc::new(NoOffsets))), position, sender);
-        output.start_at(Place::Lsn(1));
-        output.move_to(Place::Lsn(9));
+        output.start_at(LogPosition::Lsn(1));
+        output.move_to(LogPosition::Lsn(9));
         output.begin_transaction(|| "7:9".to_owned(), 0);
         Fixture { output, channels, table: Arc::new(table), batches }
     }
@@ -99,39 +99,39 @@ impl Fixture {
     }
 
     pub(crate) fn records(&mut self) -> Vec<SourceRecord> {
-        self.output.hand_over().now_or_never().unwrap();
+        self.output.send_batch().now_or_never().unwrap();
         SourceBatch::flatten(self.batches.try_recv().unwrap_or_default())
     }
 }
 
 #[test]
 fn invalid_config_error_names_key() {
-    for (product, pairs, key) in [
-        (Product::Postgres, "plugin.name=test_decoding", "plugin.name"),
-        (Product::Postgres, "slot.name=My'Slot", "slot.name"),
-        (Product::Postgres, "database.sslmode=verify-ca", "database.sslrootcert"),
-        (Product::Postgres, "column.mask.with.x.chars=a.b.c", "column.mask.with.x.chars"),
-        (Product::Postgres, "topic.prefix=", "topic.prefix"),
-        (Product::Postgres, "signal.enabled.channels=jmx", "signal.enabled.channels"),
-        (Product::Postgres, "signal.enabled.channels=kafka", "signal.kafka.bootstrap.servers"),
+    for (database_kind, pairs, key) in [
+        (DatabaseKind::Postgres, "plugin.name=test_decoding", "plugin.name"),
+        (DatabaseKind::Postgres, "slot.name=My'Slot", "slot.name"),
+        (DatabaseKind::Postgres, "database.sslmode=verify-ca", "database.sslrootcert"),
+        (DatabaseKind::Postgres, "column.mask.with.x.chars=a.b.c", "column.mask.with.x.chars"),
+        (DatabaseKind::Postgres, "topic.prefix=", "topic.prefix"),
+        (DatabaseKind::Postgres, "signal.enabled.channels=jmx", "signal.enabled.channels"),
+        (DatabaseKind::Postgres, "signal.enabled.channels=kafka", "signal.kafka.bootstrap.servers"),
         (
-            Product::Postgres,
+            DatabaseKind::Postgres,
             "signal.enabled.channels=kafka;signal.kafka.bootstrap.servers=k:1;signal.consumer.ssl.keystore.location=a",
             "signal.consumer.ssl.keystore.location",
         ),
-        (Product::Postgres, "table.include.list=a;table.exclude.list=b", "table.exclude.list"),
-        (Product::Postgres, "table.include.list=(", "table.include.list"),
-        (Product::Postgres, "topic.prefix=a b", "topic.prefix"),
-        (Product::MySql, "gtid.source.includes=a", "gtid.source.includes"),
-        (Product::MySql, "database.sslMode=VERIFY_CA", "database.sslMode"),
-        (Product::Postgres, "driver.sslmode=verify-full", "driver.sslmode"),
-        (Product::MariaDb, "snapshot.mode=custom", "snapshot.mode"),
+        (DatabaseKind::Postgres, "table.include.list=a;table.exclude.list=b", "table.exclude.list"),
+        (DatabaseKind::Postgres, "table.include.list=(", "table.include.list"),
+        (DatabaseKind::Postgres, "topic.prefix=a b", "topic.prefix"),
+        (DatabaseKind::MySql, "gtid.source.includes=a", "gtid.source.includes"),
+        (DatabaseKind::MySql, "database.sslMode=VERIFY_CA", "database.sslMode"),
+        (DatabaseKind::Postgres, "driver.sslmode=verify-full", "driver.sslmode"),
+        (DatabaseKind::MariaDb, "snapshot.mode=custom", "snapshot.mode"),
     ] {
-        let problems = CaptureConnector(product).validate(&config(&format!("{BASE};{pairs}")));
+        let problems = CdcConnector(database_kind).validate(&config(&format!("{BASE};{pairs}")));
         assert_eq!(problems.iter().map(|(key, _)| key).collect::<Vec<_>>(), [key]);
     }
     let usual = "include.schema.changes= False;schema.history.internal.kafka.topic=h;max.queue.size=9;database.sslMode=DISABLED;snapshot.mode=Schema_Only";
-    assert_eq!(CaptureConnector(Product::MySql).validate(&config(&format!("{BASE};{usual}"))), []);
+    assert_eq!(CdcConnector(DatabaseKind::MySql).validate(&config(&format!("{BASE};{usual}"))), []);
 }
 
 #[test]
@@ -201,11 +201,11 @@ proptest! {
             (old, new) => Change::Update { before: Some(row(old)), after: row(new), unsent: Vec::new() },
         };
         let changes: Vec<Change> = ids.into_iter().map(change).collect();
-        let brief = |record: &SourceRecord| (record.record.key.clone(), record.record.value.value.is_null(), record.source_offset.clone());
+        let summary = |record: &SourceRecord| (record.record.key.clone(), record.record.value.value.is_null(), record.source_offset.clone());
         let all = deliver("", None, &changes);
         for (index, record) in all.iter().enumerate() {
             let rest = deliver("", Some(&record.source_offset), &changes);
-            prop_assert!(rest.iter().map(brief).eq(all[index + 1..].iter().map(brief)));
+            prop_assert!(rest.iter().map(summary).eq(all[index + 1..].iter().map(summary)));
         }
     }
 }

@@ -171,7 +171,7 @@ mod tests {
     use connect_api::{Schema, SchemaAndValue, Type};
 
     use super::*;
-    use crate::envelope::{named_struct, structure};
+    use crate::envelope::{build_struct, named_struct};
     use crate::mapping::semantic;
 
     fn event(zoned: &str, local_ms: i64) -> SchemaAndValue {
@@ -181,12 +181,12 @@ mod tests {
             .build();
         let source = named_struct("Source").field("table", Schema::string()).build();
         let values = [
-            structure(&row, vec![Value::string(zoned), Value::Int64(local_ms)]),
-            structure(&source, vec![Value::string("t")]),
+            build_struct(&row, vec![Value::string(zoned), Value::Int64(local_ms)]),
+            build_struct(&source, vec![Value::string("t")]),
         ];
         let envelope =
             named_struct("t.Envelope").field("after", row).field("source", source).build();
-        structure(&envelope, values.map(|part| part.unwrap().value).to_vec()).unwrap()
+        build_struct(&envelope, values.map(|part| part.unwrap().value).to_vec()).unwrap()
     }
 
     #[test]

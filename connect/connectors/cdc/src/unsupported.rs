@@ -2,12 +2,12 @@
 
 use connect_api::config::{Config, ConfigKey, ConfigProblem, ConfigType, Importance};
 
-use crate::settings::Product;
+use crate::settings::DatabaseKind;
 
 /// A key, its no-op values and an alternative.
-type Missing = (&'static str, &'static [&'static str], &'static str);
+type UnsupportedKey = (&'static str, &'static [&'static str], &'static str);
 
-const COMMON: &[Missing] = &[
+const COMMON: &[UnsupportedKey] = &[
     ("include.schema.comments", &["false"], "read comments from the database's catalog"),
     ("converters", &[], "change types with a transformation, such as Cast or TimestampConverter"),
     ("post.processors", &[], "use a transformation, or REPLICA IDENTITY FULL for large values"),
@@ -24,7 +24,7 @@ const COMMON: &[Missing] = &[
 const SCHEMA_NAMING: &str = "io.debezium.schema.SchemaTopicNamingStrategy";
 const DEFAULT_NAMING: &str = "io.debezium.schema.DefaultTopicNamingStrategy";
 
-const POSTGRES: &[Missing] = &[
+const POSTGRES: &[UnsupportedKey] = &[
     ("topic.naming.strategy", &[SCHEMA_NAMING], "rename topics with RegexRouter"),
     ("slot.drop.on.stop", &["false"], "drop the slot with pg_drop_replication_slot"),
     ("slot.stream.params", &[], "filter changes with the publication"),
@@ -32,7 +32,7 @@ const POSTGRES: &[Missing] = &[
     ("message.prefix.include.list", &[], "write the messages to an outbox table"),
 ];
 
-const MYSQL: &[Missing] = &[
+const MYSQL: &[UnsupportedKey] = &[
     ("topic.naming.strategy", &[DEFAULT_NAMING, SCHEMA_NAMING], "rename topics with RegexRouter"),
     ("database.ssl.keystore", &[], "log in with a password"),
     ("database.ssl.truststore", &[], "name a PEM file with database.sslrootcert"),
@@ -40,20 +40,24 @@ const MYSQL: &[Missing] = &[
     ("gtid.source.excludes", &[], "filter the records by source.gtid"),
 ];
 
-fn of(product: Product) -> impl Iterator<Item = &'static Missing> {
-    COMMON.iter().chain(if product == Product::Postgres { POSTGRES } else { MYSQL })
+fn for_database(database_kind: DatabaseKind) -> impl Iterator<Item = &'static UnsupportedKey> {
+    COMMON.iter().chain(if database_kind == DatabaseKind::Postgres { POSTGRES } else { MYSQL })
 }
 
-pub(crate) fn keys(product: Product) -> impl Iterator<Item = ConfigKey> {
-    of(product).map(|(key, _, instead)| {
+pub(crate) fn keys(database_kind: DatabaseKind) -> impl Iterator<Item = ConfigKey> {
+    for_database(database_kind).map(|(key, _, instead)| {
         ConfigKey::optional(*key, ConfigType::String)
             .doc(Importance::Low, format!("Missing: {instead}."))
     })
 }
 
 /// Detects JDBC driver TLS options. Ignoring one would send the password to an unverified server.
-fn asks_driver_for_tls(product: Product, key: &str, value: &str) -> bool {
-    let own = if product == Product::Postgres { "database.sslmode" } else { "database.ssl.mode" };
+fn has_driver_tls_options(database_kind: DatabaseKind, key: &str, value: &str) -> bool {
+    let own = if database_kind == DatabaseKind::Postgres {
+        "database.sslmode"
+    } else {
+        "database.ssl.mode"
+    };
     let is_one_of =
         |word: &str, words: &[&str]| words.iter().any(|one| one.eq_ignore_ascii_case(word));
     let name =
@@ -66,14 +70,14 @@ fn asks_driver_for_tls(product: Product, key: &str, value: &str) -> bool {
         )
 }
 
-pub(crate) fn check(product: Product, config: &Config) -> Result<(), ConfigProblem> {
+pub(crate) fn check(database_kind: DatabaseKind, config: &Config) -> Result<(), ConfigProblem> {
     for (key, value) in config.iter().filter(|(_, value)| !value.trim().is_empty()) {
-        let is_asked = |(name, harmless, _): &&Missing| {
+        let is_set = |(name, harmless, _): &&UnsupportedKey| {
             name == key && !harmless.iter().any(|one| value.trim().eq_ignore_ascii_case(one))
         };
-        let instead = match of(product).find(is_asked) {
+        let instead = match for_database(database_kind).find(is_set) {
             Some((_, _, instead)) => instead,
-            None if asks_driver_for_tls(product, key, value) => {
+            None if has_driver_tls_options(database_kind, key, value) => {
                 "ask for TLS with database.sslmode (PostgreSQL) or database.ssl.mode (MySQL, MariaDB)"
             }
             None => continue,

@@ -38,7 +38,7 @@ impl From<Problem> for connect_api::ConnectError {
 impl From<ConfigProblem> for Problem {
     fn from(ConfigProblem { key, message }: ConfigProblem) -> Self {
         // `Display` names the key already.
-        let why = message.strip_prefix(&ConfigProblem::invalid(&key, "").message);
-        Problem::new(&key, why.unwrap_or(&message))
+        let reason = message.strip_prefix(&ConfigProblem::invalid(&key, "").message);
+        Problem::new(&key, reason.unwrap_or(&message))
     }
 }

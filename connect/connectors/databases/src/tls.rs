@@ -34,7 +34,7 @@ pub struct Tls {
 pub fn client_config(tls: &Tls) -> io::Result<ClientConfig> {
     let verifier = match &tls.authority {
         _ if tls.mode < TlsMode::VerifyAuthority => ServerVerifier::insecure(),
-        Some(file) => trusting(file).ok_or_else(|| {
+        Some(file) => build_verifier(file).ok_or_else(|| {
             io::Error::other(format!("failed to read PEM certificates from {}", file.display()))
         })?,
         None => ServerVerifier::public(),
@@ -50,7 +50,7 @@ pub fn client_config(tls: &Tls) -> io::Result<ClientConfig> {
         .with_no_client_auth())
 }
 
-fn trusting(file: &Path) -> Option<ServerVerifier> {
+fn build_verifier(file: &Path) -> Option<ServerVerifier> {
     let certificates: Result<_, _> = CertificateDer::pem_file_iter(file).ok()?.collect();
     ServerVerifier::trusting(certificates.ok()?)
 }

@@ -6,14 +6,14 @@ use connect_api::{SinkRecord, Value};
 
 use crate::bulk::{Item, Operation};
 use crate::document::{Document, json};
-use crate::identity::{version_in, write_id};
+use crate::document_id::{version_in, write_id};
 use crate::indexes::Index;
 use crate::keys::ON_NULL;
 use crate::rejected::{Kind, Origin};
 use crate::settings::{Id, OnNull, Settings, Version};
 
 /// Reason that a record cannot be written.
-pub(crate) type Unfit = (Kind, String);
+pub(crate) type InvalidRecord = (Kind, String);
 
 pub(crate) struct Action<'a> {
     operation: Operation,
@@ -32,7 +32,7 @@ impl<'a> Action<'a> {
         index: &'a Index,
         record: &'a SinkRecord,
         id: &'a mut Vec<u8>,
-    ) -> Result<Option<Action<'a>>, Unfit> {
+    ) -> Result<Option<Action<'a>>, InvalidRecord> {
         let has_key = index.id == Id::Key && !record.record.key.value.is_null();
         let operation = match (&record.record.value.value, settings.writing.on_null) {
             (Value::Null, OnNull::Delete) if has_key => Operation::Delete,
@@ -59,7 +59,7 @@ impl<'a> Action<'a> {
     pub(crate) fn item(&self) -> Item {
         let is_by_offset =
             self.version.is_some() && self.settings.writing.version == Version::Offset;
-        Item::new(Origin::of(self.record), self.operation, self.document(), is_by_offset)
+        Item::new(Origin::from_record(self.record), self.operation, self.document(), is_by_offset)
     }
 
     /// Returns a hash that identifies the document, or `None` if its id is unique to the record.
@@ -71,7 +71,7 @@ impl<'a> Action<'a> {
         })
     }
 
-    pub(crate) fn write(&self, body: &mut Vec<u8>) -> Result<(), Unfit> {
+    pub(crate) fn write(&self, body: &mut Vec<u8>) -> Result<(), InvalidRecord> {
         self.write_head(body);
         let (before, after): (&[u8], &[u8]) = match self.operation {
             Operation::Delete => return Ok(()),
@@ -84,7 +84,7 @@ impl<'a> Action<'a> {
         Ok(())
     }
 
-    pub(crate) fn write_document(&self, body: &mut Vec<u8>) -> Result<(), Unfit> {
+    pub(crate) fn write_document(&self, body: &mut Vec<u8>) -> Result<(), InvalidRecord> {
         let (uses_schema, compact_maps) =
             (self.index.uses_schema, self.settings.writing.compact_maps);
         let timestamp = self.settings.stream.as_ref().map(|stream| &stream.timestamp);
@@ -120,6 +120,6 @@ impl<'a> Action<'a> {
     }
 }
 
-pub(crate) fn invalid(why: String) -> Unfit {
-    (Kind::Invalid, why)
+pub(crate) fn invalid(reason: String) -> InvalidRecord {
+    (Kind::Invalid, reason)
 }

@@ -19,10 +19,13 @@ pub(crate) fn is_same(own: &Json, stored: &Json) -> bool {
 
 /// Returns whether the stored document came from a different record. An ingest pipeline, or the
 /// mapping's `_source`, may have added and removed fields at any depth.
-pub(crate) fn is_another(own: &Json, stored: &Json) -> bool {
+pub(crate) fn is_different_record(own: &Json, stored: &Json) -> bool {
     let (own, stored) = (&normalize(own, 0), &normalize(stored, 0));
     let has_fields = own.as_object().is_some_and(|own| !own.is_empty());
-    has_fields && stored.is_object() && !equals(own, stored) && agrees(own, stored) != Some(true)
+    has_fields
+        && stored.is_object()
+        && !equals(own, stored)
+        && compare_common_fields(own, stored) != Some(true)
 }
 
 fn normalize(json: &Json, depth: usize) -> Json {
@@ -60,7 +63,7 @@ fn equals(own: &Json, stored: &Json) -> bool {
                 && own.iter().all(|(name, own)| equals(own, &stored[name]))
         }
         (Json::Array(own), Json::Array(stored)) => {
-            own.len() == stored.len() && own.iter().zip(stored).all(|(own, it)| equals(own, it))
+            own.len() == stored.len() && own.iter().zip(stored).all(|(own, item)| equals(own, item))
         }
         (Json::Object(own), Json::Null) => own.values().all(|own| equals(own, stored)),
         (Json::Array(own), Json::Null) => own.is_empty(),
@@ -69,15 +72,18 @@ fn equals(own: &Json, stored: &Json) -> bool {
 }
 
 /// Compares the values present in both documents; `None` if there are none.
-fn agrees(own: &Json, stored: &Json) -> Option<bool> {
+fn compare_common_fields(own: &Json, stored: &Json) -> Option<bool> {
     let both = |one, other| one && other;
     match (own, stored) {
-        (Json::Object(own), Json::Object(stored)) => {
-            own.iter().filter_map(|(name, own)| agrees(own, stored.get(name)?)).reduce(both)
-        }
-        (Json::Array(own), Json::Array(stored)) if own.len() == stored.len() => {
-            own.iter().zip(stored).filter_map(|(own, stored)| agrees(own, stored)).reduce(both)
-        }
+        (Json::Object(own), Json::Object(stored)) => own
+            .iter()
+            .filter_map(|(name, own)| compare_common_fields(own, stored.get(name)?))
+            .reduce(both),
+        (Json::Array(own), Json::Array(stored)) if own.len() == stored.len() => own
+            .iter()
+            .zip(stored)
+            .filter_map(|(own, stored)| compare_common_fields(own, stored))
+            .reduce(both),
         _ => Some(equals(own, stored)),
     }
 }
@@ -99,7 +105,8 @@ fn is_reformatted(own: &Json, stored: &Json) -> bool {
         }
 }
 
-/// Parses the default date formats: epoch milliseconds, and ISO 8601 with an optional time and zone.
+/// Parses the default date formats: epoch milliseconds, and ISO 8601 with an optional time and
+/// zone.
 fn instant(text: &str) -> Option<Timestamp> {
     if let Ok(ms) = text.parse() {
         return Timestamp::from_millisecond(ms).ok();

@@ -7,19 +7,19 @@ use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, ConnectorContext, SinkConnector, SinkTask};
 use reqwest::Method;
 
-use crate::http::Servers;
+use crate::http::SearchClient;
 use crate::indexes;
 use crate::keys::{URL, Vendor};
 use crate::settings::{Naming, Settings};
-use crate::task::SearchTask;
+use crate::task::SearchSinkTask;
 
 /// Timeout for all requests of a validation.
 const LIVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct SearchSink(pub(crate) Vendor);
+pub(crate) struct SearchSinkConnector(pub(crate) Vendor);
 
-impl Connector for SearchSink {
+impl Connector for SearchSinkConnector {
     fn config_def(&self) -> ConfigDef {
         self.0.def()
     }
@@ -62,9 +62,9 @@ impl Connector for SearchSink {
     }
 }
 
-impl SinkConnector for SearchSink {
+impl SinkConnector for SearchSinkConnector {
     fn task(&self) -> Box<dyn SinkTask> {
-        Box::new(SearchTask::new(self.0))
+        Box::new(SearchSinkTask::new(self.0))
     }
 }
 
@@ -75,7 +75,7 @@ fn check_live(settings: &Settings) -> Result<(), ConfigProblem> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         runtime.map_err(failed)?.block_on(async {
             let late = |_| ConfigProblem::invalid(URL, "no server answers");
-            tokio::time::timeout(LIVE_TIMEOUT, ask(settings)).await.map_err(late)?
+            tokio::time::timeout(LIVE_TIMEOUT, check_access(settings)).await.map_err(late)?
         })
     };
     std::thread::scope(|scope| {
@@ -85,10 +85,11 @@ fn check_live(settings: &Settings) -> Result<(), ConfigProblem> {
 }
 
 /// Checks the credentials, and that resources the connector must not create exist.
-async fn ask(settings: &Settings) -> Result<(), ConfigProblem> {
-    let servers = Servers::new(&settings.connection, &ConnectorContext::new("", Path::new("/")))?;
-    let root = servers.ask(Method::GET, &[], None).await;
-    let root = root.map_err(|why| ConfigProblem::invalid(URL, why))?;
+async fn check_access(settings: &Settings) -> Result<(), ConfigProblem> {
+    let servers =
+        SearchClient::new(&settings.connection, &ConnectorContext::new("", Path::new("/")))?;
+    let root = servers.request(Method::GET, &[], None).await;
+    let root = root.map_err(|reason| ConfigProblem::invalid(URL, reason))?;
     // A write-only user cannot read this page.
     if !matches!(root.status, 200 | 403) {
         return Err(ConfigProblem::invalid(URL, root));
@@ -97,7 +98,7 @@ async fn ask(settings: &Settings) -> Result<(), ConfigProblem> {
         for name in names.values() {
             indexes::require(&servers, name)
                 .await
-                .map_err(|why| ConfigProblem::invalid(key, why))?;
+                .map_err(|reason| ConfigProblem::invalid(key, reason))?;
         }
     }
     Ok(())

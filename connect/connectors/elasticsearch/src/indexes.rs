@@ -7,13 +7,13 @@ use protocol::Str;
 use reqwest::Method;
 use serde_json::Value as Json;
 
-use crate::bulk::Answer;
-use crate::http::{RequestError, Servers};
+use crate::bulk::Response;
+use crate::http::{RequestError, SearchClient};
 use crate::settings::{Id, NameError, Naming, Settings};
 use crate::{mapping, template};
 
 /// A transformation can generate unboundedly many topic names.
-const MAX_REMEMBERED: usize = 10_000;
+const MAX_CACHED_INDEXES: usize = 10_000;
 
 #[derive(Debug)]
 pub(crate) struct Index {
@@ -26,7 +26,7 @@ pub(crate) struct Index {
 
 impl Index {
     /// Fails if the topic maps to no valid index.
-    pub(crate) fn of(settings: &Settings, topic: &str) -> Result<Index, NameError> {
+    pub(crate) fn for_topic(settings: &Settings, topic: &str) -> Result<Index, NameError> {
         let (id, uses_schema) = (settings.writing.id(topic), settings.writing.uses_schema(topic));
         Ok(Index {
             name: settings.naming.name(topic)?,
@@ -52,18 +52,18 @@ impl Indexes {
         settings: &Settings,
         topic: &Str,
     ) -> &mut Result<Index, NameError> {
-        if self.0.len() >= MAX_REMEMBERED {
+        if self.0.len() >= MAX_CACHED_INDEXES {
             self.0.clear();
         }
         // A copy, because the name may be a part of a whole record.
-        self.0.entry(Str::copy(topic)).or_insert_with(|| Index::of(settings, topic))
+        self.0.entry(Str::copy(topic)).or_insert_with(|| Index::for_topic(settings, topic))
     }
 
     /// Prepares the indexes of these records. All errors are retriable.
     pub(crate) async fn prepare(
         &mut self,
         settings: &Settings,
-        servers: &Servers,
+        servers: &SearchClient,
         records: &[SinkRecord],
     ) -> Result<(), RequestError> {
         for records in records.chunk_by(same_topic) {
@@ -105,26 +105,30 @@ impl Indexes {
     }
 }
 
-pub(crate) fn succeeded(answer: Answer) -> Result<Answer, RequestError> {
-    if answer.status == 200 { Ok(answer) } else { Err(RequestError::Status(answer)) }
+pub(crate) fn error_for_status(response: Response) -> Result<Response, RequestError> {
+    if response.status == 200 { Ok(response) } else { Err(RequestError::Status(response)) }
 }
 
-async fn exists(servers: &Servers, name: &str) -> Result<bool, RequestError> {
-    match servers.ask(Method::HEAD, &[name], None).await? {
-        Answer { status: 404, .. } => Ok(false),
-        answer => succeeded(answer).map(|_| true),
+async fn exists(servers: &SearchClient, name: &str) -> Result<bool, RequestError> {
+    match servers.request(Method::HEAD, &[name], None).await? {
+        Response { status: 404, .. } => Ok(false),
+        response => error_for_status(response).map(|_| true),
     }
 }
 
 /// Fails unless there is an index, an alias or a data stream of this name.
-pub(crate) async fn require(servers: &Servers, name: &str) -> Result<(), RequestError> {
+pub(crate) async fn require(servers: &SearchClient, name: &str) -> Result<(), RequestError> {
     match exists(servers, name).await? {
         true => Ok(()),
         false => Err(RequestError::NotFound { name: name.to_owned() }),
     }
 }
 
-async fn create(settings: &Settings, servers: &Servers, name: &str) -> Result<(), RequestError> {
+async fn create(
+    settings: &Settings,
+    servers: &SearchClient,
+    name: &str,
+) -> Result<(), RequestError> {
     if let Naming::Listed { .. } = settings.naming {
         return require(servers, name).await;
     }
@@ -135,36 +139,38 @@ async fn create(settings: &Settings, servers: &Servers, name: &str) -> Result<()
         template::prepare(servers, template, name).await?;
     }
     let path: &[&str] = if settings.stream.is_some() { &["_data_stream", name] } else { &[name] };
-    let answer = servers.ask(Method::PUT, path, None).await?;
+    let response = servers.request(Method::PUT, path, None).await?;
     // Another task created it first.
-    if answer.cause().is_some_and(|cause| cause.type_ == "resource_already_exists_exception") {
+    if response.cause().is_some_and(|cause| cause.type_ == "resource_already_exists_exception") {
         return Ok(());
     }
-    succeeded(answer).map(drop)
+    error_for_status(response).map(drop)
 }
 
 /// Existing mappings are left unchanged.
 async fn map(
-    servers: &Servers,
+    servers: &SearchClient,
     name: &str,
     schema: &Schema,
     compact_maps: bool,
 ) -> Result<(), RequestError> {
     let path = [name, "_mapping"];
-    let answer = succeeded(servers.ask(Method::GET, &path, None).await?)?;
+    let response = error_for_status(servers.request(Method::GET, &path, None).await?)?;
     let indexes: HashMap<String, Json> =
-        serde_json::from_slice(&answer.body).map_err(|_| RequestError::NotMapping)?;
+        serde_json::from_slice(&response.body).map_err(|_| RequestError::NotMapping)?;
     if indexes
         .values()
         .any(|index| index["mappings"].as_object().is_some_and(|mapping| !mapping.is_empty()))
     {
         return Ok(());
     }
-    let answer = servers.ask(Method::PUT, &path, Some(&mapping::of(schema, compact_maps))).await?;
-    if answer.status == 400 && answer.cause().is_some() {
+    let response = servers
+        .request(Method::PUT, &path, Some(&mapping::from_schema(schema, compact_maps)))
+        .await?;
+    if response.status == 400 && response.cause().is_some() {
         // One record's schema must not stop the task.
-        tracing::warn!(index = name, %answer, "cannot create a mapping from the schema; the server derives one from the documents");
+        tracing::warn!(index = name, %response, "cannot create a mapping from the schema; the server derives one from the documents");
         return Ok(());
     }
-    succeeded(answer).map(drop)
+    error_for_status(response).map(drop)
 }

@@ -21,34 +21,34 @@ mod bulk;
 mod comparison;
 mod connector;
 mod document;
+mod document_id;
 mod http;
-mod identity;
+mod id_collisions;
 mod indexes;
 mod keys;
 mod mapping;
-mod old_documents;
 mod rejected;
 mod reporter;
-mod running;
 mod settings;
 mod task;
 mod template;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 use connect_api::{Plugin, SinkConnector};
 
-use connector::SearchSink;
+use connector::SearchSinkConnector;
 use keys::Vendor;
 
 /// The connector, by each of its class names. Aiven's changed its spelling in version 4.
 pub fn plugins() -> Vec<Plugin> {
-    let aivens = || Box::new(SearchSink(Vendor::Aiven)) as Box<dyn SinkConnector>;
+    let aiven = || Box::new(SearchSinkConnector(Vendor::Aiven)) as Box<dyn SinkConnector>;
     vec![
         Plugin::Sink("io.confluent.connect.elasticsearch.ElasticsearchSinkConnector", || {
-            Box::new(SearchSink(Vendor::Confluent))
+            Box::new(SearchSinkConnector(Vendor::Confluent))
         }),
-        Plugin::Sink("io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector", aivens),
-        Plugin::Sink("io.aiven.kafka.connect.opensearch.OpensearchSinkConnector", aivens),
+        Plugin::Sink("io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector", aiven),
+        Plugin::Sink("io.aiven.kafka.connect.opensearch.OpensearchSinkConnector", aiven),
     ]
 }

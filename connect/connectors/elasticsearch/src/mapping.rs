@@ -6,9 +6,9 @@ use serde_json::{Map, Value as Json, json};
 /// Longer text is not kept as a keyword, as in the servers' own mapping of text.
 const MAX_KEYWORD: usize = 256;
 
-pub(crate) fn of(schema: &Schema, compact_maps: bool) -> Json {
+pub(crate) fn from_schema(schema: &Schema, compact_maps: bool) -> Json {
     let part = |schema: Option<&Schema>| {
-        schema.map_or_else(|| json!({}), |schema| of(schema, compact_maps))
+        schema.map_or_else(|| json!({}), |schema| from_schema(schema, compact_maps))
     };
     let type_ = match (schema.type_(), schema.name()) {
         (Type::Bytes, Some(logical::DECIMAL)) | (Type::Float64, _) => "double",

@@ -15,7 +15,7 @@ pub(crate) struct Origin {
 }
 
 impl Origin {
-    pub(crate) fn of(record: &SinkRecord) -> Origin {
+    pub(crate) fn from_record(record: &SinkRecord) -> Origin {
         Origin {
             partition: record.original.clone(),
             offset: record.offset,
@@ -84,13 +84,13 @@ pub(crate) enum Kind {
 pub(crate) struct Rejected {
     pub(crate) origin: Origin,
     pub(crate) kind: Kind,
-    pub(crate) why: String,
+    pub(crate) reason: String,
     /// The server's reason, which can quote the record.
     pub(crate) detail: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reaction {
+pub(crate) enum ErrorAction {
     Ignore,
     Warn,
     /// The worker's error handler decides.
@@ -98,12 +98,12 @@ pub(crate) enum Reaction {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Reactions {
-    pub(crate) invalid: Reaction,
-    pub(crate) malformed: Reaction,
-    /// Reaction to a conflict that a redelivery cannot explain.
-    pub(crate) sure_conflict: Reaction,
-    pub(crate) other_conflict: Reaction,
+pub(crate) struct ErrorActions {
+    pub(crate) invalid: ErrorAction,
+    pub(crate) malformed: ErrorAction,
+    /// The action for a conflict that a redelivery cannot explain.
+    pub(crate) definite_conflict: ErrorAction,
+    pub(crate) other_conflict: ErrorAction,
     /// Whether the task continues after reporting an error.
     pub(crate) worker_tolerates: bool,
 }

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkTaskContext};
 
 use crate::keys::{IGNORE_KEY, VERSIONS};
-use crate::rejected::{Kind, Reaction, Reactions, Rejected};
+use crate::rejected::{ErrorAction, ErrorActions, Kind, Rejected};
 
 /// Rate limit for conflict warnings.
 const MAX_WARNINGS: u32 = 100;
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(crate) struct Reporter {
-    reactions: Reactions,
+    error_actions: ErrorActions,
     connector: Arc<str>,
     errant: Arc<dyn ErrantRecordReporter>,
     conflicts: u64,
@@ -22,10 +22,10 @@ pub(crate) struct Reporter {
 }
 
 impl Reporter {
-    pub(crate) fn new(reactions: Reactions, context: &SinkTaskContext) -> Reporter {
+    pub(crate) fn new(error_actions: ErrorActions, context: &SinkTaskContext) -> Reporter {
         let (connector, errant) =
             (Arc::clone(&context.connector.name), Arc::clone(&context.errant));
-        Reporter { reactions, connector, errant, conflicts: 0, warnings: (Instant::now(), 0) }
+        Reporter { error_actions, connector, errant, conflicts: 0, warnings: (Instant::now(), 0) }
     }
 
     /// Drains the list. On failure or cancellation, the records keep blocking their offsets.
@@ -42,32 +42,32 @@ impl Reporter {
 
     async fn report(
         &mut self,
-        Rejected { origin, kind, why, detail }: &Rejected,
+        Rejected { origin, kind, reason, detail }: &Rejected,
     ) -> Result<(), ConnectError> {
-        let (reaction, is_conflict) = match kind {
-            Kind::Invalid => (self.reactions.invalid, false),
-            Kind::Malformed => (self.reactions.malformed, false),
-            Kind::LowerOffset => (self.reactions.sure_conflict, true),
+        let (error_action, is_conflict) = match kind {
+            Kind::Invalid => (self.error_actions.invalid, false),
+            Kind::Malformed => (self.error_actions.malformed, false),
+            Kind::LowerOffset => (self.error_actions.definite_conflict, true),
             // The conflict may be harmless.
-            Kind::Unchecked if self.reactions.other_conflict == Reaction::Fail => {
-                (Reaction::Warn, true)
+            Kind::Unchecked if self.error_actions.other_conflict == ErrorAction::Fail => {
+                (ErrorAction::Warn, true)
             }
-            _ => (self.reactions.other_conflict, true),
+            _ => (self.error_actions.other_conflict, true),
         };
-        if is_conflict && reaction == Reaction::Ignore {
+        if is_conflict && error_action == ErrorAction::Ignore {
             return Ok(());
         }
-        let why = explained(*kind, why);
-        let is_logged =
-            reaction == Reaction::Warn || (is_conflict && self.reactions.worker_tolerates);
+        let reason = with_remedy(*kind, reason);
+        let is_logged = error_action == ErrorAction::Warn
+            || (is_conflict && self.error_actions.worker_tolerates);
         if is_logged && (!is_conflict || self.may_warn()) {
             let (connector, partition, offset) =
                 (&*self.connector, &origin.partition, origin.offset);
             let conflicts = is_conflict.then_some(self.conflicts);
-            tracing::warn!(connector, %partition, offset, conflicts, why, "a record is not written");
+            tracing::warn!(connector, %partition, offset, conflicts, reason, "a record is not written");
         }
-        if reaction == Reaction::Fail || self.reactions.worker_tolerates {
-            let error = detail.iter().fold(DataError::new(why), DataError::with_detail);
+        if error_action == ErrorAction::Fail || self.error_actions.worker_tolerates {
+            let error = detail.iter().fold(DataError::new(reason), DataError::with_detail);
             self.errant.report(&origin.record(), error.into()).await?;
         }
         Ok(())
@@ -84,22 +84,22 @@ impl Reporter {
 }
 
 /// Adds the remedy to the cause.
-fn explained(kind: Kind, why: &str) -> String {
+fn with_remedy(kind: Kind, reason: &str) -> String {
     match kind {
-        Kind::Invalid | Kind::Malformed | Kind::LowerHeader => why.to_owned(),
+        Kind::Invalid | Kind::Malformed | Kind::LowerHeader => reason.to_owned(),
         Kind::LowerOffset => format!(
-            "the record is not written: {why}. The topic was recreated or got more partitions, \
+            "the record is not written: {reason}. The topic was recreated or got more partitions, \
              or the index has another writer. Set {VERSIONS}=false, or write to a new index"
         ),
         Kind::Unchecked => format!(
-            "{why}. This is expected if the record is redelivered, as after an offset reset; the \
+            "{reason}. This is expected if the record is redelivered, as after an offset reset; the \
              task could not check that"
         ),
         Kind::SameKey => format!(
-            "{why}. A data stream takes one record of each key; to keep all, set {IGNORE_KEY}=true"
+            "{reason}. A data stream takes one record of each key; to keep all, set {IGNORE_KEY}=true"
         ),
         Kind::SamePosition => {
-            format!("{why}. If the topic was recreated, write to a new data stream")
+            format!("{reason}. If the topic was recreated, write to a new data stream")
         }
     }
 }

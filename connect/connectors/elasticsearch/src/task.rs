@@ -11,31 +11,31 @@ use connect_api::{
 use futures_util::future::BoxFuture;
 
 use crate::keys::Vendor;
-use crate::running::Running;
+use crate::writer::SinkWriter;
 
-pub(crate) struct SearchTask {
+pub(crate) struct SearchSinkTask {
     vendor: Vendor,
-    running: Option<Running>,
+    running: Option<SinkWriter>,
 }
 
-impl SearchTask {
-    pub(crate) fn new(vendor: Vendor) -> SearchTask {
-        SearchTask { vendor, running: None }
+impl SearchSinkTask {
+    pub(crate) fn new(vendor: Vendor) -> SearchSinkTask {
+        SearchSinkTask { vendor, running: None }
     }
 
-    fn running(&mut self) -> Result<&mut Running, ConnectError> {
+    fn running(&mut self) -> Result<&mut SinkWriter, ConnectError> {
         self.running.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))
     }
 }
 
-impl SinkTask for SearchTask {
+impl SinkTask for SearchSinkTask {
     fn start<'a>(
         &'a mut self,
         context: SinkTaskContext,
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            let running = Running::new(self.vendor, &context, config);
+            let running = SinkWriter::new(self.vendor, &context, config);
             self.running = Some(running?);
             Ok(())
         })
@@ -67,12 +67,12 @@ impl SinkTask for SearchTask {
 
     fn wants_end_offsets(&self) -> Vec<TopicPartition> {
         let running = self.running.iter();
-        running.flat_map(|running| running.bulk.unwritten.conflicts.lacking_ends()).collect()
+        running.flat_map(|running| running.bulk.unwritten.conflicts.missing_end_offsets()).collect()
     }
 
     fn end_offsets(&mut self, ends: &SinkOffsets) {
         if let Some(running) = &mut self.running {
-            running.bulk.unwritten.conflicts.set_ends(ends);
+            running.bulk.unwritten.conflicts.set_end_offsets(ends);
         }
     }
 

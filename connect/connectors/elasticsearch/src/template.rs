@@ -3,9 +3,9 @@
 use reqwest::Method;
 use serde_json::{Value as Json, json};
 
-use crate::bulk::Answer;
-use crate::http::{RequestError, Servers};
-use crate::indexes::succeeded;
+use crate::bulk::Response;
+use crate::http::{RequestError, SearchClient};
+use crate::indexes::error_for_status;
 use crate::settings::{TIMESTAMP, Template};
 
 /// Matches Aiven's connector, and outranks the servers' built-in templates.
@@ -31,18 +31,18 @@ const WRITABLE: [&str; 10] = [
 ///
 /// If two tasks race, one can fail to create its stream and retries.
 pub(crate) async fn prepare(
-    servers: &Servers,
+    servers: &SearchClient,
     template: &Template,
     stream: &str,
 ) -> Result<(), RequestError> {
     let own = format!("{stream}-connector-data-stream-template");
     let path = ["_index_template", template.name.as_ref().unwrap_or(&own)];
-    let body = match servers.ask(Method::GET, &path, None).await? {
-        Answer { status: 404, .. } => Some(new(template, stream)),
-        answer => extended(&succeeded(answer)?.body, stream),
+    let body = match servers.request(Method::GET, &path, None).await? {
+        Response { status: 404, .. } => Some(new(template, stream)),
+        response => extended(&error_for_status(response)?.body, stream),
     };
     let Some(body) = body else { return Ok(()) };
-    succeeded(servers.ask(Method::PUT, &path, Some(&body)).await?).map(drop)
+    error_for_status(servers.request(Method::PUT, &path, Some(&body)).await?).map(drop)
 }
 
 fn new(template: &Template, stream: &str) -> Json {
@@ -55,9 +55,9 @@ fn new(template: &Template, stream: &str) -> Json {
 }
 
 /// Returns `None` if the template must not change.
-fn extended(answer: &[u8], stream: &str) -> Option<Json> {
-    let mut answer: Json = serde_json::from_slice(answer).ok()?;
-    let mut template = answer.pointer_mut("/index_templates/0/index_template")?.take();
+fn extended(response: &[u8], stream: &str) -> Option<Json> {
+    let mut response: Json = serde_json::from_slice(response).ok()?;
+    let mut template = response.pointer_mut("/index_templates/0/index_template")?.take();
     let is_own = template["_meta"]["created_by"] == CREATOR;
     let patterns = template.get_mut("index_patterns")?.as_array_mut()?;
     if !is_own || patterns.iter().any(|pattern| pattern == stream) {

@@ -27,8 +27,10 @@ pub(crate) enum AddressError {
 
 impl Address {
     pub(crate) fn parse(scheme: &'static str, url: &str) -> Result<Address, AddressError> {
-        let parts =
-            url.trim().split_once("://").filter(|(given, _)| given.eq_ignore_ascii_case(scheme));
+        let parts = url
+            .trim()
+            .split_once("://")
+            .filter(|(provided, _)| provided.eq_ignore_ascii_case(scheme));
         let (_, rest) = parts.ok_or(AddressError::WrongScheme(scheme))?;
         let (server, path) = rest.split_once('/').unwrap_or((rest, ""));
         if server.contains(',') {
@@ -77,7 +79,7 @@ mod tests {
         assert_eq!(read(" HDFS://Lake//a b/%20/ ").unwrap(), "Lake|/a b/%20");
         assert_eq!(read("hdfs://[::1]:9000").unwrap(), "[::1]:9000|");
         assert_eq!(read("hdfs:///a").unwrap(), "|/a");
-        for wrong in [
+        for invalid in [
             "nn:8020",
             "s3://a",
             "hdfs://a:1,b:1",
@@ -86,7 +88,7 @@ mod tests {
             "hdfs://:1",
             "hdfs://a/..",
         ] {
-            assert!(read(wrong).is_err(), "{wrong}");
+            assert!(read(invalid).is_err(), "{invalid}");
         }
     }
 

@@ -12,7 +12,7 @@ use crate::settings::Settings;
 use crate::sink::HdfsSinkTask;
 
 /// Validation timeout per server.
-const CHECK_DEADLINE: Duration = Duration::from_secs(10);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Writes records to files in HDFS, using the maximum number of tasks.
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +28,9 @@ impl Connector for HdfsSinkConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        pairs(settings(config).map_or_else(|problems| problems, |settings| check_apart(&settings)))
+        pairs(
+            settings(config).map_or_else(|problems| problems, |settings| check_blocking(&settings)),
+        )
     }
 
     fn file_keys(&self) -> &'static [&'static str] {
@@ -59,7 +61,7 @@ pub(crate) fn pairs(problems: Vec<ConfigProblem>) -> Vec<(String, String)> {
 }
 
 /// Uses a dedicated thread, since the caller's may belong to a runtime.
-pub(crate) fn check_apart(settings: &Settings) -> Vec<ConfigProblem> {
+pub(crate) fn check_blocking(settings: &Settings) -> Vec<ConfigProblem> {
     let run = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
         Some(runtime.block_on(check(settings)))
@@ -84,24 +86,24 @@ async fn check(settings: &Settings) -> Vec<ConfigProblem> {
     // Only a task knows the worker's file directory.
     if files.all(|path| path.is_absolute()) {
         let hdfs = Hdfs::new(cluster.clone());
-        let look = async {
+        let probe = async {
             let length = hdfs.length(&format!("{}/", cluster.address.path)).await;
-            length.map(drop).map_err(|failure| ConfigProblem::invalid(settings.url_key, failure))
+            length.map(drop).map_err(|error| ConfigProblem::invalid(settings.url_key, error))
         };
-        problems.extend(in_time(settings.url_key, look).await);
+        problems.extend(with_timeout(settings.url_key, probe).await);
     }
     if let Some(hive) = &settings.hive {
-        problems.extend(in_time(keys::METASTORE, hive.check()).await);
+        problems.extend(with_timeout(keys::METASTORE, hive.check()).await);
     }
     problems
 }
 
-async fn in_time(
+async fn with_timeout(
     key: &str,
     check: impl Future<Output = Result<(), ConfigProblem>>,
 ) -> Option<ConfigProblem> {
     let late = |_| {
-        Err(ConfigProblem::invalid(key, format!("no answer within {} s", CHECK_DEADLINE.as_secs())))
+        Err(ConfigProblem::invalid(key, format!("no answer within {} s", CHECK_TIMEOUT.as_secs())))
     };
-    tokio::time::timeout(CHECK_DEADLINE, check).await.unwrap_or_else(late).err()
+    tokio::time::timeout(CHECK_TIMEOUT, check).await.unwrap_or_else(late).err()
 }

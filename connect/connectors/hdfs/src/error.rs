@@ -1,13 +1,13 @@
-//! [`Failure`]: errors, classified by how the task handles them.
+//! [`SinkError`]: errors, classified by how the task handles them.
 
 use connect_api::ConnectError;
 use connect_file_formats::FileError;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum SinkError {
     /// Retriable.
     #[error("{0}")]
-    Passing(String),
+    Retriable(String),
     /// The task must discard its state and reread uncommitted records from Kafka.
     #[error("{0}; the task restarts after the committed files")]
     Restart(String),
@@ -16,17 +16,17 @@ pub(crate) enum Failure {
     Fatal(String),
 }
 
-impl From<Failure> for ConnectError {
-    fn from(failure: Failure) -> ConnectError {
-        match failure {
-            Failure::Fatal(message) => ConnectError::Fatal(message),
+impl From<SinkError> for ConnectError {
+    fn from(error: SinkError) -> ConnectError {
+        match error {
+            SinkError::Fatal(message) => ConnectError::Fatal(message),
             other => ConnectError::retriable(other.to_string()),
         }
     }
 }
 
-impl From<FileError> for Failure {
-    fn from(error: FileError) -> Failure {
-        Failure::Fatal(error.to_string())
+impl From<FileError> for SinkError {
+    fn from(error: FileError) -> SinkError {
+        SinkError::Fatal(error.to_string())
     }
 }

@@ -1,15 +1,15 @@
 //! The entry point shared by the parsers' property test and fuzz target.
 
 use crate::address::Address;
-use crate::protocol::{Answer, Folders, Steps as _, Takeover};
+use crate::protocol::{PartitionDirs, Response, Steps as _, Takeover};
 
 /// Reads `bytes` as a URL, a token, a log of Confluent's connector, an answer of the metastore, and
 /// two lines with types or Avro schemas.
 pub fn parse_any(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes).into_owned();
     Address::parse("hdfs", &text).ok();
-    Takeover::new(Folders::new("/t", 0), 0).answer(Answer::Names(vec![text])).ok();
-    crate::sink::confluent_log::last_commit(bytes);
+    Takeover::new(PartitionDirs::new("/t", 0), 0).handle_response(Response::Names(vec![text])).ok();
+    crate::sink::confluent_wal::last_commit(bytes);
     crate::hive::parse_any(bytes);
 }
 
@@ -30,12 +30,12 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn no_damage_makes_a_parser_panic(at: prop::sample::Index, byte: u8) {
+        fn corrupt_input_never_panics(at: prop::sample::Index, byte: u8) {
             for sample in SAMPLES {
-                let mut damaged = sample.to_vec();
-                *at.get_mut(&mut damaged) = byte;
-                super::parse_any(&damaged);
-                super::parse_any(&[&damaged, &b"\n"[..], sample].concat());
+                let mut corrupt = sample.to_vec();
+                *at.get_mut(&mut corrupt) = byte;
+                super::parse_any(&corrupt);
+                super::parse_any(&[&corrupt, &b"\n"[..], sample].concat());
             }
         }
     }

@@ -61,6 +61,6 @@ pub(crate) fn own() -> ConfigDef {
 }
 
 /// An empty value counts as none, as these are the defaults of Confluent's connector.
-pub(crate) fn given<'a>(parsed: &'a Parsed, key: &str) -> Option<&'a str> {
+pub(crate) fn non_empty<'a>(parsed: &'a Parsed, key: &str) -> Option<&'a str> {
     parsed.text(key).filter(|text| !text.is_empty())
 }

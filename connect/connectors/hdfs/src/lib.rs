@@ -8,7 +8,7 @@
 //! * `source`: restores topics from the files.
 //! * `hadoop`: the calls to HDFS; nothing else knows the client library.
 //! * `hive`: tables and partitions in the metastore.
-//! * `connector`, `keys`, `settings`, `address`, `topic_folders`: the configuration.
+//! * `connector`, `keys`, `settings`, `address`, `topic_dirs`: the configuration.
 //!
 //! # Invariants
 //! * No file of a topic is replaced or removed, except under `.commits` and `.columns`.
@@ -31,7 +31,7 @@ mod sink;
 mod source;
 #[cfg(test)]
 mod tests;
-mod topic_folders;
+mod topic_dirs;
 
 use connect_api::Plugin;
 

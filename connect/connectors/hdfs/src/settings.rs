@@ -8,11 +8,11 @@ use connect_file_formats::FileFormat;
 use connect_file_layout::Layout;
 
 use crate::address::Address;
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::hadoop::{Cluster, Kerberos};
 use crate::hive::HiveSettings;
-use crate::keys::{self, given};
-use crate::topic_folders::TopicFolders;
+use crate::keys::{self, non_empty};
+use crate::topic_dirs::TopicDirs;
 
 #[derive(Debug)]
 pub(crate) struct Settings {
@@ -22,7 +22,7 @@ pub(crate) struct Settings {
     pub(crate) format: FileFormat,
     pub(crate) layout: Layout,
     pub(crate) hive: Option<HiveSettings>,
-    folders: TopicFolders,
+    dirs: TopicDirs,
 }
 
 impl Settings {
@@ -37,25 +37,25 @@ impl Settings {
         }
         let (format, layout) = (FileFormat::parse(config)?, Layout::parse(config)?);
         let url_key =
-            if given(&parsed, keys::STORE_URL).is_some() { keys::STORE_URL } else { keys::URL };
+            if non_empty(&parsed, keys::STORE_URL).is_some() { keys::STORE_URL } else { keys::URL };
         let read = || {
             check_storage(config)?;
             let cluster = cluster(&parsed, url_key, file)?;
-            let folders = TopicFolders::new(&parsed, &cluster.address.path, layout.topics_dir())?;
+            let dirs = TopicDirs::new(&parsed, &cluster.address.path, layout.topics_dir())?;
             let hive = HiveSettings::new(config, &parsed, &format, &layout)?;
-            Ok(Settings { cluster, url_key, format, layout, hive, folders })
+            Ok(Settings { cluster, url_key, format, layout, hive, dirs })
         };
         read().map_err(|problem| vec![problem])
     }
 
     /// `/topics/orders`.
-    pub(crate) fn topic_folder(&self, topic: &str) -> Result<String, Failure> {
-        self.folders.files(topic).map_err(|error| Failure::Fatal(error.to_string()))
+    pub(crate) fn topic_dir(&self, topic: &str) -> Result<String, SinkError> {
+        self.dirs.files(topic).map_err(|error| SinkError::Fatal(error.to_string()))
     }
 
     /// `/logs/orders`.
-    pub(crate) fn logs_dir(&self, topic: &str) -> Result<String, Failure> {
-        self.folders.logs(topic).map_err(|error| Failure::Fatal(error.to_string()))
+    pub(crate) fn logs_dir(&self, topic: &str) -> Result<String, SinkError> {
+        self.dirs.logs(topic).map_err(|error| SinkError::Fatal(error.to_string()))
     }
 
     /// Rejects values that would produce a different kind of file.
@@ -91,11 +91,11 @@ fn cluster(
     url_key: &str,
     file: impl Fn(&str) -> PathBuf,
 ) -> Result<Cluster, ConfigProblem> {
-    let invalid = |why: &str| ConfigProblem::invalid(url_key, why);
-    let url = given(parsed, url_key).ok_or_else(|| invalid("it or store.url must be given"))?;
+    let invalid = |reason: &str| ConfigProblem::invalid(url_key, reason);
+    let url = non_empty(parsed, url_key).ok_or_else(|| invalid("it or store.url must be given"))?;
     let address =
         Address::parse("hdfs", url).map_err(|error| ConfigProblem::invalid(url_key, error))?;
-    let conf_dir = given(parsed, keys::CONF_DIR).map(&file);
+    let conf_dir = non_empty(parsed, keys::CONF_DIR).map(&file);
     if address.host.is_empty() && conf_dir.is_none() {
         return Err(invalid("it needs a host, or hadoop.conf.dir with fs.defaultFS"));
     }
@@ -103,7 +103,7 @@ fn cluster(
         let missing = || {
             ConfigProblem::invalid(key, format!("it must be given with {}=true", keys::KERBEROS))
         };
-        given(parsed, key).ok_or_else(missing)
+        non_empty(parsed, key).ok_or_else(missing)
     };
     let login = || {
         Ok(Kerberos {

@@ -18,7 +18,7 @@ pub(crate) fn settings(pairs: &str) -> Settings {
 }
 
 #[test]
-fn each_problem_names_its_key() {
+fn errors_name_invalid_key() {
     const HIVE: &str = "hive.integration=true;hive.metastore.uris=thrift://m";
     for (pairs, key) in [
         ("hdfs.url=".to_owned(), "hdfs.url"),
@@ -45,7 +45,7 @@ fn each_problem_names_its_key() {
 }
 
 #[test]
-fn keys_that_only_concern_java_are_accepted() {
+fn accepts_java_only_keys() {
     let java = "hadoop.home=/opt/hadoop;hadoop.conf.dir=;hive.home=/opt/hive;kerberos.ticket.renew.period.ms=1;\
                 storage.class=io.confluent.connect.hdfs.storage.HdfsStorage;hdfs.namenode.principal=nn/_HOST@A";
     assert_eq!(HdfsSinkConnector.validate(&config(java)), []);
@@ -53,17 +53,17 @@ fn keys_that_only_concern_java_are_accepted() {
 
 #[test]
 fn directory_can_contain_parts_of_the_topic_name() {
-    assert_eq!(settings("").topic_folder("a.b").unwrap(), "/topics/a.b");
+    assert_eq!(settings("").topic_dir("a.b").unwrap(), "/topics/a.b");
     let grouped = settings(
         r"store.url=hdfs://ns/base/;topics.dir=/${2}/${topic}/;topic.capture.groups.regex=(\w+)\.(\w+)",
     );
-    assert_eq!(grouped.topic_folder("a.b").unwrap(), "/base/b/a.b/a.b");
+    assert_eq!(grouped.topic_dir("a.b").unwrap(), "/base/b/a.b/a.b");
     assert_eq!(grouped.logs_dir("a.b").unwrap(), "/base/logs/a.b");
-    assert!(grouped.topic_folder("a.b.c").is_err());
+    assert!(grouped.topic_dir("a.b.c").is_err());
 }
 
 #[test]
-fn kerberos_is_used_only_when_it_is_asked_for() {
+fn uses_kerberos_only_when_enabled() {
     let login = "connect.hdfs.principal=connect/_HOST@A;connect.hdfs.keytab=k";
     assert!(settings(login).cluster.kerberos.is_none());
     let login =

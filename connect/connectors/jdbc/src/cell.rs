@@ -31,7 +31,7 @@ pub(crate) struct Column {
     pub(crate) target: Target,
     pub(crate) nullable: bool,
     /// Whether the database generates the value: serial, identity or `AUTO_INCREMENT`.
-    pub(crate) numbered: bool,
+    pub(crate) is_generated: bool,
 }
 
 /// The kind of value that a column, or each element of an array column, stores.
@@ -72,9 +72,9 @@ impl From<SqlType> for Target {
 /// Returns the index of an exact match, or of a unique case-insensitive match.
 pub(crate) fn find_column(columns: &[Column], name: &str) -> Option<usize> {
     columns.iter().position(|column| column.name == name).or_else(|| {
-        let mut alike =
-            (0..columns.len()).filter(|at| columns[*at].name.eq_ignore_ascii_case(name));
-        alike.next().filter(|_| alike.next().is_none())
+        let mut similar =
+            (0..columns.len()).filter(|index| columns[*index].name.eq_ignore_ascii_case(name));
+        similar.next().filter(|_| similar.next().is_none())
     })
 }
 

@@ -5,16 +5,16 @@ use std::time::Duration;
 use connect_api::config::ConfigProblem;
 
 use crate::dialect::{self, Dialect, Purpose, Session};
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::keys::{ATTEMPTS, BACKOFF, DIALECT, PASSWORD, QUOTE, TIMEZONE, URL, USER, Values};
 use crate::time::Zone;
-use crate::url::{Product, Secret, Url};
+use crate::url::{DatabaseKind, Secret, Url};
 
 /// Timeout for connecting and authenticating.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Timeout for the connector's queries, as opposed to its tasks'.
-const LOOK_TIMEOUT: Duration = Duration::from_secs(30);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Database {
@@ -38,10 +38,11 @@ impl Database {
             return Err(ConfigProblem::invalid(USER, "name the user, here or in the URL"));
         }
         let dialects = [
-            ("PostgreSqlDatabaseDialect", Product::Postgres),
-            ("MySqlDatabaseDialect", Product::MySql),
+            ("PostgreSqlDatabaseDialect", DatabaseKind::Postgres),
+            ("MySqlDatabaseDialect", DatabaseKind::MySql),
         ];
-        if values.text(DIALECT).is_some() && values.choice(DIALECT, &dialects)? != url.product {
+        if values.text(DIALECT).is_some() && values.choice(DIALECT, &dialects)? != url.database_kind
+        {
             return Err(ConfigProblem::invalid(
                 DIALECT,
                 "the URL is that of another kind of database",
@@ -49,7 +50,7 @@ impl Database {
         }
         let zone = Zone::parse(values.text(TIMEZONE).unwrap_or("UTC"));
         Ok(Database {
-            dialect: dialect::of(url.product),
+            dialect: dialect::for_database(url.database_kind),
             url,
             zone: zone.ok_or_else(|| {
                 ConfigProblem::invalid(TIMEZONE, "give a zone such as UTC, Europe/Prague or +02:00")
@@ -61,34 +62,35 @@ impl Database {
         })
     }
 
-    pub(crate) async fn connect(&self) -> Result<Box<dyn Session>, Failure> {
+    pub(crate) async fn connect(&self) -> Result<Box<dyn Session>, DbError> {
         let Url { host, port, .. } = &self.url;
-        let session = within(CONNECT_TIMEOUT, self.dialect.connect(&self.url, self.purpose)).await;
-        session.map_err(|failure| {
-            Failure::Passing(format!("failed to connect to {host}:{port}: {failure}"))
+        let session =
+            with_timeout(CONNECT_TIMEOUT, self.dialect.connect(&self.url, self.purpose)).await;
+        session.map_err(|error| {
+            DbError::Retriable(format!("failed to connect to {host}:{port}: {error}"))
         })
     }
 
     /// Runs a query on a temporary connection. Blocks, and can be called from any thread.
-    pub(crate) fn look<T: Send>(
+    pub(crate) fn query_once<T: Send>(
         &self,
-        ask: impl AsyncFnOnce(&mut dyn Session) -> Result<T, Failure> + Send,
-    ) -> Result<T, Failure> {
-        let asking = async || {
+        request: impl AsyncFnOnce(&mut dyn Session) -> Result<T, DbError> + Send,
+    ) -> Result<T, DbError> {
+        let query_future = async || {
             let mut session = self.connect().await?;
-            let answer = ask(&mut *session).await;
+            let response = request(&mut *session).await;
             session.close().await;
-            answer
+            response
         };
-        connect_databases::block_on(async || within(LOOK_TIMEOUT, asking()).await)
-            .map_err(|error| Failure::Passing(error.to_string()))?
+        connect_databases::block_on(async || with_timeout(QUERY_TIMEOUT, query_future()).await)
+            .map_err(|error| DbError::Retriable(error.to_string()))?
     }
 }
 
-pub(crate) async fn within<T>(
+pub(crate) async fn with_timeout<T>(
     time: Duration,
-    call: impl Future<Output = Result<T, Failure>>,
-) -> Result<T, Failure> {
-    let late = |_| Failure::Passing(format!("the server did not respond within {time:?}"));
+    call: impl Future<Output = Result<T, DbError>>,
+) -> Result<T, DbError> {
+    let late = |_| DbError::Retriable(format!("the server did not respond within {time:?}"));
     tokio::time::timeout(time, call).await.map_err(late)?
 }

@@ -4,7 +4,7 @@ use connect_api::DataError;
 
 /// An error with a user-facing message that contains no password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum DbError {
     #[error("{0}")]
     NoTable(String),
     /// One row is at fault: a value does not fit its column, or breaks a constraint.
@@ -18,41 +18,41 @@ pub(crate) enum Failure {
     Config(String),
     /// Any other error, such as a lost connection, deadlock or missing privilege. Retriable.
     #[error("{0}")]
-    Passing(String),
+    Retriable(String),
 }
 
-impl Failure {
+impl DbError {
     /// Describes a rejected value by its SQLSTATE.
-    pub(crate) fn value(state: &str, detail: String) -> Failure {
+    pub(crate) fn value(state: &str, detail: String) -> DbError {
         let cause = match state.get(..2) {
             Some("22" | "HY") => "a value is invalid or out of range for its type",
             Some("23") => "a row has a duplicate key or violates another constraint",
             _ => "a trigger or function rejected a row",
         };
-        Failure::Value { message: format!("{cause} (SQLSTATE {state})"), detail }
+        DbError::Value { message: format!("{cause} (SQLSTATE {state})"), detail }
     }
 
     /// Returns the error for the record, or `self` if no record is at fault.
-    pub(crate) fn into_data_error(self) -> Result<DataError, Failure> {
+    pub(crate) fn into_data_error(self) -> Result<DataError, DbError> {
         match self {
-            Failure::Row(message) => Ok(DataError::new(message)),
-            Failure::Value { message, detail } => Ok(DataError::new(message).with_detail(detail)),
+            DbError::Row(message) => Ok(DataError::new(message)),
+            DbError::Value { message, detail } => Ok(DataError::new(message).with_detail(detail)),
             other => Err(other),
         }
     }
 
     /// Prefixes the message with the attempted action.
-    pub(crate) fn during(mut self, what: impl std::fmt::Display) -> Failure {
+    pub(crate) fn context(mut self, what: impl std::fmt::Display) -> DbError {
         *self.message() = format!("failed to {what}: {self}");
         self
     }
 
     pub(crate) fn message(&mut self) -> &mut String {
-        let (Failure::NoTable(message)
-        | Failure::Row(message)
-        | Failure::Value { message, .. }
-        | Failure::Config(message)
-        | Failure::Passing(message)) = self;
+        let (DbError::NoTable(message)
+        | DbError::Row(message)
+        | DbError::Value { message, .. }
+        | DbError::Config(message)
+        | DbError::Retriable(message)) = self;
         message
     }
 }

@@ -44,7 +44,7 @@ pub(crate) enum Semantic {
 }
 
 impl Semantic {
-    pub(crate) fn of(schema: &Schema) -> Option<Semantic> {
+    pub(crate) fn from_schema(schema: &Schema) -> Option<Semantic> {
         Some(match schema.name()?.strip_prefix("io.debezium.")? {
             "time.Date" | "time.IsoDate" => Self::Date,
             "time.Time" => Self::Time(Unit::Millis),

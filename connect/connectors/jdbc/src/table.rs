@@ -60,7 +60,7 @@ impl TableName {
     }
 
     /// Whether the two agree in as many parts as the shorter has, counted from the end.
-    pub(crate) fn agrees(&self, other: &TableName, same: fn(&str, &str) -> bool) -> bool {
+    pub(crate) fn matches_suffix(&self, other: &TableName, same: fn(&str, &str) -> bool) -> bool {
         self.0.iter().rev().zip(other.0.iter().rev()).all(|(a, b)| same(a, b))
     }
 }
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_read_as_people_type_them() {
+    fn parses_common_list_forms() {
         let tables = TableName::parse_list(r#" a . b ,"c.d"."e""f", `g,h`.i j"#).unwrap();
         let expected = [("a", "b"), ("c.d", "e\"f"), ("g,h", "i j")];
         assert_eq!(tables, expected.map(|(schema, name)| TableName::new(schema, name)));
@@ -108,13 +108,13 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn any_names_read_back(names in prop::collection::vec(("[ až\"`.,]{1,5}", ".{1,5}"), 0..4)) {
+        fn names_round_trip(names in prop::collection::vec(("[ až\"`.,]{1,5}", ".{1,5}"), 0..4)) {
             let tables: Vec<_> = names.iter().map(|(a, b)| TableName::new(a, b)).collect();
             prop_assert_eq!(TableName::parse_list(&TableName::write_list(&tables)), Some(tables));
         }
 
         #[test]
-        fn no_text_gives_an_empty_part(text in "[ až\"`.,]{0,10}") {
+        fn parsed_names_have_no_empty_part(text in "[ až\"`.,]{0,10}") {
             let tables = TableName::parse_list(&text).unwrap_or_default();
             prop_assert!(tables.iter().flat_map(TableName::parts).all(|part| !part.is_empty()));
         }

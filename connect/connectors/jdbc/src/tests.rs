@@ -12,7 +12,7 @@ fn config(pairs: &str) -> Config {
 }
 
 #[test]
-fn a_problem_is_reported_at_its_key() {
+fn error_names_invalid_key() {
     let source = JdbcSourceConnector::default();
     let cases: [(&dyn Connector, &str, &str); 15] = [
         (&source, "", "mode"),
@@ -38,7 +38,7 @@ fn a_problem_is_reported_at_its_key() {
 }
 
 #[test]
-fn the_topics_of_named_tables_are_known_beforehand() {
+fn reports_topics_of_listed_tables() {
     let config = config("mode=bulk topic.prefix=db- table.whitelist=shop.orders,items");
     assert_eq!(
         JdbcSourceConnector::default().uses(&config).topics_written,
@@ -47,7 +47,7 @@ fn the_topics_of_named_tables_are_known_beforehand() {
 }
 
 #[test]
-fn a_source_that_begins_at_the_time_of_its_start_is_not_exactly_once() {
+fn source_starting_at_current_time_is_not_exactly_once() {
     for (initial, is_supported) in [("0", true), ("-1", false)] {
         let config = config(&format!(
             "mode=timestamp+incrementing timestamp.column.name=at incrementing.column.name=id timestamp.initial={initial}"

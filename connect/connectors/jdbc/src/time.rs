@@ -62,7 +62,7 @@ impl Zone {
     }
 
     /// The instant of a timestamp of either kind.
-    pub(crate) fn instant_of(&self, cell: &Cell) -> Option<i64> {
+    pub(crate) fn to_instant(&self, cell: &Cell) -> Option<i64> {
         match cell {
             Cell::Instant(us) => Some(*us),
             Cell::WallClock(us) => Some(self.instant(*us)),
@@ -81,7 +81,7 @@ impl Zone {
 
     /// A time that the wall clock will not go back behind: itself, but for the hour that comes
     /// twice when summer time ends.
-    pub(crate) fn never_again(&self, wall_clock_us: i64) -> i64 {
+    pub(crate) fn monotonic_bound(&self, wall_clock_us: i64) -> i64 {
         match self.offsets(wall_clock_us) {
             AmbiguousOffset::Fold { before, after } => {
                 wall_clock_us - (in_us(before) - in_us(after))
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn zones_are_read_as_java_writes_them() {
+    fn parses_java_zone_ids() {
         for name in ["Europe/Prague", "europe/prague", "+01:00", "GMT+1", "utc+01"] {
             assert_eq!(Zone::parse(name).unwrap().wall_clock(0), 3600 * SECOND_US, "{name}");
         }
@@ -119,12 +119,12 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_the_clocks_moves_no_position_forward() {
+    fn dst_transition_never_advances_position() {
         let prague = Zone::parse("Europe/Prague").unwrap();
         let (skipped, twice) = (at("2025-03-30T02:30"), at("2025-10-26T02:30"));
         assert!(prague.wall_clock(prague.instant(skipped)) <= skipped);
         assert_eq!(prague.wall_clock(prague.instant(twice)), twice);
-        assert!(prague.never_again(twice) < at("2025-10-26T02:00"));
-        assert_eq!(prague.never_again(at("2025-10-26T03:00")), at("2025-10-26T03:00"));
+        assert!(prague.monotonic_bound(twice) < at("2025-10-26T02:00"));
+        assert_eq!(prague.monotonic_bound(at("2025-10-26T03:00")), at("2025-10-26T03:00"));
     }
 }

@@ -6,11 +6,11 @@ use connect_api::ConnectorContext;
 use connect_api::config::{Config, ConfigProblem};
 use transport::{ClientSecurity, Properties};
 
-use crate::error::{Failure, within};
+use crate::error::{JmsError, with_timeout};
 use crate::keys::Values;
-use crate::keys::{DESTINATION, ENCODING, FILES, KIND, Names, TLS};
+use crate::keys::{DESTINATION, ENCODING, FILES, KIND, KeyNames, TLS};
 use crate::message::{Destination, Kind};
-use crate::socket::{self, Dialed};
+use crate::socket::{self, Connected};
 use crate::url::Url;
 
 /// For each broker of a list: to connect, log in and subscribe.
@@ -18,7 +18,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// It has no `Debug`, because of the password.
 pub(crate) struct Broker {
-    pub(crate) names: &'static Names,
+    pub(crate) names: &'static KeyNames,
     pub(crate) url: Url,
     /// The user and the password.
     pub(crate) login: Option<(String, String)>,
@@ -30,12 +30,12 @@ pub(crate) struct Broker {
 impl Broker {
     /// Reads no file: [`Broker::load_stores`] must come before the first connection.
     pub(crate) fn new(
-        names: &'static Names,
+        names: &'static KeyNames,
         values: &Values,
         config: &Config,
     ) -> Result<Broker, ConfigProblem> {
         let url = Url::parse(values.text(names.url).unwrap_or_default());
-        let url = url.map_err(|why| ConfigProblem::invalid(names.url, why))?;
+        let url = url.map_err(|reason| ConfigProblem::invalid(names.url, reason))?;
         values.choice(ENCODING, &[("UTF-8", ()), ("UTF8", ())])?;
         let login = match (values.text(names.user), values.text(names.password)) {
             (None, Some(_)) => {
@@ -70,21 +70,21 @@ impl Broker {
     }
 
     /// Connects to each broker of the list in turn, until `open` succeeds on one.
-    pub(crate) async fn connect<T, F>(&self, open: impl Fn(Dialed) -> F) -> Result<T, Failure>
+    pub(crate) async fn connect<T, F>(&self, open: impl Fn(Connected) -> F) -> Result<T, JmsError>
     where
-        F: Future<Output = Result<T, Failure>>,
+        F: Future<Output = Result<T, JmsError>>,
     {
         let mut failures = Vec::new();
         for endpoint in &self.url.endpoints {
             let opening = async { open(socket::dial(endpoint, &self.security).await?).await };
-            match within(CONNECT_TIMEOUT, opening).await {
+            match with_timeout(CONNECT_TIMEOUT, opening).await {
                 Ok(opened) => return Ok(opened),
-                Err(failure) => {
-                    failures.push(format!("{}:{}: {failure}", endpoint.host, endpoint.port));
+                Err(error) => {
+                    failures.push(format!("{}:{}: {error}", endpoint.host, endpoint.port));
                 }
             }
         }
-        Err(Failure::Passing(failures.join("; ")))
+        Err(JmsError::Retriable(failures.join("; ")))
     }
 }
 

@@ -7,7 +7,7 @@ use connect_api::ConnectorContext;
 use connect_api::config::ConfigProblem;
 
 use crate::broker::Broker;
-use crate::error::{Failure, within};
+use crate::error::{JmsError, with_timeout};
 use crate::keys::FILES;
 use crate::url::Protocol;
 use crate::{amqp, stomp};
@@ -24,21 +24,22 @@ impl Broker {
             return Ok(());
         }
         self.load_stores(&ConnectorContext::new("", Path::new("")))?;
-        let log_in = async |dialed| {
+        let authenticate = async |connected| {
             match self.url.protocol {
                 Protocol::Amqp => {
-                    amqp::Connection::open(&self, dialed, None).await?.close(async {}).await;
+                    amqp::Connection::open(&self, connected, None).await?.close(async {}).await;
                 }
                 Protocol::Stomp => {
-                    stomp::Connection::open(&self, dialed, None).await?.close().await;
+                    stomp::Connection::open(&self, connected, None).await?.close().await;
                 }
             }
             Ok(())
         };
         let run = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            let runtime = runtime.map_err(Failure::to("start a thread"))?;
-            let checked = runtime.block_on(within(CHECK_TIMEOUT, self.connect(&log_in)));
+            let runtime = runtime.map_err(JmsError::context("start a thread"))?;
+            let checked =
+                runtime.block_on(with_timeout(CHECK_TIMEOUT, self.connect(&authenticate)));
             // A look-up of a name may still run.
             runtime.shutdown_background();
             checked
@@ -46,9 +47,9 @@ impl Broker {
         // The caller's thread may belong to another runtime.
         let checked = std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().spawn_scoped(scope, run);
-            let ended = thread.map_err(Failure::to("start a thread"))?.join();
-            ended.unwrap_or_else(|_| Err(Failure::Passing("the check panicked".to_owned())))
+            let ended = thread.map_err(JmsError::context("start a thread"))?.join();
+            ended.unwrap_or_else(|_| Err(JmsError::Retriable("the check panicked".to_owned())))
         });
-        checked.map_err(|failure| ConfigProblem::invalid(self.names.url, failure))
+        checked.map_err(|error| ConfigProblem::invalid(self.names.url, error))
     }
 }

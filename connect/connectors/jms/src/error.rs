@@ -6,42 +6,42 @@ use connect_api::{ConnectError, DataError};
 
 /// An error with a user-facing message that contains no password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum JmsError {
     /// Caused by one message. Not retriable.
     #[error("{0}")]
     Message(String),
     /// Any other error, such as a lost connection, full queue or failed login. Retriable.
     #[error("{0}")]
-    Passing(String),
+    Retriable(String),
 }
 
-impl Failure {
+impl JmsError {
     /// Wraps an error as retriable, prefixed with the attempted action.
-    pub(crate) fn to<E: std::fmt::Display>(what: &'static str) -> impl Fn(E) -> Failure {
-        move |error| Failure::Passing(format!("failed to {what}: {error}"))
+    pub(crate) fn context<E: std::fmt::Display>(what: &'static str) -> impl Fn(E) -> JmsError {
+        move |error| JmsError::Retriable(format!("failed to {what}: {error}"))
     }
 }
 
-impl From<std::io::Error> for Failure {
+impl From<std::io::Error> for JmsError {
     fn from(error: std::io::Error) -> Self {
-        Failure::Passing(format!("the connection to the JMS broker is lost: {error}"))
+        JmsError::Retriable(format!("the connection to the JMS broker is lost: {error}"))
     }
 }
 
-impl From<Failure> for ConnectError {
-    fn from(failure: Failure) -> Self {
-        match failure {
-            Failure::Message(text) => DataError::new(text).into(),
-            Failure::Passing(text) => ConnectError::retriable(text),
+impl From<JmsError> for ConnectError {
+    fn from(error: JmsError) -> Self {
+        match error {
+            JmsError::Message(text) => DataError::new(text).into(),
+            JmsError::Retriable(text) => ConnectError::retriable(text),
         }
     }
 }
 
 /// Gives a call to the broker a deadline.
-pub(crate) async fn within<T>(
+pub(crate) async fn with_timeout<T>(
     time: Duration,
-    call: impl Future<Output = Result<T, Failure>>,
-) -> Result<T, Failure> {
+    call: impl Future<Output = Result<T, JmsError>>,
+) -> Result<T, JmsError> {
     let late = || format!("the JMS broker has not answered within {} s", time.as_secs());
-    tokio::time::timeout(time, call).await.unwrap_or_else(|_| Err(Failure::Passing(late())))
+    tokio::time::timeout(time, call).await.unwrap_or_else(|_| Err(JmsError::Retriable(late())))
 }

@@ -6,12 +6,12 @@ use serde_json::Value as Json;
 const DAY_MS: i64 = 86_400_000;
 
 /// As `JsonConverter` writes it: bytes and decimals in Base64, dates and times as numbers.
-pub(crate) fn of(schema: Option<&Schema>, value: &Value) -> Json {
+pub(crate) fn to_json(schema: Option<&Schema>, value: &Value) -> Json {
     let items = schema.and_then(Schema::value_schema);
     let float = |text: String| text.parse().map_or(Json::String(text), Json::Number);
     match value {
         Value::Null => {
-            schema.and_then(Schema::default_value).map_or(Json::Null, |value| of(None, value))
+            schema.and_then(Schema::default_value).map_or(Json::Null, |value| to_json(None, value))
         }
         Value::Int8(number) => (*number).into(),
         Value::Int16(number) => (*number).into(),
@@ -23,18 +23,19 @@ pub(crate) fn of(schema: Option<&Schema>, value: &Value) -> Json {
         Value::Boolean(value) => (*value).into(),
         Value::String(text) => text.as_str().into(),
         Value::Bytes(bytes) => base64::encode(bytes).into(),
-        Value::Array(values) => values.iter().map(|value| of(items, value)).collect(),
+        Value::Array(values) => values.iter().map(|value| to_json(items, value)).collect(),
         Value::Map(pairs) if pairs.iter().all(|(key, _)| matches!(key, Value::String(_))) => pairs
             .iter()
-            .map(|(key, value)| (text(None, key).unwrap_or_default(), of(items, value)))
+            .map(|(key, value)| (text(None, key).unwrap_or_default(), to_json(items, value)))
             .collect(),
-        Value::Map(pairs) => {
-            pairs.iter().map(|(key, value)| vec![of(None, key), of(items, value)]).collect()
-        }
+        Value::Map(pairs) => pairs
+            .iter()
+            .map(|(key, value)| vec![to_json(None, key), to_json(items, value)])
+            .collect(),
         Value::Struct(inner) => {
             let fields = inner.schema().fields().iter().zip(inner.values());
             fields
-                .map(|(field, value)| (field.name.clone(), of(Some(&field.schema), value)))
+                .map(|(field, value)| (field.name.clone(), to_json(Some(&field.schema), value)))
                 .collect()
         }
     }
@@ -49,7 +50,7 @@ pub(crate) fn text(schema: Option<&Schema>, value: &Value) -> Option<String> {
         Value::Bytes(bytes) => Some(base64::encode(bytes)),
         Value::Float32(number) => Some(number_text::float32(*number)),
         Value::Float64(number) => Some(number_text::float64(*number)),
-        other => Some(of(schema, other).to_string()),
+        other => Some(to_json(schema, other).to_string()),
     })
 }
 
@@ -73,18 +74,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_struct_is_an_object_with_its_defaults() {
+    fn encodes_struct_as_object_with_defaults() {
         let name = SchemaBuilder::new(Type::String).default_value(Value::string("-")).build();
         let schema =
             SchemaBuilder::structure().field("name", name).field("part", Schema::float32()).build();
         let value = Struct::new(schema, vec![Value::Null, Value::Float32(0.1)]).unwrap();
         assert_eq!(text(None, &Value::Struct(value)).unwrap(), r#"{"name":"-","part":0.1}"#);
         let pairs = Value::Map(vec![(Value::Int8(1), Value::Float64(f64::NAN))]);
-        assert_eq!(of(None, &pairs).to_string(), r#"[[1,"NaN"]]"#);
+        assert_eq!(to_json(None, &pairs).to_string(), r#"[[1,"NaN"]]"#);
     }
 
     #[test]
-    fn dates_and_decimals_are_text_for_people() {
+    fn formats_dates_and_decimals_as_text() {
         for (schema, value, expected) in [
             (SchemaBuilder::new(Type::Int32).name(logical::DATE), Value::Int32(1), "1970-01-02"),
             (SchemaBuilder::new(Type::Int32).name(logical::TIME), Value::Int32(0), "00:00:00.000Z"),

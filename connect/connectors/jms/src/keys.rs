@@ -14,20 +14,20 @@ pub(crate) const FILES: &[&str] = &["ssl.truststore.location", "ssl.keystore.loc
 
 /// The names of the keys that differ between the JMS classes and the ActiveMQ classes.
 #[derive(Debug)]
-pub(crate) struct Names {
+pub(crate) struct KeyNames {
     pub(crate) url: &'static str,
     pub(crate) user: &'static str,
     pub(crate) password: &'static str,
 }
 
-pub(crate) static JNDI: Names = Names {
+pub(crate) static JNDI: KeyNames = KeyNames {
     url: "java.naming.provider.url",
     user: "java.naming.security.principal",
     password: "java.naming.security.credentials",
 };
 
-pub(crate) static ACTIVEMQ: Names =
-    Names { url: "activemq.url", user: "activemq.username", password: "activemq.password" };
+pub(crate) static ACTIVEMQ: KeyNames =
+    KeyNames { url: "activemq.url", user: "activemq.username", password: "activemq.password" };
 
 /// Kafka's keys of TLS.
 pub(crate) const TLS: [(&str, ConfigType, &str); 13] = [
@@ -69,7 +69,7 @@ pub(crate) fn flag(name: &str, doc: &str) -> ConfigKey {
 }
 
 /// A switch of Confluent's that is not built: it must be off.
-pub(crate) fn missing(name: &str, instead: &str) -> ConfigKey {
+pub(crate) fn unsupported_flag(name: &str, instead: &str) -> ConfigKey {
     flag(name, &format!("Missing: {instead}")).check(Validator::Custom(|text| {
         let is_off = text.eq_ignore_ascii_case("false");
         if is_off { Ok(()) } else { Err("This key is not supported; remove it".to_owned()) }
@@ -77,7 +77,7 @@ pub(crate) fn missing(name: &str, instead: &str) -> ConfigKey {
 }
 
 /// The keys of the connection, then `own`, then those of TLS.
-pub(crate) fn define(names: &Names, own: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
+pub(crate) fn define(names: &KeyNames, own: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
     let common = [
         required(
             names.url,
@@ -88,7 +88,7 @@ pub(crate) fn define(names: &Names, own: impl IntoIterator<Item = ConfigKey>) ->
         required(DESTINATION, "The queue or topic, as the broker names it."),
         text(KIND, "queue", "`queue` or `topic`."),
         text(ENCODING, "UTF-8", "Differs: only `UTF-8`."),
-        missing("exactly.once.enabled", "delivery is at least once."),
+        unsupported_flag("exactly.once.enabled", "delivery is at least once."),
     ];
     let tls =
         TLS.map(|(name, type_, doc)| ConfigKey::optional(name, type_).doc(Importance::Low, doc));

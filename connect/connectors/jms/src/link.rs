@@ -5,9 +5,9 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::message::{Incoming, Outgoing};
-use crate::socket::Dialed;
+use crate::socket::Connected;
 use crate::url::Protocol;
 use crate::{amqp, stomp};
 
@@ -29,10 +29,10 @@ pub(crate) struct Subscription {
 /// A receiving connection. Dropping it makes the broker redeliver unacknowledged messages.
 pub(crate) trait Consumer: Send {
     /// Waits without a timeout; heartbeats detect a dead broker. Cancel safe.
-    fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, Failure>>;
+    fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, JmsError>>;
 
     /// Acknowledges the oldest messages that are not acknowledged yet.
-    fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), Failure>>;
+    fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), JmsError>>;
 
     /// Waits a short time for the broker to take the acknowledgements.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
@@ -41,32 +41,32 @@ pub(crate) trait Consumer: Send {
 /// A sending connection. It is unusable after a retriable error or a cancelled call.
 pub(crate) trait Producer: Send {
     /// Does not wait for the broker's answer.
-    fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), Failure>>;
+    fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), JmsError>>;
 
     /// Waits until the broker has accepted the oldest message that was sent, and that no call has
     /// asked for yet.
-    fn accepted(&mut self) -> BoxFuture<'_, Result<(), Failure>>;
+    fn accepted(&mut self) -> BoxFuture<'_, Result<(), JmsError>>;
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 }
 
 pub(crate) async fn consumer(
     broker: &Broker,
-    dialed: Dialed,
+    connected: Connected,
     subscription: &Subscription,
-) -> Result<Box<dyn Consumer>, Failure> {
+) -> Result<Box<dyn Consumer>, JmsError> {
     Ok(match broker.url.protocol {
-        Protocol::Amqp => Box::new(amqp::Consumer::open(broker, dialed, subscription).await?),
-        Protocol::Stomp => Box::new(stomp::Consumer::open(broker, dialed, subscription).await?),
+        Protocol::Amqp => Box::new(amqp::Consumer::open(broker, connected, subscription).await?),
+        Protocol::Stomp => Box::new(stomp::Consumer::open(broker, connected, subscription).await?),
     })
 }
 
 pub(crate) async fn producer(
     broker: &Broker,
-    dialed: Dialed,
-) -> Result<Box<dyn Producer>, Failure> {
+    connected: Connected,
+) -> Result<Box<dyn Producer>, JmsError> {
     Ok(match broker.url.protocol {
-        Protocol::Amqp => Box::new(amqp::Producer::open(broker, dialed).await?),
-        Protocol::Stomp => Box::new(stomp::Producer::open(broker, dialed).await?),
+        Protocol::Amqp => Box::new(amqp::Producer::open(broker, connected).await?),
+        Protocol::Stomp => Box::new(stomp::Producer::open(broker, connected).await?),
     })
 }

@@ -33,7 +33,7 @@ pub(crate) struct Destination {
 impl Destination {
     /// Reads an address as brokers write it. One that does not say what it is, is of the kind
     /// `otherwise`.
-    pub(crate) fn of_address(address: &str, otherwise: Kind) -> Destination {
+    pub(crate) fn from_address(address: &str, otherwise: Kind) -> Destination {
         let prefixes = [
             ("queue://", Kind::Queue),
             ("topic://", Kind::Topic),
@@ -84,8 +84,8 @@ pub(crate) struct Incoming {
 
 impl Incoming {
     /// About the bytes that its properties and the entries of its body take in a record.
-    pub(crate) fn size_of_entries(&self) -> usize {
-        let size = |entries: &Properties| size_of_properties(entries) + entries.len() * ENTRY_BYTES;
+    pub(crate) fn entries_size(&self) -> usize {
+        let size = |entries: &Properties| properties_size(entries) + entries.len() * ENTRY_BYTES;
         match &self.body {
             Body::Map(entries) | Body::Stream(entries) => size(&self.properties) + size(entries),
             _ => size(&self.properties),
@@ -118,11 +118,11 @@ impl Outgoing {
             Payload::Text(text) => text.as_ref().map_or(0, String::len),
             Payload::Bytes(bytes) => bytes.len(),
         };
-        size_of_properties(&self.properties) + payload
+        properties_size(&self.properties) + payload
     }
 }
 
-fn size_of_properties(properties: &Properties) -> usize {
+fn properties_size(properties: &Properties) -> usize {
     let size = |value: &Value| match value {
         Value::String(text) => text.len(),
         Value::Bytes(bytes) => bytes.len(),

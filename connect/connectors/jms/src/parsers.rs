@@ -37,7 +37,7 @@ mod tests {
         #![proptest_config(proptest::test_runner::Config { cases: 4000, ..crate::seeded() })]
 
         #[test]
-        fn no_damage_makes_a_parser_panic(
+        fn corrupt_input_never_panics(
             sample in select(SAMPLES),
             changes in prop::collection::vec(any::<(Index, u8)>(), 1..4),
         ) {

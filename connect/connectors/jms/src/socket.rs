@@ -11,37 +11,44 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 use transport::{ClientSecurity, Stream};
 
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::url::Endpoint;
 use crate::window::Window;
 
 /// How long sent bytes may stay unacknowledged by TCP.
 const TCP_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(crate) struct Dialed {
+pub(crate) struct Connected {
     pub(crate) host: String,
     pub(crate) socket: Socket,
-    pub(crate) cut: Cut,
+    pub(crate) shutdown: ShutdownGuard,
     pub(crate) window: Arc<Window>,
 }
 
 pub(crate) async fn dial(
     endpoint: &Endpoint,
     security: &ClientSecurity,
-) -> Result<Dialed, Failure> {
+) -> Result<Connected, JmsError> {
     let host = endpoint.host.clone();
     let tcp = transport::socket::connect((host.as_str(), endpoint.port), TCP_TIMEOUT).await;
-    let tcp = tcp.map_err(Failure::to("connect"))?;
-    let cut = Cut(tcp.as_fd().try_clone_to_owned().map_err(Failure::to("connect"))?.into());
-    let stream = security.secure(tcp, &host).await.map_err(Failure::to("connect"))?.stream;
-    Ok(Dialed { host, socket: Socket { stream, silence: None }, cut, window: Arc::default() })
+    let tcp = tcp.map_err(JmsError::context("connect"))?;
+    let shutdown = ShutdownGuard(
+        tcp.as_fd().try_clone_to_owned().map_err(JmsError::context("connect"))?.into(),
+    );
+    let stream = security.secure(tcp, &host).await.map_err(JmsError::context("connect"))?.stream;
+    Ok(Connected {
+        host,
+        socket: Socket { stream, read_timeout: None },
+        shutdown,
+        window: Arc::default(),
+    })
 }
 
 /// Ends the connection when it is dropped, whichever tasks still use it.
 #[derive(Debug)]
-pub(crate) struct Cut(std::net::TcpStream);
+pub(crate) struct ShutdownGuard(std::net::TcpStream);
 
-impl Drop for Cut {
+impl Drop for ShutdownGuard {
     fn drop(&mut self) {
         // It may already be closed.
         self.0.shutdown(std::net::Shutdown::Both).ok();
@@ -51,13 +58,13 @@ impl Drop for Cut {
 #[derive(Debug)]
 pub(crate) struct Socket {
     stream: Stream,
-    silence: Option<(Duration, Pin<Box<Sleep>>)>,
+    read_timeout: Option<(Duration, Pin<Box<Sleep>>)>,
 }
 
 impl Socket {
     /// From now on a read fails when no byte has come for so long.
-    pub(crate) fn limit_silence(&mut self, longest: Duration) {
-        self.silence = Some((longest, Box::pin(sleep(longest))));
+    pub(crate) fn set_read_timeout(&mut self, longest: Duration) {
+        self.read_timeout = Some((longest, Box::pin(sleep(longest))));
     }
 }
 
@@ -68,11 +75,11 @@ impl AsyncRead for Socket {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if Pin::new(&mut self.stream).poll_read(context, buffer)?.is_pending() {
-            let Some((_, timer)) = &mut self.silence else { return Poll::Pending };
+            let Some((_, timer)) = &mut self.read_timeout else { return Poll::Pending };
             ready!(timer.as_mut().poll(context));
             return Poll::Ready(Err(io::Error::other("its heart-beats have stopped")));
         }
-        if let Some((longest, timer)) = &mut self.silence {
+        if let Some((longest, timer)) = &mut self.read_timeout {
             timer.as_mut().reset(Instant::now() + *longest);
         }
         Poll::Ready(Ok(()))

@@ -12,7 +12,7 @@ pub(crate) fn config(changes: &str) -> Config {
 }
 
 #[test]
-fn keys_that_only_matter_to_java_are_accepted() {
+fn accepts_java_only_keys() {
     let config = config(
         "java.naming.factory.initial=org.apache.qpid.jms.jndi.JmsInitialContextFactory;confluent.license=;max.poll.duration=5;\
          jms.destination.type= Queue ;jms.session.acknowledge.mode=AUTO;character.encoding=utf-8;jms.message.format=JSON;\
@@ -25,7 +25,7 @@ fn keys_that_only_matter_to_java_are_accepted() {
 }
 
 #[test]
-fn a_problem_names_its_key_and_no_password() {
+fn error_names_key_without_password() {
     const SHARED: &str = "jms.destination.type=topic;jms.subscription.shared=true";
     for (changes, key) in [
         ("java.naming.provider.url=tcp://me:hunter2@mq:61616", JNDI.url),
@@ -49,7 +49,7 @@ fn a_problem_names_its_key_and_no_password() {
 }
 
 #[test]
-fn a_topic_has_one_task_unless_its_subscription_is_shared() {
+fn topic_has_one_task_unless_subscription_is_shared() {
     let tasks =
         |changes| JmsSourceConnector(&JNDI).task_configs(&config(changes), 3).unwrap().len();
     assert_eq!(tasks(""), 3);

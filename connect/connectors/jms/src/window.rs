@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
 
-use crate::error::Failure;
+use crate::error::JmsError;
 
 /// Unacknowledged bytes at which reading pauses.
 pub(crate) const MAX_HELD_BYTES: usize = 16 << 20;
@@ -15,8 +15,8 @@ pub(crate) const MAX_MESSAGE_BYTES: usize = 64 << 20;
 /// About what a property, or an entry of a body, takes in a record besides its name and value.
 pub(crate) const ENTRY_BYTES: usize = 512;
 
-pub(crate) fn too_large(what: &str, limit: usize) -> Failure {
-    Failure::Message(format!("the next message has more than {limit} {what}"))
+pub(crate) fn too_large(what: &str, limit: usize) -> JmsError {
+    JmsError::Message(format!("the next message has more than {limit} {what}"))
 }
 
 /// The reader must count each complete message before it reads more.
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn acknowledged_messages_make_space() {
+    fn acknowledgement_frees_capacity() {
         let window = Window::default();
         let has_capacity = || window.poll_space(&Context::from_waker(Waker::noop())).is_ready();
         window.hold(10);

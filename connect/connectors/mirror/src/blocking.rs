@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::error::Failure;
+use crate::error::ClusterError;
 
 pub(crate) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
@@ -12,9 +12,9 @@ pub(crate) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
 pub(crate) fn block_on(
     action: &str,
     limit: Duration,
-    work: impl Future<Output = Result<(), Failure>> + Send,
-) -> Result<(), Failure> {
-    let late = || Err(Failure::Late(action.to_owned()));
+    work: impl Future<Output = Result<(), ClusterError>> + Send,
+) -> Result<(), ClusterError> {
+    let late = || Err(ClusterError::Timeout(action.to_owned()));
     let run = || {
         let runtime = runtime()?;
         let result = runtime.block_on(async { tokio::time::timeout(limit, work).await });

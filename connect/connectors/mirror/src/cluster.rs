@@ -8,7 +8,7 @@ use connect_api::ConnectorContext;
 use connect_api::config::{Config, ConfigProblem, with_prefix};
 
 use crate::blocking::block_on;
-use crate::error::During;
+use crate::error::ErrorContext;
 use crate::keys::clients::{BOOTSTRAP, FILE_KEYS, JAAS, Prefixes};
 
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -33,7 +33,7 @@ impl Cluster {
     ) -> Result<Cluster, ConfigProblem> {
         let (prefix, mut own) = (prefixes.cluster, with_prefix(config, prefixes.cluster));
         let key = format!("{prefix}{BOOTSTRAP}");
-        let Some(bootstrap) = own.get(BOOTSTRAP).filter(|it| !it.trim().is_empty()) else {
+        let Some(bootstrap) = own.get(BOOTSTRAP).filter(|item| !item.trim().is_empty()) else {
             return Err(ConfigProblem { message: format!("{key} is missing: {need}"), key });
         };
         let mut client = ClientConfig::new(bootstrap).with_client_id("vltava-mirror");
@@ -42,7 +42,7 @@ impl Cluster {
         if let Some(id) = own.get("client.id") {
             client.client_id = id.trim().to_owned();
         }
-        check_one_login(config, prefixes, &own)?;
+        check_single_principal(config, prefixes, &own)?;
         own.retain(|key, value| {
             ClientSecurity::is_key(key) && !(key.ends_with(".location") && value.trim().is_empty())
         });
@@ -76,24 +76,27 @@ impl Cluster {
         let config = ClientConfig { retry_timeout_ms: 1000, ..self.config.clone() };
         let client = Client::with_security(config, client.security().clone());
         let action = "reach the cluster";
-        let asking = async { client.admin().describe_cluster().await.map(drop).during(action) };
-        block_on(action, CHECK_TIMEOUT, asking).map_err(|failure| {
-            ConfigProblem::invalid(&format!("{}{BOOTSTRAP}", self.prefix), failure)
-        })
+        let request = async { client.admin().describe_cluster().await.map(drop).context(action) };
+        block_on(action, CHECK_TIMEOUT, request)
+            .map_err(|error| ConfigProblem::invalid(&format!("{}{BOOTSTRAP}", self.prefix), error))
     }
 }
 
 /// One client does everything in a cluster, so a login of one kind of client would be ignored.
-fn check_one_login(config: &Config, prefixes: Prefixes, own: &Config) -> Result<(), ConfigProblem> {
+fn check_single_principal(
+    config: &Config,
+    prefixes: Prefixes,
+    own: &Config,
+) -> Result<(), ConfigProblem> {
     for prefix in prefixes.consumer.iter().chain(prefixes.others) {
         for (key, value) in with_prefix(config, prefix) {
             let is_login = key == BOOTSTRAP || ClientSecurity::is_key(&key);
             if is_login && own.get(&key).map(|own| own.trim()) != Some(value.trim()) {
-                let why = format!(
+                let reason = format!(
                     "all clients of a cluster have one login; set {}{key}",
                     prefixes.cluster
                 );
-                return Err(ConfigProblem::invalid(&format!("{prefix}{key}"), why));
+                return Err(ConfigProblem::invalid(&format!("{prefix}{key}"), reason));
             }
         }
     }
@@ -102,14 +105,14 @@ fn check_one_login(config: &Config, prefixes: Prefixes, own: &Config) -> Result<
 
 /// The worker's rule for files does not see paths inside values.
 fn check_files(prefix: &str, keys: &Config) -> Result<(), ConfigProblem> {
-    let refuse = |key, why| Err(ConfigProblem::invalid(&format!("{prefix}{key}"), why));
+    let reject = |key, reason| Err(ConfigProblem::invalid(&format!("{prefix}{key}"), reason));
     if keys.get(TOKEN_URL).is_some_and(|url| !url.trim().starts_with("http")) {
-        return refuse(TOKEN_URL, "a connector can name only an http: or https: URL");
+        return reject(TOKEN_URL, "a connector can name only an http: or https: URL");
     }
     let entry = keys.get(JAAS).and_then(|text| security::sasl::jaas::parse(text.trim()).ok());
     let mut options = entry.iter().flat_map(|entry| entry.options.keys());
     if options.any(|name| name == "keyTab" || name.ends_with(".location")) {
-        return refuse(JAAS, "a connector's options can name no keytab or other file");
+        return reject(JAAS, "a connector's options can name no keytab or other file");
     }
     Ok(())
 }

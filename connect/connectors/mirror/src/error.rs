@@ -7,49 +7,52 @@ use connect_api::ConnectError;
 
 /// A retriable error.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum ClusterError {
     #[error("cannot {action}: {error}")]
     Request { action: String, error: Box<ConsumeError> },
     #[error("cannot {0}: the cluster has not answered in time")]
-    Late(String),
+    Timeout(String),
     #[error("cannot write to the topic of offset syncs: {0}")]
     Claim(#[from] Box<ProduceError>),
     #[error("cannot start a thread: {0}")]
     Thread(#[from] std::io::Error),
 }
 
-impl From<Failure> for ConnectError {
-    fn from(failure: Failure) -> ConnectError {
-        ConnectError::Retriable(failure.to_string())
+impl From<ClusterError> for ConnectError {
+    fn from(error: ClusterError) -> ConnectError {
+        ConnectError::Retriable(error.to_string())
     }
 }
 
-pub(crate) trait During<T> {
+pub(crate) trait ErrorContext<T> {
     /// `action` follows the word "cannot".
-    fn during(self, action: impl Display) -> Result<T, Failure>;
+    fn context(self, action: impl Display) -> Result<T, ClusterError>;
 }
 
-impl<T> During<T> for Result<T, ConsumeError> {
-    fn during(self, action: impl Display) -> Result<T, Failure> {
-        self.map_err(|error| Failure::Request { action: action.to_string(), error: error.into() })
+impl<T> ErrorContext<T> for Result<T, ConsumeError> {
+    fn context(self, action: impl Display) -> Result<T, ClusterError> {
+        self.map_err(|error| ClusterError::Request {
+            action: action.to_string(),
+            error: error.into(),
+        })
     }
 }
 
-impl<T> During<T> for Result<T, ClientError> {
-    fn during(self, action: impl Display) -> Result<T, Failure> {
-        self.map_err(ConsumeError::from).during(action)
+impl<T> ErrorContext<T> for Result<T, ClientError> {
+    fn context(self, action: impl Display) -> Result<T, ClusterError> {
+        self.map_err(ConsumeError::from).context(action)
     }
 }
 
 /// A note for a task's status, of the first few of many sentences.
 pub(crate) fn summary<S: AsRef<str>>(sentences: impl IntoIterator<Item = S>) -> Option<String> {
-    const SHOWN: usize = 3;
+    const MAX_LISTED: usize = 3;
     let mut sentences = sentences.into_iter();
-    let mut shown: Vec<String> =
-        sentences.by_ref().take(SHOWN).map(|it| it.as_ref().to_owned()).collect();
+    let mut displayed: Vec<String> =
+        sentences.by_ref().take(MAX_LISTED).map(|item| item.as_ref().to_owned()).collect();
     match sentences.count() {
         0 => {}
-        more => shown.push(format!("{more} more are in the worker's log")),
+        more => displayed.push(format!("{more} more are in the worker's log")),
     }
-    (!shown.is_empty()).then(|| shown.join("; "))
+    (!displayed.is_empty()).then(|| displayed.join("; "))
 }

@@ -34,7 +34,7 @@ impl Flow {
     }
 
     /// The flow from the target to the source, with the same settings.
-    pub(crate) fn opposite(&self) -> Flow {
+    pub(crate) fn reverse(&self) -> Flow {
         let (source_alias, target_alias) = (self.target_alias.clone(), self.source_alias.clone());
         Flow { source_alias, target_alias, ..self.clone() }
     }
@@ -50,7 +50,7 @@ impl Flow {
     }
 
     /// Returns the target name of a source topic.
-    pub(crate) fn copy_name(&self, topic: &str) -> String {
+    pub(crate) fn target_name(&self, topic: &str) -> String {
         if self.keeps_name(topic) {
             return topic.to_owned();
         }
@@ -58,7 +58,7 @@ impl Flow {
     }
 
     /// The topic of the source whose copy would have this name.
-    pub(crate) fn original_name<'a>(&self, copy: &'a str) -> Option<&'a str> {
+    pub(crate) fn source_name<'a>(&self, copy: &'a str) -> Option<&'a str> {
         if self.keeps_name(copy) {
             return Some(copy);
         }

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::cluster::Cluster;
 use crate::flow::{Flow, HEARTBEATS};
-use crate::internal_topics::create_internal_now;
+use crate::internal_topics::create_internal_blocking;
 use crate::keys::clients::{FILE_KEYS, TARGET};
 use crate::keys::{self, mirror};
 use crate::{POLL_WAIT, formats};
@@ -63,7 +63,7 @@ impl Connector for HeartbeatConnector {
         let Settings { target, interval: Some(_), replicas, .. } = Settings::new(config)? else {
             return Ok(());
         };
-        Ok(create_internal_now(&target.client(&context)?, HEARTBEATS, replicas)?)
+        Ok(create_internal_blocking(&target.client(&context)?, HEARTBEATS, replicas)?)
     }
 
     fn task_configs(&self, config: &Config, _: u32) -> Result<Vec<Config>, ConnectError> {

@@ -6,16 +6,17 @@ use client::{Client, ClientError, NewTopic};
 use protocol::ErrorCode;
 
 use crate::blocking::block_on;
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 
 pub(crate) async fn create_internal(
     client: &Client,
     name: &str,
     replicas: i16,
-) -> Result<(), Failure> {
+) -> Result<(), ClusterError> {
     let creating = async {
         let admin = client.admin();
-        if admin.describe_topics(&[name.to_owned()]).await?.iter().all(|it| it.error.is_none()) {
+        if admin.describe_topics(&[name.to_owned()]).await?.iter().all(|item| item.error.is_none())
+        {
             return Ok(());
         }
         let topic = NewTopic::new(name).with_partitions(1).with_config("cleanup.policy", "compact");
@@ -27,15 +28,15 @@ pub(crate) async fn create_internal(
             _ => Ok(()),
         }
     };
-    creating.await.during(format_args!("create the topic {name}"))
+    creating.await.context(format_args!("create the topic {name}"))
 }
 
 /// As [`create_internal`], for a connector that starts.
-pub(crate) fn create_internal_now(
+pub(crate) fn create_internal_blocking(
     client: &Client,
     name: &str,
     replicas: i16,
-) -> Result<(), Failure> {
+) -> Result<(), ClusterError> {
     let action = format!("create the topic {name}");
     block_on(&action, Duration::from_secs(60), create_internal(client, name, replicas))
 }

@@ -44,7 +44,7 @@ use checkpoint::CheckpointConnector;
 use heartbeat::HeartbeatConnector;
 #[cfg(any(test, feature = "fuzzing"))]
 pub use offsets::fuzzing::offset_syncs;
-use source::{CopyConnector, Dialect};
+use source::{Dialect, ReplicationConnector};
 
 const POLL_WAIT: Duration = Duration::from_millis(100);
 
@@ -55,7 +55,7 @@ const RETRY_WAIT: Duration = Duration::from_secs(2);
 pub fn plugins() -> Vec<Plugin> {
     vec![
         Plugin::Source("org.apache.kafka.connect.mirror.MirrorSourceConnector", || {
-            Box::new(CopyConnector::new(Dialect::MirrorMaker))
+            Box::new(ReplicationConnector::new(Dialect::MirrorMaker))
         }),
         Plugin::Source("org.apache.kafka.connect.mirror.MirrorCheckpointConnector", || {
             Box::new(CheckpointConnector)
@@ -64,7 +64,7 @@ pub fn plugins() -> Vec<Plugin> {
             Box::new(HeartbeatConnector)
         }),
         Plugin::Source("io.confluent.connect.replicator.ReplicatorSourceConnector", || {
-            Box::new(CopyConnector::new(Dialect::Replicator))
+            Box::new(ReplicationConnector::new(Dialect::Replicator))
         }),
     ]
 }

@@ -64,7 +64,7 @@ fn rejects_unsupported_keys_by_name() {
 }
 
 #[test]
-fn values_are_taken_as_people_write_them() {
+fn accepts_common_value_forms() {
     let lines = "offset-syncs.topic.location=Target \nconsumer.isolation.level=READ_COMMITTED\ntopics= a , b,\n\
         replication.policy.class=io.strimzi.kafka.connect.mirror.IdentityReplicationPolicy\n\
         source.consumer.bootstrap.servers=a:1\nkey.converter=io.confluent.connect.replicator.util.ByteArrayConverter";

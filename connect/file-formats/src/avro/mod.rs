@@ -64,11 +64,11 @@ impl Codec {
             Codec::Deflate => compression::inflate(&block)?,
             Codec::Zstandard => compression::unzstd(&block)?,
             Codec::Snappy => {
-                let wrong = || FileError::damaged("a block has a wrong checksum");
-                let (compressed, stated) = block.split_last_chunk().ok_or_else(wrong)?;
+                let invalid = || FileError::damaged("a block has a wrong checksum");
+                let (compressed, stated) = block.split_last_chunk().ok_or_else(invalid)?;
                 let plain = compression::unsnappy(compressed)?;
                 if checksum(&plain) != *stated {
-                    return Err(wrong());
+                    return Err(invalid());
                 }
                 plain
             }

@@ -6,7 +6,7 @@ use connect_formats::avro::{Avro, take_long};
 
 use super::Marker;
 use super::header::Header;
-use crate::reader::{Decoding, MAX_BLOCK_BYTES, Window};
+use crate::reader::{FormatDecoder, MAX_BLOCK_BYTES, Window};
 use crate::{FileError, Next};
 
 const MAX_HEADER_BYTES: usize = 16 << 20;
@@ -33,7 +33,7 @@ impl Reader {
     }
 
     /// Reads the header, or requests more input.
-    fn begin(&mut self) -> Result<Option<Next>, FileError> {
+    fn read_header(&mut self) -> Result<Option<Next>, FileError> {
         if let Some((header, length)) = Header::parse(&self.avro, &self.window.bytes)? {
             self.window.bytes.advance(length);
             self.header = Some(header);
@@ -42,16 +42,16 @@ impl Reader {
         if self.window.bytes.len() >= MAX_HEADER_BYTES {
             return Err(FileError::too_large("the header", MAX_HEADER_BYTES));
         }
-        let more = self.window.ask(self.window.bytes.len() * 2);
+        let more = self.window.request(self.window.bytes.len() * 2);
         more.map(Some).ok_or_else(|| FileError::damaged("it ends within Avro's header"))
     }
 }
 
-impl Decoding for Reader {
+impl FormatDecoder for Reader {
     fn read(&mut self, to_skip: &mut u64) -> Result<Next, FileError> {
         loop {
             let Some(header) = &self.header else {
-                match self.begin()? {
+                match self.read_header()? {
                     Some(needs) => return Ok(needs),
                     None => continue,
                 }
@@ -68,7 +68,7 @@ impl Decoding for Reader {
             if !self.block.is_empty() {
                 return Err(FileError::damaged("a block is longer than its values"));
             }
-            match cut_block(&mut self.window, &header.marker)? {
+            match next_block(&mut self.window, &header.marker)? {
                 Err(other) => return Ok(other),
                 Ok((values, _)) if values > 0 && values <= *to_skip => *to_skip -= values,
                 Ok((values, block)) => {
@@ -93,13 +93,13 @@ impl Decoding for Reader {
 
 /// Takes the next block's value count and compressed bytes. Otherwise requests more input or
 /// reports EOF.
-fn cut_block(
+fn next_block(
     window: &mut Window,
     marker: &Marker,
 ) -> Result<Result<(u64, Bytes), Next>, FileError> {
     let cut_short = || FileError::damaged("it ends within a block");
     if window.bytes.len() < MAX_PREFIX_BYTES {
-        match window.ask(0) {
+        match window.request(0) {
             Some(needs) => return Ok(Err(needs)),
             None if window.bytes.is_empty() => return Ok(Err(Next::End)),
             None => {}
@@ -117,7 +117,7 @@ fn cut_block(
     let start = window.bytes.len() - rest.len();
     let end = start + length as usize;
     if window.bytes.len() < end + marker.len() {
-        return window.ask(end + marker.len()).map(Err).ok_or_else(cut_short);
+        return window.request(end + marker.len()).map(Err).ok_or_else(cut_short);
     }
     let whole = window.bytes.split_to(end + marker.len());
     if whole[end..] != *marker {

@@ -9,7 +9,7 @@ use connect_formats::format::{Encoder, FormatError};
 use super::{CODEC_KEY, Codec, MAGIC, Marker, SCHEMA_KEY};
 use crate::FileError;
 use crate::config::Settings;
-use crate::writer::{Encoding, check_schema};
+use crate::writer::{FormatEncoder, check_schema};
 
 /// A block ends when it has this many bytes or values.
 const BLOCK_BYTES: usize = 256 << 10;
@@ -27,7 +27,7 @@ pub(crate) struct Plan {
 
 impl Plan {
     pub(crate) fn new(settings: &Settings, schema: Option<&Schema>) -> Result<Plan, DataError> {
-        let (text, encoder) = settings.avro.sequence_encoder(schema).map_err(refused)?;
+        let (text, encoder) = settings.avro.sequence_encoder(schema).map_err(unsupported_schema)?;
         let codec = settings.avro_codec;
         let mut header = MAGIC.to_vec();
         put_long(&mut header, 2);
@@ -55,13 +55,13 @@ impl Writer {
     }
 }
 
-impl Encoding for Writer {
+impl FormatEncoder for Writer {
     fn add(&mut self, value: &SchemaAndValue) -> Result<usize, DataError> {
         check_schema(self.plan.schema.as_ref(), value)?;
         let before = self.block.len();
         if let Err(error) = self.plan.encoder.encode(&value.value, &mut self.block) {
             self.block.truncate(before);
-            return Err(refused(error));
+            return Err(unsupported_schema(error));
         }
         self.values += 1;
         Ok(self.block.len() - before)
@@ -93,6 +93,6 @@ impl Encoding for Writer {
     }
 }
 
-fn refused(error: FormatError) -> DataError {
+fn unsupported_schema(error: FormatError) -> DataError {
     DataError::new(format!("an Avro file cannot hold the value: {error}"))
 }

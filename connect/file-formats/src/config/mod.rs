@@ -32,7 +32,7 @@ pub(crate) fn parse(
     let (parsed, problems) = formats(Some("")).extend(gzip()).parse(config);
     let mut values = Values { parsed, problems };
     let class = config.get(class_key).map_or("AvroFormat", |class| class.trim());
-    let kind = values.or_problem(class_key, kind_of(class), FormatKind::Avro);
+    let kind = values.unwrap_or_report(class_key, format_kind(class), FormatKind::Avro);
     let (parquet_codec, infix) = values.choose(keys::PARQUET_CODEC, &parquet_codecs());
     let replace_null = values.parsed.is_true(keys::REPLACE_NULL);
     let separator = separator::parse(config.get(keys::BYTES_SEPARATOR).map_or("\n", |text| text));
@@ -52,12 +52,12 @@ pub(crate) fn parse(
         numeric_decimals: values
             .choose(keys::DECIMAL_FORMAT, &[("BASE64", false), ("NUMERIC", true)]),
         replace_null,
-        separator: values.or_problem(keys::BYTES_SEPARATOR, separator, Vec::new()),
+        separator: values.unwrap_or_report(keys::BYTES_SEPARATOR, separator, Vec::new()),
     };
     let own = values.parsed.text(keys::BYTES_EXTENSION).unwrap_or_default();
     if own.contains(|c: char| c == '/' || c.is_control()) {
-        let why = "it must hold no slash and no control character";
-        values.problems.push(ConfigProblem::invalid(keys::BYTES_EXTENSION, why));
+        let reason = "it must hold no slash and no control character";
+        values.problems.push(ConfigProblem::invalid(keys::BYTES_EXTENSION, reason));
     }
     let gz = if settings.gzip.is_some() { ".gz" } else { "" };
     let extension = match kind {
@@ -78,7 +78,7 @@ pub(crate) fn parse(
 )]
 struct UnsupportedFormat(String);
 
-fn kind_of(class: &str) -> Result<FormatKind, UnsupportedFormat> {
+fn format_kind(class: &str) -> Result<FormatKind, UnsupportedFormat> {
     let name = class.rsplit('.').next().unwrap_or(class).to_ascii_lowercase();
     let name = name.strip_prefix("cloudstorage").unwrap_or(&name);
     match name.strip_suffix("format").unwrap_or(name) {
@@ -109,14 +109,14 @@ struct Values {
 }
 
 impl Values {
-    fn or_problem<T>(
+    fn unwrap_or_report<T>(
         &mut self,
         key: &str,
         value: Result<T, impl std::error::Error>,
         otherwise: T,
     ) -> T {
-        value.unwrap_or_else(|why| {
-            self.problems.push(ConfigProblem::invalid(key, why));
+        value.unwrap_or_else(|reason| {
+            self.problems.push(ConfigProblem::invalid(key, reason));
             otherwise
         })
     }

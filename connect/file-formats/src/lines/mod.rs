@@ -1,7 +1,7 @@
 //! The formats in which a separator follows each value: JSON, strings and raw bytes.
 
+mod decompressor;
 mod gzip;
-mod plain;
 mod reader;
 mod writer;
 

@@ -7,9 +7,9 @@ use connect_api::{Schema, SchemaAndValue, Value};
 use protocol::Str;
 use serde_json::Value as Json;
 
-use super::plain::Plain;
+use super::decompressor::Decompressor;
 use crate::config::Settings;
-use crate::reader::{Decoding, MAX_BLOCK_BYTES};
+use crate::reader::{FormatDecoder, MAX_BLOCK_BYTES};
 use crate::{FileError, FormatKind, Next};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
@@ -18,7 +18,7 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 pub(crate) struct Reader {
     kind: FormatKind,
     settings: Arc<Settings>,
-    plain: Plain,
+    plain: Decompressor,
     pending: BytesMut,
     /// Length of the prefix of `pending` in which no separator starts.
     searched: usize,
@@ -30,12 +30,12 @@ impl Reader {
     pub(crate) fn new(kind: FormatKind, settings: Arc<Settings>, length: u64) -> Reader {
         // Raw bytes may begin with anything.
         let gzipped = (kind == FormatKind::Bytes).then_some(settings.gzip.is_some());
-        let plain = Plain::new(length, gzipped);
+        let plain = Decompressor::new(length, gzipped);
         Reader { kind, settings, plain, pending: BytesMut::new(), searched: 0, line: 0 }
     }
 
     /// Returns the next line without its separator. Otherwise requests input or reports EOF.
-    fn cut(&mut self) -> Result<Result<Bytes, Next>, FileError> {
+    fn next_line(&mut self) -> Result<Result<Bytes, Next>, FileError> {
         let separator = super::separator(self.kind, &self.settings);
         loop {
             if let Some(at) = find(&self.pending[self.searched..], separator) {
@@ -82,10 +82,10 @@ impl Reader {
     }
 }
 
-impl Decoding for Reader {
+impl FormatDecoder for Reader {
     fn read(&mut self, to_skip: &mut u64) -> Result<Next, FileError> {
         loop {
-            let mut line = match self.cut()? {
+            let mut line = match self.next_line()? {
                 Ok(line) => line,
                 Err(other) => return Ok(other),
             };

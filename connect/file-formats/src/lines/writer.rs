@@ -6,7 +6,7 @@ use connect_api::{DataError, SchemaAndValue, Value};
 
 use super::gzip::Gzip;
 use crate::config::Settings;
-use crate::writer::Encoding;
+use crate::writer::FormatEncoder;
 use crate::{FileError, FormatKind};
 use connect_api::json;
 
@@ -63,7 +63,7 @@ impl Writer {
     }
 }
 
-impl Encoding for Writer {
+impl FormatEncoder for Writer {
     fn add(&mut self, value: &SchemaAndValue) -> Result<usize, DataError> {
         if std::mem::take(&mut self.expects_full_block) {
             self.block.reserve_exact(BLOCK_BYTES + SPARE_BYTES);

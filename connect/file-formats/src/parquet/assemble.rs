@@ -5,7 +5,7 @@ use std::ops::Range;
 use connect_api::{Schema, Struct, Value};
 
 use super::column::Levels;
-use super::cursor::{Cursor, disagree};
+use super::cursor::{Cursor, inconsistent_levels};
 use super::leaf::{Leaf, Stored};
 use crate::FileError;
 
@@ -33,7 +33,7 @@ pub(super) enum Shape {
 
 pub(super) fn row(root: &Node, cursors: &mut [Cursor]) -> Result<Value, FileError> {
     if !cursors.iter().all(|cursor| cursor.peek().is_some_and(|next| next.repetition == 0)) {
-        return Err(disagree());
+        return Err(inconsistent_levels());
     }
     Row { cursors, memory: 0 }.read(root)
 }
@@ -50,7 +50,7 @@ impl Row<'_> {
             return Err(FileError::too_large("a row", MAX_ROW_BYTES));
         }
         if self.definition(node)? < node.at.definition {
-            return self.pass(node).map(|()| Value::Null);
+            return self.skip_entry(node).map(|()| Value::Null);
         }
         match &node.shape {
             Shape::Leaf(leaf) => {
@@ -65,7 +65,9 @@ impl Row<'_> {
                 for field in fields {
                     values.push(self.read(field)?);
                 }
-                Struct::new(node.schema.clone(), values).map(Value::Struct).map_err(|_| disagree())
+                Struct::new(node.schema.clone(), values)
+                    .map(Value::Struct)
+                    .map_err(|_| inconsistent_levels())
             }
             Shape::List(item) => self.items(node, |row| row.read(item)).map(Value::Array),
             Shape::Map(pair) => {
@@ -80,7 +82,7 @@ impl Row<'_> {
         item: impl Fn(&mut Self) -> Result<T, FileError>,
     ) -> Result<Vec<T>, FileError> {
         if self.definition(list)? == list.at.definition {
-            return self.pass(list).map(|()| Vec::new());
+            return self.skip_entry(list).map(|()| Vec::new());
         }
         let mut items = vec![item(self)?];
         let continues = |next: Levels| next.repetition > list.at.repetition;
@@ -91,11 +93,14 @@ impl Row<'_> {
     }
 
     fn definition(&self, node: &Node) -> Result<i16, FileError> {
-        self.cursors[node.columns.start].peek().map(|next| next.definition).ok_or_else(disagree)
+        self.cursors[node.columns.start]
+            .peek()
+            .map(|next| next.definition)
+            .ok_or_else(inconsistent_levels)
     }
 
     /// Skips each column's entry for a null or an empty list.
-    fn pass(&mut self, node: &Node) -> Result<(), FileError> {
-        self.cursors[node.columns.clone()].iter_mut().try_for_each(Cursor::pass)
+    fn skip_entry(&mut self, node: &Node) -> Result<(), FileError> {
+        self.cursors[node.columns.clone()].iter_mut().try_for_each(Cursor::skip_entry)
     }
 }

@@ -43,10 +43,10 @@ pub(super) fn write(mut column: Column, writer: &mut ColumnWriter<'_>) -> Result
         (Values::Float(values), To::FloatColumnWriter(to)) => whole(&column, &values, to),
         (Values::Double(values), To::DoubleColumnWriter(to)) => whole(&column, &values, to),
         (Values::Bytes(all, ends), To::ByteArrayColumnWriter(to)) => {
-            in_batches(&column, &all.into(), &ends, to)
+            write_in_batches(&column, &all.into(), &ends, to)
         }
         (Values::Bytes(all, ends), To::FixedLenByteArrayColumnWriter(to)) => {
-            in_batches(&column, &all.into(), &ends, to)
+            write_in_batches(&column, &all.into(), &ends, to)
         }
         _ => Err(ParquetError::General("a column has another type than its schema".to_owned())),
     }
@@ -63,7 +63,7 @@ fn whole<T: DataType>(
 }
 
 /// Encodes in batches, because the encoder has 32 bytes of overhead per value.
-fn in_batches<T: DataType<T: From<ByteArray>>>(
+fn write_in_batches<T: DataType<T: From<ByteArray>>>(
     column: &Column,
     all: &Bytes,
     ends: &[usize],
@@ -96,7 +96,10 @@ fn part<'a>(levels: &'a [i16], range: &Range<usize>) -> Option<&'a [i16]> {
 }
 
 /// Returns the footer metadata of a chunk whose row group starts at `position`.
-pub(super) fn placed(chunk: ColumnChunkMetaData, position: i64) -> Result<ColumnChunkMetaData> {
+pub(super) fn metadata_at(
+    chunk: ColumnChunkMetaData,
+    position: i64,
+) -> Result<ColumnChunkMetaData> {
     let statistics = match chunk.statistics() {
         Some(Statistics::ByteArray(own)) => Some(Statistics::ByteArray(copied(own))),
         Some(Statistics::FixedLenByteArray(own)) => {

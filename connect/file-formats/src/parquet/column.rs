@@ -127,17 +127,20 @@ impl Column {
     }
 
     pub(super) fn memory(&self) -> usize {
-        fn of<T>(values: &Vec<T>) -> usize {
+        fn capacity_bytes<T>(values: &Vec<T>) -> usize {
             values.capacity() * size_of::<T>()
         }
         let values = match &self.values {
-            Values::Boolean(values) => of(values),
-            Values::Int32(values) => of(values),
-            Values::Int64(values) => of(values),
-            Values::Float(values) => of(values),
-            Values::Double(values) => of(values),
-            Values::Bytes(all, ends) => of(all) + of(ends),
+            Values::Boolean(values) => capacity_bytes(values),
+            Values::Int32(values) => capacity_bytes(values),
+            Values::Int64(values) => capacity_bytes(values),
+            Values::Float(values) => capacity_bytes(values),
+            Values::Double(values) => capacity_bytes(values),
+            Values::Bytes(all, ends) => capacity_bytes(all) + capacity_bytes(ends),
         };
-        size_of::<Column>() + values + of(&self.definitions) + of(&self.repetitions)
+        size_of::<Column>()
+            + values
+            + capacity_bytes(&self.definitions)
+            + capacity_bytes(&self.repetitions)
     }
 }

@@ -127,20 +127,24 @@ impl Cursor {
 
     /// Takes an entry that has a value.
     pub(super) fn take(&mut self) -> Result<Stored<'_>, FileError> {
-        self.peek().filter(|next| next.definition == self.present).ok_or_else(disagree)?;
+        self.peek()
+            .filter(|next| next.definition == self.present)
+            .ok_or_else(inconsistent_levels)?;
         self.next_entry += 1;
         self.next_value += 1;
-        self.values.get(self.next_value - 1).ok_or_else(disagree)
+        self.values.get(self.next_value - 1).ok_or_else(inconsistent_levels)
     }
 
     /// Skips an entry without a value.
-    pub(super) fn pass(&mut self) -> Result<(), FileError> {
-        self.peek().filter(|next| next.definition < self.present).ok_or_else(disagree)?;
+    pub(super) fn skip_entry(&mut self) -> Result<(), FileError> {
+        self.peek()
+            .filter(|next| next.definition < self.present)
+            .ok_or_else(inconsistent_levels)?;
         self.next_entry += 1;
         Ok(())
     }
 }
 
-pub(super) fn disagree() -> FileError {
+pub(super) fn inconsistent_levels() -> FileError {
     FileError::damaged("the columns of a row group do not fit together")
 }

@@ -6,7 +6,7 @@ use connect_api::{DataError, Schema, logical};
 pub(super) const PRECISION: &str = "connect.decimal.precision";
 
 /// Maximum precision in Hive, Spark and DuckDB.
-pub(super) const USUAL_PRECISION: u32 = 38;
+pub(super) const DEFAULT_PRECISION: u32 = 38;
 
 /// Maximum precision in Arrow, whose readers cannot open a file with a wider decimal.
 pub(super) const ARROW_PRECISION: u32 = 76;
@@ -21,8 +21,8 @@ pub fn decimal_precision(schema: &Schema) -> u32 {
     let stated = schema.parameters().get(PRECISION).and_then(|text| text.trim().parse().ok());
     match stated.filter(|digits: &u32| *digits > 0) {
         Some(digits) => digits.max(scale),
-        None if scale < USUAL_PRECISION => USUAL_PRECISION,
-        None => scale + USUAL_PRECISION,
+        None if scale < DEFAULT_PRECISION => DEFAULT_PRECISION,
+        None => scale + DEFAULT_PRECISION,
     }
 }
 
@@ -61,8 +61,8 @@ impl Decimal {
                 }),
             };
         if !fits {
-            let why = format!("a decimal has no digits or more than {}", self.precision);
-            return Err(DataError::new(why));
+            let reason = format!("a decimal has no digits or more than {}", self.precision);
+            return Err(DataError::new(reason));
         }
         out.extend(std::iter::repeat_n(sign, self.length - unscaled.len()));
         out.extend_from_slice(unscaled);

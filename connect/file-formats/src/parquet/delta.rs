@@ -53,13 +53,13 @@ fn values<'a>(page: &'a Page, column: &ColumnDescriptor) -> Option<&'a [u8]> {
 
 /// A run is a header with the first value, then blocks: minimum delta, miniblock bit widths and
 /// miniblocks.
-fn sum_of_run(input: &mut &[u8], most: u64) -> Option<u64> {
+fn sum_of_run(input: &mut &[u8], max: u64) -> Option<u64> {
     let (block, miniblocks, count) = (unsigned(input)?, unsigned(input)?, unsigned(input)?);
-    let per_miniblock = block.checked_div(miniblocks).filter(|per| *per > 0 && count <= most)?;
+    let per_miniblock = block.checked_div(miniblocks).filter(|per| *per > 0 && count <= max)?;
     let mut length = take_long(input).ok()? as i32;
     let (mut sum, mut left) = (u64::try_from(length).ok()?, count.saturating_sub(1));
     while left > 0 {
-        let least = take_long(input).ok()? as i32;
+        let min = take_long(input).ok()? as i32;
         for width in input.split_off(..miniblocks.try_into().ok()?)? {
             if left == 0 {
                 break;
@@ -68,7 +68,7 @@ fn sum_of_run(input: &mut &[u8], most: u64) -> Option<u64> {
             let packed = input.split_off(..bytes.try_into().ok()?)?;
             for index in 0..left.min(per_miniblock) as usize {
                 let more = unpack(packed, index, (*width).into())?;
-                length = length.wrapping_add(least).wrapping_add_unsigned(more);
+                length = length.wrapping_add(min).wrapping_add_unsigned(more);
                 sum += u64::try_from(length).ok()?;
             }
             left = left.saturating_sub(per_miniblock);
@@ -97,9 +97,9 @@ mod tests {
         // 33 prefixes, starting at 0 and growing by 1,000 or 1,001 alternately. Then 33 suffixes of
         // 1,000 bytes.
         let prefixes = [0x80, 1, 4, 33, 0, 0xd0, 0xf, 1, 0, 0, 0, 0x55, 0x55, 0x55, 0x55];
-        let rests = [0x80, 1, 4, 33, 0xd0, 0xf, 0, 0, 0, 0, 0];
+        let suffixes = [0x80, 1, 4, 33, 0xd0, 0xf, 0, 0, 0, 0, 0];
         let page = Page::DataPage {
-            buf: [&prefixes[..], &rests].concat().into(),
+            buf: [&prefixes[..], &suffixes].concat().into(),
             num_values: 33,
             encoding: Encoding::DELTA_BYTE_ARRAY,
             def_level_encoding: Encoding::RLE,

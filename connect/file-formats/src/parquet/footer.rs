@@ -43,7 +43,7 @@ impl Footer {
     pub(super) fn parse(avro: &Avro, bytes: &[u8]) -> Result<Footer, FileError> {
         let bytes = &bytes[..bytes.len().saturating_sub(TRAILER_BYTES)];
         nesting::check(bytes)?;
-        let metadata = guarded(|| ParquetMetaDataReader::decode_metadata(bytes))?;
+        let metadata = catch_panic(|| ParquetMetaDataReader::decode_metadata(bytes))?;
         let file = metadata.file_metadata();
         let mut entries = file.key_value_metadata().into_iter().flatten();
         let stated =
@@ -64,11 +64,13 @@ impl Footer {
 }
 
 /// Runs a `parquet` decoder, catching the panics that some corrupt input causes.
-pub(super) fn guarded<T>(decode: impl FnOnce() -> Result<T, ParquetError>) -> Result<T, FileError> {
+pub(super) fn catch_panic<T>(
+    decode: impl FnOnce() -> Result<T, ParquetError>,
+) -> Result<T, FileError> {
     match catch_unwind(AssertUnwindSafe(decode)) {
         Ok(Ok(decoded)) => Ok(decoded),
         Ok(Err(ParquetError::External(error))) => {
-            Err(error.downcast().map_or_else(FileError::damaged, |ours| *ours))
+            Err(error.downcast().map_or_else(FileError::damaged, |own| *own))
         }
         Ok(Err(error)) => Err(FileError::damaged(error)),
         Err(_) => Err(FileError::damaged("a page or the footer cannot be decoded")),

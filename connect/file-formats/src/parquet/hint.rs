@@ -5,7 +5,11 @@ use connect_api::{Schema, SchemaBuilder, logical};
 
 /// Returns the hint if it describes the same values as the derived schema, or else the derived
 /// schema.
-pub(super) fn chosen(builder: SchemaBuilder, optional: bool, hint: Option<&Schema>) -> Schema {
+pub(super) fn choose_schema(
+    builder: SchemaBuilder,
+    optional: bool,
+    hint: Option<&Schema>,
+) -> Schema {
     let own = if optional { builder.optional() } else { builder }.build();
     let agrees = |hint: &&Schema| {
         hint.type_() == own.type_()

@@ -7,7 +7,7 @@ use connect_api::{Schema, SchemaBuilder, Type};
 use super::VALUE_COLUMN;
 use super::assemble::{Node, Shape};
 use super::column::Levels;
-use super::hint::chosen;
+use super::hint::choose_schema;
 use super::leaf::Leaf;
 use crate::FileError;
 
@@ -19,7 +19,7 @@ pub(super) fn interpret(message: &Column, hint: Option<&Schema>) -> Result<Node,
     {
         return walk.field(only, top, Some(hint));
     }
-    walk.structure(message, top, hint.is_some_and(Schema::is_optional), hint)
+    walk.read_struct(message, top, hint.is_some_and(Schema::is_optional), hint)
 }
 
 struct Interpreter {
@@ -57,15 +57,15 @@ impl Interpreter {
         hint: Option<&Schema>,
     ) -> Interpreted {
         if field.is_primitive() {
-            let (leaf, builder) = Leaf::of(field, hint);
+            let (leaf, builder) = Leaf::from_column(field, hint);
             let columns = self.columns..self.columns + 1;
             self.columns += 1;
-            let schema = chosen(builder, optional, hint);
+            let schema = choose_schema(builder, optional, hint);
             return Ok(Node { schema, at, columns, shape: Shape::Leaf(leaf) });
         }
         let entries = match field.get_fields() {
             [entries] if repetition(entries) == Repetition::REPEATED => entries,
-            _ => return self.structure(field, at, optional, hint),
+            _ => return self.read_struct(field, at, optional, hint),
         };
         let parts = if entries.is_group() { entries.get_fields() } else { &[] };
         let item_hint = hint.and_then(Schema::value_schema);
@@ -83,14 +83,14 @@ impl Interpreter {
                 let value = self.field(value, inside(at), item_hint)?;
                 let builder = SchemaBuilder::map(key.schema.clone(), value.schema.clone());
                 let (schema, columns) =
-                    (chosen(builder, optional, hint), key.columns.start..self.columns);
+                    (choose_schema(builder, optional, hint), key.columns.start..self.columns);
                 Ok(Node { schema, at, columns, shape: Shape::Map(Box::new((key, value))) })
             }
-            _ => self.structure(field, at, optional, hint),
+            _ => self.read_struct(field, at, optional, hint),
         }
     }
 
-    fn structure(
+    fn read_struct(
         &mut self,
         group: &Column,
         at: Levels,
@@ -109,7 +109,7 @@ impl Interpreter {
         if nodes.is_empty() {
             return Err(FileError::Unsupported("a group has no columns".to_owned()));
         }
-        let (schema, columns) = (chosen(builder, optional, hint), first..self.columns);
+        let (schema, columns) = (choose_schema(builder, optional, hint), first..self.columns);
         Ok(Node { schema, at, columns, shape: Shape::Struct(nodes) })
     }
 }
@@ -125,6 +125,6 @@ fn inside(list: Levels) -> Levels {
 }
 
 fn list(item: Node, at: Levels, optional: bool, hint: Option<&Schema>) -> Node {
-    let schema = chosen(SchemaBuilder::array(item.schema.clone()), optional, hint);
+    let schema = choose_schema(SchemaBuilder::array(item.schema.clone()), optional, hint);
     Node { schema, at, columns: item.columns.clone(), shape: Shape::List(Box::new(item)) }
 }

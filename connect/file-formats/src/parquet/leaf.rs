@@ -30,7 +30,7 @@ pub(super) enum Leaf {
 
 impl Leaf {
     /// Returns the conversion and schema for a primitive column. `hint` is the writer's schema.
-    pub(super) fn of(column: &Column, hint: Option<&Schema>) -> (Leaf, SchemaBuilder) {
+    pub(super) fn from_column(column: &Column, hint: Option<&Schema>) -> (Leaf, SchemaBuilder) {
         let plain = |type_| (Leaf::Plain(type_), SchemaBuilder::new(type_));
         let named =
             |type_, name| (Leaf::Plain(type_), SchemaBuilder::new(type_).name(name).version(1));

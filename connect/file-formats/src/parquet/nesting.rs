@@ -38,8 +38,8 @@ pub(super) fn check(mut footer: &[u8]) -> Result<(), FileError> {
         }
         open.push(count);
         if open.len() > MAX_LEVELS || columns > MAX_COLUMNS {
-            let why = format!("it has more than {MAX_LEVELS} levels or {MAX_COLUMNS} columns");
-            return Err(FileError::Unsupported(why));
+            let reason = format!("it has more than {MAX_LEVELS} levels or {MAX_COLUMNS} columns");
+            return Err(FileError::Unsupported(reason));
         }
     }
     Ok(())

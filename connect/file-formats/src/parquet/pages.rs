@@ -29,7 +29,7 @@ pub(super) struct Pages {
     decompress: Option<Decompress>,
     column: ColumnDescPtr,
     /// Memory used by all columns' pages for the current batch.
-    spent: Arc<AtomicUsize>,
+    memory_used: Arc<AtomicUsize>,
 }
 
 impl Pages {
@@ -37,7 +37,7 @@ impl Pages {
     pub(super) fn new(
         chunk: &ColumnChunkMetaData,
         bytes: Bytes,
-        spent: Arc<AtomicUsize>,
+        memory_used: Arc<AtomicUsize>,
     ) -> Result<Pages, FileError> {
         let decompress: Option<Decompress> = match chunk.compression() {
             Compression::UNCOMPRESSED => None,
@@ -56,7 +56,7 @@ impl Pages {
             .build()
             .and_then(|alone| SerializedPageReader::new(Arc::new(bytes), &alone, 0, None))
             .map_err(FileError::damaged)?;
-        Ok(Pages { stored, decompress, column, spent })
+        Ok(Pages { stored, decompress, column, memory_used })
     }
 
     fn open(&self, mut page: Page) -> Result<Page, FileError> {
@@ -67,15 +67,19 @@ impl Pages {
         let decoded_whole =
             page.is_dictionary_page() || self.column.max_rep_level() > 0 || delta::is_used(&page);
         let entries = if decoded_whole { page.num_values() as usize } else { 0 };
-        self.spend(entries.saturating_mul(ENTRY_BYTES).saturating_add(page.buffer().len()))?;
+        self.reserve_memory(
+            entries.saturating_mul(ENTRY_BYTES).saturating_add(page.buffer().len()),
+        )?;
         let strings = delta::string_bytes(&page, &self.column)
             .ok_or_else(|| FileError::damaged("a page states more strings than it has"))?;
-        self.spend(strings.try_into().unwrap_or(usize::MAX))?;
+        self.reserve_memory(strings.try_into().unwrap_or(usize::MAX))?;
         Ok(page)
     }
 
-    fn spend(&self, bytes: usize) -> Result<(), FileError> {
-        if self.spent.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes) > MAX_BATCH_BYTES {
+    fn reserve_memory(&self, bytes: usize) -> Result<(), FileError> {
+        if self.memory_used.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes)
+            > MAX_BATCH_BYTES
+        {
             return Err(FileError::too_large("the data decoded in one step", MAX_BATCH_BYTES));
         }
         Ok(())

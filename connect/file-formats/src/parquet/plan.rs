@@ -29,12 +29,12 @@ pub(crate) struct Plan {
 impl Plan {
     pub(crate) fn new(settings: &Settings, schema: Option<&Schema>) -> Result<Plan, DataError> {
         let schema = schema.ok_or_else(|| {
-            refused("it has no schema; use a converter that gives one, or JsonFormat")
+            unsupported_schema("it has no schema; use a converter that gives one, or JsonFormat")
         })?;
         let mut walk = Planner { settings, columns: 0, matches_avro: true };
-        let (root, fields) = walk.root(schema).map_err(refused)?;
+        let (root, fields) = walk.root(schema).map_err(unsupported_schema)?;
         let message = Column::group_type_builder(schema.name().unwrap_or("schema"));
-        let message = message.with_fields(fields).build().map_err(refused)?;
+        let message = message.with_fields(fields).build().map_err(unsupported_schema)?;
         let columns = Arc::new(SchemaDescriptor::new(Arc::new(message)));
         Ok(Plan {
             schema: schema.clone(),
@@ -46,8 +46,8 @@ impl Plan {
     }
 }
 
-pub(super) fn refused(why: impl std::fmt::Display) -> DataError {
-    DataError::new(format!("a Parquet file cannot hold the value: {why}"))
+pub(super) fn unsupported_schema(reason: impl std::fmt::Display) -> DataError {
+    DataError::new(format!("a Parquet file cannot hold the value: {reason}"))
 }
 
 struct Planner<'a> {
@@ -57,10 +57,10 @@ struct Planner<'a> {
     columns: usize,
 }
 
-pub(super) type Planned<T> = Result<T, Box<dyn std::error::Error>>;
+pub(super) type PlanResult<T> = Result<T, Box<dyn std::error::Error>>;
 
 impl Planner<'_> {
-    fn root(&mut self, schema: &Schema) -> Planned<(Node, Vec<TypePtr>)> {
+    fn root(&mut self, schema: &Schema) -> PlanResult<(Node, Vec<TypePtr>)> {
         if schema.type_() != Type::Struct {
             let (node, column) = self.node(VALUE_COLUMN, schema, schema.is_optional(), 0)?;
             return Ok((node, vec![column]));
@@ -75,10 +75,10 @@ impl Planner<'_> {
         schema: &Schema,
         optional: bool,
         depth: usize,
-    ) -> Planned<(Node, TypePtr)> {
+    ) -> PlanResult<(Node, TypePtr)> {
         if depth >= MAX_DEPTH || self.columns >= MAX_COLUMNS {
-            let why = format!("it has more than {MAX_DEPTH} levels or {MAX_COLUMNS} columns");
-            return Err(why.into());
+            let reason = format!("it has more than {MAX_DEPTH} levels or {MAX_COLUMNS} columns");
+            return Err(reason.into());
         }
         let first = self.columns;
         let repetition = if optional { Repetition::OPTIONAL } else { Repetition::REQUIRED };
@@ -112,7 +112,7 @@ impl Planner<'_> {
         Ok((Node { optional, default, columns: first..self.columns, shape }, column))
     }
 
-    fn fields(&mut self, schema: &Schema, depth: usize) -> Planned<(Shape, Vec<TypePtr>)> {
+    fn fields(&mut self, schema: &Schema, depth: usize) -> PlanResult<(Shape, Vec<TypePtr>)> {
         let (mut nodes, mut columns, mut names) = (Vec::new(), Vec::new(), HashSet::new());
         for field in schema.fields() {
             if !names.insert(&field.name) {

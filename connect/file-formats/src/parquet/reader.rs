@@ -8,13 +8,13 @@ use connect_formats::avro::Avro;
 
 use super::footer::{self, Footer};
 use super::row_group::{self, RowGroup};
-use crate::reader::{CHUNK_BYTES, Decoding};
+use crate::reader::{CHUNK_BYTES, FormatDecoder};
 use crate::{FileError, Next};
 
 #[derive(Debug)]
 pub(crate) struct Reader {
     avro: Avro,
-    held: Held,
+    cached: CachedRange,
     footer: Option<Footer>,
     next_group: usize,
     group: Option<RowGroup>,
@@ -22,13 +22,13 @@ pub(crate) struct Reader {
 
 /// The last requested range. A small file is fetched once, together with its footer.
 #[derive(Debug)]
-struct Held {
+struct CachedRange {
     file_length: u64,
     start: u64,
     bytes: Bytes,
 }
 
-impl Held {
+impl CachedRange {
     /// The bytes of a range, or else a request that covers it.
     fn get(&mut self, range: Range<u64>) -> Result<Bytes, Next> {
         if self.start <= range.start && range.end <= self.start + self.bytes.len() as u64 {
@@ -48,20 +48,20 @@ impl Held {
 
 impl Reader {
     pub(crate) fn new(avro: Avro, file_length: u64) -> Reader {
-        let held = Held { file_length, start: 0, bytes: Bytes::new() };
-        Reader { avro, held, footer: None, next_group: 0, group: None }
+        let cached = CachedRange { file_length, start: 0, bytes: Bytes::new() };
+        Reader { avro, cached, footer: None, next_group: 0, group: None }
     }
 
     /// Reads the footer, or requests more input.
-    fn begin(&mut self) -> Result<Option<Next>, FileError> {
-        let length = match self.held.tail(CHUNK_BYTES) {
+    fn read_footer(&mut self) -> Result<Option<Next>, FileError> {
+        let length = match self.cached.tail(CHUNK_BYTES) {
             Ok(tail) => footer::length(&tail)?,
             Err(needs) => return Ok(Some(needs)),
         };
-        if length as u64 > self.held.file_length {
+        if length as u64 > self.cached.file_length {
             return Err(FileError::damaged("it is shorter than its footer"));
         }
-        match self.held.tail(length) {
+        match self.cached.tail(length) {
             Ok(bytes) => self.footer = Some(Footer::parse(&self.avro, &bytes)?),
             Err(needs) => return Ok(Some(needs)),
         }
@@ -69,11 +69,11 @@ impl Reader {
     }
 }
 
-impl Decoding for Reader {
+impl FormatDecoder for Reader {
     fn read(&mut self, to_skip: &mut u64) -> Result<Next, FileError> {
         loop {
             let Some(Footer { metadata, root }) = &self.footer else {
-                match self.begin()? {
+                match self.read_footer()? {
                     Some(needs) => return Ok(needs),
                     None => continue,
                 }
@@ -94,8 +94,8 @@ impl Decoding for Reader {
             if let Some(fewer) = to_skip.checked_sub(group.num_rows().unsigned_abs()) {
                 *to_skip = fewer;
             } else {
-                let range = row_group::range(group, self.held.file_length)?;
-                match self.held.get(range.clone()) {
+                let range = row_group::range(group, self.cached.file_length)?;
+                match self.cached.get(range.clone()) {
                     Ok(bytes) => self.group = Some(RowGroup::new(group, range.start, &bytes)?),
                     Err(needs) => return Ok(needs),
                 }
@@ -105,7 +105,7 @@ impl Decoding for Reader {
     }
 
     fn supply(&mut self, bytes: Bytes) {
-        self.held.bytes = bytes;
+        self.cached.bytes = bytes;
     }
 
     fn schema(&self) -> Option<&Schema> {

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use connect_api::Value;
 
 use super::assemble::{self, Node};
-use super::cursor::{Cursor, disagree};
-use super::footer::guarded;
+use super::cursor::{Cursor, inconsistent_levels};
+use super::footer::catch_panic;
 use super::pages::Pages;
 use crate::FileError;
 
@@ -22,7 +22,7 @@ const BATCH_SIZE: u64 = 1 << 20;
 
 pub(super) struct RowGroup {
     cursors: Vec<Cursor>,
-    spent: Arc<AtomicUsize>,
+    memory_used: Arc<AtomicUsize>,
     batch_rows: u64,
     /// The rows that are left in the row group, and those of them that are decoded.
     left: u64,
@@ -33,10 +33,10 @@ pub(super) struct RowGroup {
 pub(super) fn range(group: &RowGroupMetaData, length: u64) -> Result<Range<u64>, FileError> {
     let mut all: Option<Range<u64>> = None;
     for chunk in group.columns() {
-        let own = chunk_range(chunk).filter(|own| own.end <= length).ok_or_else(outside)?;
+        let own = chunk_range(chunk).filter(|own| own.end <= length).ok_or_else(out_of_bounds)?;
         all = Some(all.map_or(own.clone(), |all| all.start.min(own.start)..all.end.max(own.end)));
     }
-    let all = all.ok_or_else(outside)?;
+    let all = all.ok_or_else(out_of_bounds)?;
     if all.end - all.start > MAX_ROW_GROUP_BYTES as u64 {
         return Err(FileError::too_large("a row group", MAX_ROW_GROUP_BYTES));
     }
@@ -51,7 +51,7 @@ fn chunk_range(chunk: &ColumnChunkMetaData) -> Option<Range<u64>> {
     chunk.file_path().is_none().then_some(start..start + length)
 }
 
-fn outside() -> FileError {
+fn out_of_bounds() -> FileError {
     FileError::damaged("a row group lies outside the file")
 }
 
@@ -62,35 +62,36 @@ impl RowGroup {
         start: u64,
         bytes: &Bytes,
     ) -> Result<RowGroup, FileError> {
-        let (spent, mut cursors, mut size) = (Arc::<AtomicUsize>::default(), Vec::new(), 0u64);
+        let (memory_used, mut cursors, mut size) =
+            (Arc::<AtomicUsize>::default(), Vec::new(), 0u64);
         for chunk in group.columns() {
-            let own = chunk_range(chunk).ok_or_else(outside)?;
+            let own = chunk_range(chunk).ok_or_else(out_of_bounds)?;
             let own = bytes.slice((own.start - start) as usize..(own.end - start) as usize);
             cursors.push(Cursor::new(
                 chunk.column_descr_ptr(),
-                Pages::new(chunk, own, spent.clone())?,
+                Pages::new(chunk, own, memory_used.clone())?,
             ));
             size = size.saturating_add(chunk.uncompressed_size().unsigned_abs());
             size = size.saturating_add(chunk.num_values().unsigned_abs());
         }
         let left = group.num_rows().unsigned_abs();
         let batch_rows = (BATCH_SIZE / (size / left.max(1)).max(1)).clamp(1, BATCH_ROWS);
-        Ok(RowGroup { cursors, spent, batch_rows, left, decoded: 0 })
+        Ok(RowGroup { cursors, memory_used, batch_rows, left, decoded: 0 })
     }
 
     pub(super) fn read(&mut self, root: &Node) -> Result<Option<Value>, FileError> {
         if self.decoded == 0 {
             if self.cursors.iter().any(|cursor| cursor.peek().is_some()) {
-                return Err(disagree());
+                return Err(inconsistent_levels());
             }
             if self.left == 0 {
                 return Ok(None);
             }
             self.decoded = self.left.min(self.batch_rows);
-            self.spent.store(0, Ordering::Relaxed);
+            self.memory_used.store(0, Ordering::Relaxed);
             for cursor in &mut self.cursors {
-                if !guarded(|| cursor.decode(self.decoded as usize))? {
-                    return Err(disagree());
+                if !catch_panic(|| cursor.decode(self.decoded as usize))? {
+                    return Err(inconsistent_levels());
                 }
             }
         }

@@ -41,7 +41,7 @@ impl Node {
     ) -> Result<usize, DataError> {
         let value = match (value, &self.default) {
             (Value::Null, Some(default)) => default,
-            (Value::Null, None) if self.optional => return Ok(self.absent(at, columns)),
+            (Value::Null, None) if self.optional => return Ok(self.push_nulls(at, columns)),
             _ => value,
         };
         at.definition += i16::from(self.optional);
@@ -73,10 +73,10 @@ impl Node {
                 }
             }
             (Shape::List(_), Value::Array(items)) if items.is_empty() => {
-                size += self.absent(at, columns);
+                size += self.push_nulls(at, columns);
             }
             (Shape::Map(_), Value::Map(pairs)) if pairs.is_empty() => {
-                size += self.absent(at, columns);
+                size += self.push_nulls(at, columns);
             }
             (Shape::List(node), Value::Array(items)) => {
                 for (index, item) in items.iter().enumerate() {
@@ -95,7 +95,7 @@ impl Node {
     }
 
     /// Appends an entry without a value to each column.
-    fn absent(&self, at: Levels, columns: &mut [Column]) -> usize {
+    fn push_nulls(&self, at: Levels, columns: &mut [Column]) -> usize {
         columns[self.columns.clone()].iter_mut().map(|column| column.push_levels(at)).sum()
     }
 }

@@ -6,8 +6,8 @@ use ::parquet::basic::{LogicalType, Repetition, TimeUnit, Type as Physical};
 use ::parquet::schema::types::{Type as Column, TypePtr};
 use connect_api::{Schema, Type, logical};
 
-use super::decimal::{ARROW_PRECISION, Decimal, USUAL_PRECISION};
-use super::plan::Planned;
+use super::decimal::{ARROW_PRECISION, DEFAULT_PRECISION, Decimal};
+use super::plan::PlanResult;
 use super::shred::Shape;
 
 pub(super) fn group(
@@ -15,7 +15,7 @@ pub(super) fn group(
     repetition: Repetition,
     meaning: Option<LogicalType>,
     fields: Vec<TypePtr>,
-) -> Planned<TypePtr> {
+) -> PlanResult<TypePtr> {
     let builder = Column::group_type_builder(name).with_repetition(repetition);
     Ok(Arc::new(builder.with_logical_type(meaning).with_fields(fields).build()?))
 }
@@ -25,7 +25,7 @@ pub(super) fn leaf(
     schema: &Schema,
     repetition: Repetition,
     spark_compatible: bool,
-) -> Planned<(Shape, TypePtr)> {
+) -> PlanResult<(Shape, TypePtr)> {
     let column =
         |physical| Column::primitive_type_builder(name, physical).with_repetition(repetition);
     let (physical, meaning) = match (schema.type_(), schema.name()) {
@@ -33,7 +33,7 @@ pub(super) fn leaf(
             let scale = logical::decimal_scale(schema).filter(|scale| *scale >= 0);
             let scale = scale.ok_or("the scale of a decimal is missing or negative")?;
             let decimal = Decimal::new(schema)?;
-            let max_precision = if spark_compatible { USUAL_PRECISION } else { ARROW_PRECISION };
+            let max_precision = if spark_compatible { DEFAULT_PRECISION } else { ARROW_PRECISION };
             if decimal.precision > max_precision {
                 let column =
                     column(Physical::BYTE_ARRAY).with_logical_type(Some(LogicalType::String));

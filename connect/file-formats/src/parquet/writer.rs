@@ -12,10 +12,10 @@ use ::parquet::file::writer::{SerializedRowGroupWriter, TrackedWrite};
 use connect_api::{DataError, SchemaAndValue};
 
 use super::column::{Column, Levels};
-use super::plan::{Plan, refused};
+use super::plan::{Plan, unsupported_schema};
 use super::{MAGIC, SCHEMA_KEY, chunk};
 use crate::FileError;
-use crate::writer::{Encoding, check_schema};
+use crate::writer::{FormatEncoder, check_schema};
 
 const ROW_GROUP_BYTES: usize = 8 << 20;
 
@@ -58,7 +58,7 @@ impl Writer {
         }
         let mut group = Arc::unwrap_or_clone(group.close()?).into_builder();
         let chunks = group.take_columns().into_iter();
-        let chunks = chunks.map(|chunk| chunk::placed(chunk, self.position));
+        let chunks = chunks.map(|chunk| chunk::metadata_at(chunk, self.position));
         let group = group.set_column_metadata(chunks.collect::<Encoded<_>>()?);
         self.row_groups.push(group.set_file_offset(self.position).build()?);
         self.position += out.bytes_written() as i64;
@@ -66,7 +66,7 @@ impl Writer {
     }
 }
 
-impl Encoding for Writer {
+impl FormatEncoder for Writer {
     fn add(&mut self, value: &SchemaAndValue) -> Result<usize, DataError> {
         check_schema(Some(&self.plan.schema), value)?;
         if self.columns.is_empty() {
@@ -75,7 +75,7 @@ impl Encoding for Writer {
         let shredded = self.plan.root.shred(&value.value, Levels::default(), 0, &mut self.columns);
         let size = shredded.map_err(|error| {
             self.columns.iter_mut().for_each(|column| column.truncate(self.rows));
-            refused(error)
+            unsupported_schema(error)
         })?;
         self.rows += 1;
         self.size += size;

@@ -15,8 +15,8 @@ fn interoperates_with_apache_avro() {
         // The other implementation drops the attributes that keep Connect's schema, and the order
         // of a map's keys.
         let format = format("AvroFormat", &[("avro.codec", name), ("connect.meta.data", "false")]);
-        let ours = write(&format, &random_values(seed, 12), 5);
-        let reader = Reader::new(&ours[..]).unwrap();
+        let own = write(&format, &random_values(seed, 12), 5);
+        let reader = Reader::new(&own[..]).unwrap();
         let schema = reader.writer_schema().clone();
         let mut writer = Writer::with_codec(&schema, Vec::new(), codec).unwrap();
         for value in reader {
@@ -25,7 +25,7 @@ fn interoperates_with_apache_avro() {
         let theirs = format.read_all(&writer.into_inner().unwrap().into()).unwrap();
         assert_eq!(theirs.len(), 12);
         if !schema.canonical_form().contains(r#""type":"map""#) {
-            assert_eq!(theirs, format.read_all(&ours).unwrap(), "seed {seed}");
+            assert_eq!(theirs, format.read_all(&own).unwrap(), "seed {seed}");
             compared += 1;
         }
     }

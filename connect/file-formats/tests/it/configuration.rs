@@ -5,7 +5,7 @@ use connect_file_formats::FileFormat;
 use crate::support::{GZIP, config, format};
 
 #[test]
-fn the_class_and_the_codec_give_the_extension() {
+fn derives_extension_from_class_and_codec() {
     let cases: [(_, &[_], _); 8] = [
         ("io.confluent.connect.s3.format.avro.AvroFormat", &[GZIP], ".avro"),
         ("io.confluent.connect.s3.format.parquet.ParquetFormat", &[], ".snappy.parquet"),
@@ -27,7 +27,7 @@ fn the_class_and_the_codec_give_the_extension() {
 
 #[test]
 fn reports_each_invalid_value() {
-    let wrong = [
+    let invalid = [
         ("avro.codec", "bzip2"),
         ("format.bytearray.extension", "/x"),
         ("format.bytearray.separator", "\\u12"),
@@ -37,7 +37,7 @@ fn reports_each_invalid_value() {
         ("s3.compression.level", "10"),
         ("s3.compression.type", "zip"),
     ];
-    for (key, value) in wrong {
+    for (key, value) in invalid {
         let problems = FileFormat::parse(&config("JsonFormat", &[(key, value)])).unwrap_err();
         assert!(problems.len() == 1 && problems[0].key == key, "{problems:?}");
     }

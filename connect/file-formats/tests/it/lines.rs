@@ -8,7 +8,7 @@ use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Value, logical};
 use crate::support::{GZIP, format, read, record, text, write};
 
 #[test]
-fn json_is_a_line_for_each_value() {
+fn json_writes_one_line_per_value() {
     let schema = SchemaBuilder::structure().field("note", Schema::string());
     let schema = schema.field("price", logical::decimal(2).build()).build();
     let row =
@@ -39,7 +39,7 @@ fn reads_hand_written_lines() {
 }
 
 #[test]
-fn a_gzipped_file_is_one_member_however_it_was_flushed() {
+fn gzip_writes_one_member_regardless_of_flushes() {
     let mut rng = fastrand::Rng::with_seed(1);
     let values: Vec<_> = (0..3000).map(|n| text(&rng.u128(..).to_string().repeat(n % 9))).collect();
     let plain = write(&format("String", &[]), &values, 3000);
@@ -55,7 +55,7 @@ fn a_gzipped_file_is_one_member_however_it_was_flushed() {
 }
 
 #[test]
-fn a_separator_of_raw_bytes_is_found_across_two_ranges() {
+fn finds_separator_split_across_ranges() {
     let bytes =
         |bytes: Vec<u8>| SchemaAndValue::new(Schema::optional_bytes(), Value::Bytes(bytes.into()));
     let values =

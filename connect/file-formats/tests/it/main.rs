@@ -2,12 +2,12 @@
 
 mod avro;
 mod configuration;
-mod damage;
+mod corruption;
+mod invalid_values;
 mod lines;
 mod parquet;
 mod parsers;
 #[path = "../../../formats/tests/it/random.rs"]
 mod random;
-mod refusal;
 mod round_trip;
 mod support;

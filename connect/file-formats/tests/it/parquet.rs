@@ -43,7 +43,7 @@ pub(crate) fn foreign(
 }
 
 #[test]
-fn the_lists_pages_and_encodings_of_other_writers_are_read() {
+fn reads_lists_pages_and_encodings_of_other_writers() {
     let list = |inner: &str| format!("required group tags (LIST) {{ {inner} }}");
     let layouts = [
         ("repeated binary tags (UTF8);".to_owned(), 1),
@@ -116,7 +116,7 @@ fn decimals_too_wide_for_arrow_become_exact_strings() {
 }
 
 #[test]
-fn null_becomes_the_default_unless_that_is_turned_off() {
+fn replaces_null_with_default_unless_disabled() {
     let count = SchemaBuilder::new(Type::Int32).optional().default_value(Value::Int32(7)).build();
     let schema = SchemaBuilder::structure().field("count", count).build();
     let values = [SchemaAndValue::new(schema.clone(), record(&schema, [Value::Null]))];
@@ -131,12 +131,12 @@ fn null_becomes_the_default_unless_that_is_turned_off() {
 
 #[test]
 fn unsupported_schema_error_names_field() {
-    let refusal =
+    let rejection =
         |schema: Option<&Schema>| format("Parquet", &[]).writer(schema).unwrap_err().to_string();
     let with = |schema: SchemaBuilder| {
-        refusal(Some(&SchemaBuilder::structure().field("a", schema.build()).build()))
+        rejection(Some(&SchemaBuilder::structure().field("a", schema.build()).build()))
     };
-    assert!(refusal(None).contains("it has no schema"));
+    assert!(rejection(None).contains("it has no schema"));
     assert!(with(SchemaBuilder::structure()).ends_with("field \"a\": a struct has no fields"));
     assert!(
         with(logical::decimal(-2))

@@ -1,4 +1,4 @@
-//! Runs the readers on arbitrary bytes. Shared by the `damage` tests and the `fuzz` target.
+//! Runs the readers on arbitrary bytes. Shared by the `corruption` tests and the `fuzz` target.
 
 use bytes::Bytes;
 use connect_api::config::Config;

@@ -19,7 +19,7 @@ fn random_values_round_trip_from_any_position() {
 }
 
 #[test]
-fn the_size_does_not_depend_on_blocks_or_codecs() {
+fn size_is_independent_of_blocks_and_codecs() {
     let values = random_values(7, 50);
     for class in ["AvroFormat", "ParquetFormat", "JsonFormat"] {
         let sizes = |more: &[(&str, &str)], flushes: bool| -> Vec<u64> {
@@ -52,7 +52,7 @@ fn non_struct_values_round_trip() {
 }
 
 #[test]
-fn a_file_without_values_is_valid_and_has_its_schema() {
+fn empty_file_is_valid_and_has_schema() {
     let schema =
         SchemaBuilder::structure().name("a.B").version(3).field("id", Schema::int8()).build();
     for class in ["AvroFormat", "ParquetFormat", "JsonFormat"] {
@@ -68,7 +68,7 @@ fn a_file_without_values_is_valid_and_has_its_schema() {
 }
 
 #[test]
-fn a_large_file_is_written_and_read_in_parts() {
+fn streams_large_file_in_chunks() {
     let mut rng = fastrand::Rng::with_seed(1);
     let noise: String = (0..20_000).map(|_| rng.alphanumeric()).collect();
     let mut values: Vec<_> = (0..900).map(|n| text(&format!("{n}{noise}"))).collect();
@@ -84,12 +84,12 @@ fn a_large_file_is_written_and_read_in_parts() {
         file.extend_from_slice(&writer.flush().unwrap());
         assert!(writer.memory() < 4096, "{class} holds {} bytes", writer.memory());
         file.extend_from_slice(&writer.finish().unwrap());
-        let (file, total) = (Bytes::from(file), |asked: &[u64]| asked.iter().sum::<u64>());
-        let (found, asked) = read(&format, &file, 0).unwrap();
+        let (file, total) = (Bytes::from(file), |requested: &[u64]| requested.iter().sum::<u64>());
+        let (found, requested) = read(&format, &file, 0).unwrap();
         assert!(found == values, "{class}");
-        assert!(asked.iter().all(|length| *length < 13 << 20), "{class}: {asked:?}");
+        assert!(requested.iter().all(|length| *length < 13 << 20), "{class}: {requested:?}");
         let (found, later) = read(&format, &file, 899).unwrap();
         assert!(found == values[899..], "{class}");
-        assert!(class != "ParquetFormat" || total(&later) < total(&asked) / 2);
+        assert!(class != "ParquetFormat" || total(&later) < total(&requested) / 2);
     }
 }

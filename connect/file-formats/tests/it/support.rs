@@ -98,17 +98,18 @@ pub(crate) fn read(
     file: &Bytes,
     skip: u64,
 ) -> Result<(Vec<SchemaAndValue>, Vec<u64>), FileError> {
-    let (mut reader, mut values, mut asked) = (format.reader(file.len() as u64), vec![], vec![]);
+    let (mut reader, mut values, mut requested) =
+        (format.reader(file.len() as u64), vec![], vec![]);
     reader.skip(skip);
-    while values.len() + asked.len() < 5_000_000 {
+    while values.len() + requested.len() < 5_000_000 {
         match reader.read()? {
             Next::Value(value) => values.push(value),
             Next::Needs(range) => {
                 assert!(!range.is_empty());
-                asked.push(range.end - range.start);
+                requested.push(range.end - range.start);
                 reader.supply(file.slice(range.start as usize..range.end as usize));
             }
-            Next::End => return Ok((values, asked)),
+            Next::End => return Ok((values, requested)),
         }
     }
     panic!("the file does not end");

@@ -1,4 +1,4 @@
-mod folders;
+mod directories;
 mod parsers;
 mod places;
 mod rotation;

@@ -1,8 +1,8 @@
 use super::*;
 use crate::Place;
 
-fn place(folder: &str, time_ms: i64) -> Place {
-    Place { folder: folder.to_owned(), time_ms: Some(time_ms) }
+fn place(dir: &str, time_ms: i64) -> Place {
+    Place { folder: dir.to_owned(), time_ms: Some(time_ms) }
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn rotates_by_record_time_and_directory() {
 }
 
 #[test]
-fn the_schedule_is_counted_from_local_midnight() {
+fn schedule_starts_at_local_midnight() {
     let layout = parse("rotate.schedule.interval.ms=25200000; timezone=Europe/Prague").unwrap();
     for (now, due) in [
         ("2026-01-05T07:00+01", "2026-01-05T14:00+01"),

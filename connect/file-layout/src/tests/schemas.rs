@@ -12,7 +12,7 @@ fn order(version: i32, fields: &[(&str, Schema, Value)]) -> SchemaAndValue {
 }
 
 #[test]
-fn versions_decide_between_a_projection_and_a_new_file() {
+fn schema_version_selects_projection_or_rotation() {
     let note = SchemaBuilder::new(Type::String).default_value(Value::string("none")).build();
     let id = ("id", Schema::int32(), Value::Int32(7));
     let old = order(1, std::slice::from_ref(&id));

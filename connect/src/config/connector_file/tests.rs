@@ -5,7 +5,7 @@ fn parse(text: &str) -> Result<ConnectorFile, String> {
 }
 
 #[test]
-fn the_three_forms_give_the_same_connector() {
+fn parses_all_three_file_formats() {
     for text in [
         "name=a\ntasks.max=2",
         "\u{feff}name = a \r\ntasks.max: 2\r\n",
@@ -23,7 +23,7 @@ fn the_three_forms_give_the_same_connector() {
 }
 
 #[test]
-fn errors_name_the_line() {
+fn errors_include_line_number() {
     for (text, expected) in [
         ("topic=a", "c: Invalid value for configuration name: a connector needs a name"),
         ("{\"name\":\"a\",\n}", "trailing comma at line 2"),

@@ -68,8 +68,8 @@ pub(super) fn bootstrap(parsed: &Parsed, config: &Config) -> Result<String, Conf
         if is_plain
             && ["SSL", "SASL"].iter().any(|word| listener.to_ascii_uppercase().contains(word))
         {
-            let why = "it names a secured listener, and security.protocol is PLAINTEXT";
-            return Err(ConfigProblem::invalid(BOOTSTRAP, why));
+            let reason = "it names a secured listener, and security.protocol is PLAINTEXT";
+            return Err(ConfigProblem::invalid(BOOTSTRAP, reason));
         }
         addresses.push(address);
     }

@@ -30,7 +30,7 @@ enum ListenerError {
     UnknownProtocol,
 }
 
-pub(super) struct Rest {
+pub(super) struct RestListeners {
     pub listen: SocketAddr,
     pub advertised_url: Option<String>,
     /// The `admin.listeners` entry with resolved addresses, if set.
@@ -53,23 +53,24 @@ pub(super) fn read(
     mode: Mode,
     parsed: &Parsed,
     warnings: &mut Vec<ConfigProblem>,
-) -> Result<Rest, ConfigProblem> {
-    let port_of = |key| parsed.int(key).and_then(|port| u16::try_from(port).ok());
+) -> Result<RestListeners, ConfigProblem> {
+    let port_setting = |key| parsed.int(key).and_then(|port| u16::try_from(port).ok());
     if let Some(protocol) = parsed.text(ADVERTISED_LISTENER) {
         check_protocol(parsed, protocol)
-            .map_err(|why| ConfigProblem::invalid(ADVERTISED_LISTENER, why))?;
+            .map_err(|reason| ConfigProblem::invalid(ADVERTISED_LISTENER, reason))?;
     }
-    let listeners = all(parsed, LISTENERS)?;
+    let listeners = parse_listeners(parsed, LISTENERS)?;
     let (key, (host, port)) = match listeners.as_slice() {
-        [] => {
-            (HOST, (parsed.text(HOST).unwrap_or_default(), port_of(PORT).unwrap_or(DEFAULT_PORT)))
-        }
+        [] => (
+            HOST,
+            (parsed.text(HOST).unwrap_or_default(), port_setting(PORT).unwrap_or(DEFAULT_PORT)),
+        ),
         [listener] => (LISTENERS, *listener),
         _ => return Err(ConfigProblem::invalid(LISTENERS, "this worker takes one listener")),
     };
     if key == LISTENERS {
-        let given = [parsed.text(HOST).map(|_| HOST), parsed.int(PORT).map(|_| PORT)];
-        warnings.extend(given.into_iter().flatten().map(|key| ConfigProblem {
+        let provided = [parsed.text(HOST).map(|_| HOST), parsed.int(PORT).map(|_| PORT)];
+        warnings.extend(provided.into_iter().flatten().map(|key| ConfigProblem {
             key: key.to_owned(),
             message: format!("{key} has no effect: the file has {LISTENERS}"),
         }));
@@ -92,22 +93,26 @@ pub(super) fn read(
         _ => host,
     });
     // With port 0, the actual port is known only after binding.
-    let advertised_port = Some(port_of(ADVERTISED_PORT).unwrap_or(port)).filter(|port| *port != 0);
+    let advertised_port =
+        Some(port_setting(ADVERTISED_PORT).unwrap_or(port)).filter(|port| *port != 0);
     let advertised_url = advertised_port.map(|port| url(advertised_host, port));
-    Ok(Rest { listen, advertised_url, admin_listeners: admin_listeners(parsed)? })
+    Ok(RestListeners { listen, advertised_url, admin_listeners: admin_listeners(parsed)? })
 }
 
 fn admin_listeners(parsed: &Parsed) -> Result<Option<(String, String)>, ConfigProblem> {
     let mut urls = Vec::new();
-    for (host, port) in all(parsed, ADMIN_LISTENERS)? {
+    for (host, port) in parse_listeners(parsed, ADMIN_LISTENERS)? {
         urls.push(format!("http://{}", resolve(ADMIN_LISTENERS, host, port)?));
     }
     Ok((!urls.is_empty()).then(|| (ADMIN_LISTENERS.to_owned(), urls.join(","))))
 }
 
-fn all<'a>(parsed: &'a Parsed, key: &str) -> Result<Vec<(&'a str, u16)>, ConfigProblem> {
+fn parse_listeners<'a>(
+    parsed: &'a Parsed,
+    key: &str,
+) -> Result<Vec<(&'a str, u16)>, ConfigProblem> {
     let listeners = parsed.list(key).iter().map(|listener| host_and_port(parsed, listener));
-    listeners.collect::<Result<_, _>>().map_err(|why| ConfigProblem::invalid(key, why))
+    listeners.collect::<Result<_, _>>().map_err(|reason| ConfigProblem::invalid(key, reason))
 }
 
 fn host_and_port<'a>(parsed: &Parsed, listener: &'a str) -> Result<(&'a str, u16), ListenerError> {

@@ -72,14 +72,14 @@ fn read(
     plugins: Plugins,
     mode: Mode,
 ) -> Result<(WorkerFile, Parsed), FileError> {
-    let (_, Resolved { config: resolved, hidden }) =
-        Providers::of_worker(&plugins, file.config.clone())
+    let (_, Resolved { config: resolved, redactor }) =
+        Providers::from_worker_config(&plugins, file.config.clone())
             .map_err(|problems| file.error(problems))?;
-    let of_mode = match mode {
+    let mode_def = match mode {
         Mode::Standalone => keys::standalone(),
         Mode::Distributed => keys::distributed(),
     };
-    let def = worker_def().extend(listener::def()).extend(of_mode);
+    let def = worker_def().extend(listener::def()).extend(mode_def);
     let (parsed, mut problems) = def.parse(&resolved);
     if problems.is_empty() {
         // Keys that contradict each other.
@@ -87,13 +87,15 @@ fn read(
     }
     let mut warnings = Vec::new();
     unsupported::check(mode, &def, &resolved, &mut problems, &mut warnings);
-    problems.extend(policy::allowed(&resolved).and_then(|_| security::of_worker(&resolved)).err());
+    problems.extend(
+        policy::allowed(&resolved).and_then(|_| security::worker_security(&resolved)).err(),
+    );
     problems.extend(missing_converters(&plugins, &resolved));
     let bootstrap = keys::bootstrap(&parsed, &resolved).map_err(|problem| problems.push(problem));
     let rest =
         listener::read(mode, &parsed, &mut warnings).map_err(|problem| problems.push(problem));
     let (Ok(bootstrap), Ok(rest), true) = (bootstrap, rest, problems.is_empty()) else {
-        return Err(file.error(hidden.in_problems(problems)));
+        return Err(file.error(redactor.redact_problems(problems)));
     };
     // The worker resolves references again to learn which values to redact.
     let mut properties = file.config.clone();
@@ -107,9 +109,9 @@ fn read(
     };
     if mode == Mode::Distributed {
         keys::set_group(&mut config, &resolved)
-            .map_err(|problem| file.error(hidden.in_problems(vec![problem])))?;
+            .map_err(|problem| file.error(redactor.redact_problems(vec![problem])))?;
     }
-    Ok((WorkerFile { config, warnings: file.locate(hidden.in_problems(warnings)) }, parsed))
+    Ok((WorkerFile { config, warnings: file.locate(redactor.redact_problems(warnings)) }, parsed))
 }
 
 fn missing_converters(plugins: &Plugins, config: &Config) -> Vec<ConfigProblem> {

@@ -90,7 +90,7 @@ fn warns_when_unreachable_by_other_workers() {
 }
 
 #[test]
-fn keys_of_the_group_and_its_topics_have_an_effect_only_in_distributed_mode() {
+fn group_and_topic_keys_apply_only_in_distributed_mode() {
     for line in ["session.timeout.ms=20000", "offset.storage.min.insync.replicas=2", "group.id=g"] {
         assert_warns(&standalone(line), "has no effect");
         assert_eq!(distributed(&format!("{line}\n{LOCAL}")).unwrap().warnings, []);
@@ -158,7 +158,7 @@ fn errors_hide_provider_values() {
 }
 
 #[test]
-fn a_standalone_worker_has_no_exactly_once_sources() {
+fn standalone_rejects_exactly_once_sources() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let lines = "exactly.once.source.support=enabled\noffset.storage.file.filename=o";
     std::fs::write(&file, lines).unwrap();

@@ -22,11 +22,11 @@ const PASSED_ON: [&str; 4] =
     ["key.converter.", "value.converter.", "header.converter.", "config.providers."];
 const CLIENTS: [&str; 3] = ["producer.", "consumer.", "admin."];
 
-enum Verdict {
+enum KeySupport {
     /// The worker already behaves as the key specifies.
-    Holds,
+    Satisfied,
     NoEffect(&'static str),
-    Refused(String),
+    Rejected(String),
 }
 
 /// Checks each key that `def` does not define or `mode` does not use.
@@ -42,35 +42,39 @@ pub(super) fn check(
     for (key, value) in config {
         let problem = |message| ConfigProblem { key: key.clone(), message };
         let is_distributed_only = group.key(key).is_some() || is_topic_config(key);
-        let verdict = if is_distributed_only && mode == Mode::Standalone {
-            Verdict::NoEffect("a standalone worker has no group and no internal topics")
+        let outcome = if is_distributed_only && mode == Mode::Standalone {
+            KeySupport::NoEffect("a standalone worker has no group and no internal topics")
         } else if is_distributed_only || def.key(key).is_some() {
-            Verdict::Holds
+            KeySupport::Satisfied
         } else {
-            verdict(key, value.trim(), bootstrap)
+            key_support(key, value.trim(), bootstrap)
         };
-        match verdict {
-            Verdict::Holds => {}
-            Verdict::NoEffect(why) => warnings.push(problem(format!("{key} has no effect: {why}"))),
-            Verdict::Refused(why) => problems.push(problem(format!("{key} is rejected: {why}"))),
+        match outcome {
+            KeySupport::Satisfied => {}
+            KeySupport::NoEffect(reason) => {
+                warnings.push(problem(format!("{key} has no effect: {reason}")));
+            }
+            KeySupport::Rejected(reason) => {
+                problems.push(problem(format!("{key} is rejected: {reason}")));
+            }
         }
     }
 }
 
-fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
+fn key_support(key: &str, value: &str, bootstrap: &str) -> KeySupport {
     if PASSED_ON.iter().any(|prefix| key.starts_with(prefix)) {
-        return Verdict::Holds;
+        return KeySupport::Satisfied;
     }
-    let only = |allowed: &[&str], why: &str| {
+    let only = |allowed: &[&str], reason: &str| {
         let is_allowed = allowed.iter().any(|allowed| allowed.eq_ignore_ascii_case(value));
-        if is_allowed { Verdict::Holds } else { Verdict::Refused(why.to_owned()) }
+        if is_allowed { KeySupport::Satisfied } else { KeySupport::Rejected(reason.to_owned()) }
     };
     let lower = key.to_ascii_lowercase();
     let name = CLIENTS.iter().find_map(|client| lower.strip_prefix(client)).unwrap_or(&lower);
     let has = |word| name.split(['.', '_']).any(|part| part == word);
     match name {
-        _ if key == lower && ClientSecurity::is_key(name) => Verdict::Holds,
-        _ if key == POLICY || key == ALLOWLIST || http_login::is_key(key) => Verdict::Holds,
+        _ if key == lower && ClientSecurity::is_key(name) => KeySupport::Satisfied,
+        _ if key == POLICY || key == ALLOWLIST || http_login::is_key(key) => KeySupport::Satisfied,
         _ if name.ends_with("security.protocol") => only(&["PLAINTEXT"], UNKNOWN_SECURITY),
         _ if name.starts_with("listeners.https.") => only(&[""], NO_TLS),
         _ if has("ssl") || has("sasl") || has("security") => only(&[""], UNKNOWN_SECURITY),
@@ -106,25 +110,25 @@ fn verdict(key: &str, value: &str, bootstrap: &str) -> Verdict {
             only(&[""], "this worker's clients have no interceptors")
         }
         "plugin.path" | "plugin.discovery" => {
-            Verdict::NoEffect("plugins are built into this worker")
+            KeySupport::NoEffect("plugins are built into this worker")
         }
         _ => client_setting(key, value),
     }
 }
 
 /// Validates a producer or consumer key like a connector override.
-fn client_setting(key: &str, value: &str) -> Verdict {
+fn client_setting(key: &str, value: &str) -> KeySupport {
     let (client, name) = key.split_once('.').unwrap_or_default();
     let set = match client {
         "producer" => set_producer(&mut ProducerConfig::default(), name, value),
         "consumer" => set_consumer(&mut ConsumerConfig::default(), name, value),
-        _ => return Verdict::NoEffect("this worker has no such setting in this mode"),
+        _ => return KeySupport::NoEffect("this worker has no such setting in this mode"),
     };
     match set {
-        Ok(()) => Verdict::Holds,
-        Err(invalid @ SettingError::Invalid { .. }) => Verdict::Refused(invalid.to_string()),
+        Ok(()) => KeySupport::Satisfied,
+        Err(invalid @ SettingError::Invalid { .. }) => KeySupport::Rejected(invalid.to_string()),
         Err(SettingError::Unknown { .. }) => {
-            Verdict::NoEffect("this worker's clients have no such setting")
+            KeySupport::NoEffect("this worker's clients have no such setting")
         }
     }
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 /// Minimum poll interval.
 pub const SHORTEST_WAIT: Duration = Duration::from_millis(100);
 
-const LONGEST_WAIT: Duration = Duration::from_secs(1);
+const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// The poll interval is the idle time divided by this.
 const PART: u32 = 10;
@@ -54,7 +54,7 @@ impl Unchanged {
 
     /// Returns the delay before the next check.
     pub fn wait(&self, now: Instant) -> Duration {
-        (now.duration_since(self.since) / PART).clamp(SHORTEST_WAIT, LONGEST_WAIT)
+        (now.duration_since(self.since) / PART).clamp(SHORTEST_WAIT, MAX_WAIT)
     }
 }
 
@@ -66,13 +66,13 @@ mod tests {
     fn backs_off_while_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("a.txt");
-        let (missing, began) = (Stamp::of(&path), Instant::now());
-        let after = |seconds| began + Duration::from_secs(seconds);
-        let unchanged = Unchanged::after(None, missing, began);
-        assert_eq!(unchanged.wait(began), SHORTEST_WAIT);
+        let (missing, started) = (Stamp::of(&path), Instant::now());
+        let after = |seconds| started + Duration::from_secs(seconds);
+        let unchanged = Unchanged::after(None, missing, started);
+        assert_eq!(unchanged.wait(started), SHORTEST_WAIT);
         let unchanged = Unchanged::after(Some(unchanged), Stamp::of(&path), after(5));
         assert_eq!(unchanged.wait(after(5)), Duration::from_millis(500));
-        assert_eq!(unchanged.wait(after(500)), LONGEST_WAIT);
+        assert_eq!(unchanged.wait(after(500)), MAX_WAIT);
 
         std::fs::write(&path, "a").unwrap();
         assert_ne!(Stamp::of(&path), missing);

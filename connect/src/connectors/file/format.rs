@@ -84,8 +84,8 @@ impl LineFormat {
     }
 }
 
-fn push(out: &mut Vec<u8>, shown: impl ToString) {
-    out.extend_from_slice(shown.to_string().as_bytes());
+fn push(out: &mut Vec<u8>, displayed: impl ToString) {
+    out.extend_from_slice(displayed.to_string().as_bytes());
 }
 
 fn field(name: &str) -> Result<Part, String> {
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn records_become_lines() {
+    fn formats_records_as_lines() {
         assert_eq!(line(LineFormat::KAFKAS), "3\n");
         assert_eq!(line(r"{key}\t{value}"), "hello\t3\n");
         assert_eq!(line("{key}\t{value}"), "hello\t3\n");
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_formats_are_explained() {
+    fn rejects_invalid_format_with_reason() {
         for (format, about) in [
             ("{key", "has no }"),
             ("key}", "has no {"),

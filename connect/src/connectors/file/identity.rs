@@ -13,10 +13,10 @@ use std::time::{Duration, Instant, SystemTime};
 const COMPARED_BYTES: usize = 1 << 10;
 
 /// Idle time after which a file counts as completely written.
-const QUIET: Duration = Duration::from_secs(2);
+const QUIET_PERIOD: Duration = Duration::from_secs(2);
 
 /// Maximum duration of an in-place copy. A slower copy is read twice.
-const LONGEST_COPY: Duration = Duration::from_secs(30);
+const MAX_COPY_DURATION: Duration = Duration::from_secs(30);
 
 /// A sample of a file's current state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,14 +45,14 @@ pub struct Identity {
     before: Vec<u8>,
     /// The stored checksum, used until the bytes before the position have been read.
     stored: Option<u32>,
-    doubt: Option<Doubt>,
+    suspicion: Option<Suspicion>,
 }
 
 /// A suspected replacement.
 #[derive(Clone, Debug)]
-struct Doubt {
+struct Suspicion {
     /// Time of the first mismatch.
-    began: Instant,
+    started_at: Instant,
     last: Look,
     /// Time of the last observed change.
     unchanged: Instant,
@@ -95,37 +95,37 @@ impl Identity {
     }
 
     /// Whether the bytes before the position are those that were read.
-    fn is_before(&self, position: u64, look: &Look) -> bool {
+    fn matches_bytes_before(&self, position: u64, sample: &Look) -> bool {
         if !self.before.is_empty() {
-            return look.before == self.before();
+            return sample.before == self.before();
         }
-        let is_stored = |stored| stored == crc_fast::crc32_iscsi(&look.before);
-        look.before.len() == most(position) && self.stored.is_none_or(is_stored)
+        let is_stored = |stored| stored == crc_fast::crc32_iscsi(&sample.before);
+        sample.before.len() == most(position) && self.stored.is_none_or(is_stored)
     }
 
     /// Compares a sample with the content read up to the position.
-    pub fn judge(&mut self, position: u64, look: Look, now: Instant) -> Verdict {
-        if look.length >= position && self.is_before(position, &look) {
+    pub fn judge(&mut self, position: u64, sample: Look, now: Instant) -> Verdict {
+        if sample.length >= position && self.matches_bytes_before(position, &sample) {
             if self.before.is_empty() {
-                self.before = look.before;
+                self.before = sample.before;
             }
-            self.beginning = look.beginning;
-            self.doubt = None;
+            self.beginning = sample.beginning;
+            self.suspicion = None;
             return Verdict::Same;
         }
-        let (known, found) = (&self.beginning, &look.beginning);
+        let (known, found) = (&self.beginning, &sample.beginning);
         let begins_as_before = known.iter().zip(found).all(|(known, found)| known == found);
-        let may_grow = look.length < position && begins_as_before;
-        let Some(doubt) = self.doubt.take() else {
-            self.doubt = Some(Doubt { began: now, last: look, unchanged: now });
+        let may_grow = sample.length < position && begins_as_before;
+        let Some(suspicion) = self.suspicion.take() else {
+            self.suspicion = Some(Suspicion { started_at: now, last: sample, unchanged: now });
             return Verdict::Unclear;
         };
-        let unchanged = if doubt.last == look { doubt.unchanged } else { now };
-        let is_quiet = now.duration_since(unchanged) >= QUIET;
-        if !may_grow || is_quiet || now.duration_since(doubt.began) >= LONGEST_COPY {
+        let unchanged = if suspicion.last == sample { suspicion.unchanged } else { now };
+        let is_quiet = now.duration_since(unchanged) >= QUIET_PERIOD;
+        if !may_grow || is_quiet || now.duration_since(suspicion.started_at) >= MAX_COPY_DURATION {
             return Verdict::Other;
         }
-        self.doubt = Some(Doubt { last: look, unchanged, ..doubt });
+        self.suspicion = Some(Suspicion { last: sample, unchanged, ..suspicion });
         Verdict::Unclear
     }
 }
@@ -140,30 +140,26 @@ mod tests {
     use super::*;
 
     /// Judges a previously `read` file that holds each content for the given seconds.
-    fn verdicts(read: &str, contents: &[(&str, u64)]) -> Vec<Verdict> {
+    fn classify_at(read: &str, contents: &[(&str, u64)]) -> Vec<Verdict> {
         let mut identity = Identity::default();
         identity.remember(0, read.as_bytes());
-        verdicts_of(identity, read.len(), contents)
+        classify(identity, read.len(), contents)
     }
 
-    fn verdicts_of(
-        mut identity: Identity,
-        position: usize,
-        contents: &[(&str, u64)],
-    ) -> Vec<Verdict> {
+    fn classify(mut identity: Identity, position: usize, contents: &[(&str, u64)]) -> Vec<Verdict> {
         let mut now = Instant::now();
         let judge = |(content, seconds): &(&str, u64)| {
             let part = &content.as_bytes()[..position.min(content.len())];
-            let look = Look {
+            let sample = Look {
                 length: content.len() as u64,
                 modified: None,
                 beginning: part.into(),
                 before: part[part.len().saturating_sub(identity.compared(position as u64))..]
                     .into(),
             };
-            let verdict = identity.judge(position as u64, look, now);
+            let outcome = identity.judge(position as u64, sample, now);
             now += Duration::from_secs(*seconds);
-            verdict
+            outcome
         };
         contents.iter().map(judge).collect()
     }
@@ -172,15 +168,15 @@ mod tests {
     fn in_place_copy_is_same_file() {
         use Verdict::{Same, Unclear};
         let copied = [("", 1), ("one ", 9), ("one two", 1), ("one two three", 1)];
-        assert_eq!(verdicts("one two ", &copied), [Unclear, Unclear, Unclear, Same]);
+        assert_eq!(classify_at("one two ", &copied), [Unclear, Unclear, Unclear, Same]);
     }
 
     #[test]
     fn in_place_copy_is_same_file_after_resume() {
         use Verdict::{Same, Unclear};
         let copied = [("", 1), ("one ", 9), ("one two", 1), ("one two three", 1)];
-        let verdicts = verdicts_of(Identity::default(), 8, &copied);
-        assert_eq!(verdicts, [Unclear, Unclear, Unclear, Same]);
+        let classify_at = classify(Identity::default(), 8, &copied);
+        assert_eq!(classify_at, [Unclear, Unclear, Unclear, Same]);
     }
 
     #[test]
@@ -189,10 +185,10 @@ mod tests {
         let mut read = Identity::default();
         read.remember(0, b"one two ");
         let stored = Identity::stored(read.checksum(8));
-        assert_eq!(verdicts_of(stored.clone(), 8, &[("one two three", 0)]), [Same]);
+        assert_eq!(classify(stored.clone(), 8, &[("one two three", 0)]), [Same]);
         let other = [("four five six", 0), ("four five six", 0)];
-        assert_eq!(verdicts_of(stored, 8, &other), [Unclear, Other]);
-        assert_eq!(verdicts_of(Identity::default(), 8, &other), [Same, Same], "nothing is known");
+        assert_eq!(classify(stored, 8, &other), [Unclear, Other]);
+        assert_eq!(classify(Identity::default(), 8, &other), [Same, Same], "nothing is known");
     }
 
     #[test]
@@ -200,22 +196,22 @@ mod tests {
         use Verdict::{Other, Unclear};
         let ticks: Vec<String> = (1..=4).map(|lines| "tick ".repeat(lines)).collect();
         let grown: Vec<_> = ticks.iter().map(|content| (content.as_str(), 10)).collect();
-        assert_eq!(verdicts(&"tick ".repeat(20), &grown), [Unclear, Unclear, Unclear, Other]);
+        assert_eq!(classify_at(&"tick ".repeat(20), &grown), [Unclear, Unclear, Unclear, Other]);
     }
 
     #[test]
     fn idle_shorter_file_is_replacement() {
         use Verdict::{Other, Unclear};
         let shorter = [("one", 1), ("one", 1), ("one", 0)];
-        assert_eq!(verdicts("one two", &shorter), [Unclear, Unclear, Other]);
+        assert_eq!(classify_at("one two", &shorter), [Unclear, Unclear, Other]);
     }
 
     #[test]
     fn growing_file_with_different_prefix_is_replacement() {
         use Verdict::{Other, Unclear};
-        assert_eq!(verdicts("one two", &[("", 0), ("th", 0)]), [Unclear, Other]);
+        assert_eq!(classify_at("one two", &[("", 0), ("th", 0)]), [Unclear, Other]);
         assert_eq!(
-            verdicts("one two", &[("one three", 0), ("one three four", 0)]),
+            classify_at("one two", &[("one three", 0), ("one three four", 0)]),
             [Unclear, Other]
         );
     }

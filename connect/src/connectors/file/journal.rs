@@ -46,21 +46,21 @@ struct State {
     length: u64,
     /// Whether a task has the file open for writing, so that it may be longer than `length`.
     open: bool,
-    partitions: BTreeMap<String, Mark>,
+    partitions: BTreeMap<String, Checkpoint>,
 }
 
 /// The next offset of a partition at the last flush, and the last one that was known to be
 /// committed then.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Mark {
+struct Checkpoint {
     next: i64,
     committed: Option<i64>,
 }
 
-impl Mark {
+impl Checkpoint {
     /// Returns whether `committed` could result from this journal's flushes.
-    fn explains(&self, committed: Option<i64>) -> bool {
+    fn is_consistent_with(&self, committed: Option<i64>) -> bool {
         match committed {
             None => self.committed.is_none(),
             Some(committed) => {
@@ -89,8 +89,8 @@ impl JournaledFile {
     pub fn open(path: &Path) -> Result<JournaledFile, JournalError> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let journal = path.with_file_name(format!(".{name}.journal"));
-        if let Some(folder) = path.parent() {
-            std::fs::create_dir_all(folder).map_err(at("create the directory", folder))?;
+        if let Some(dir) = path.parent() {
+            std::fs::create_dir_all(dir).map_err(at("create the directory", dir))?;
         }
         let (file, mut length) = open_locked(path)?;
         let mut state = load(&journal)?.unwrap_or_default();
@@ -124,7 +124,7 @@ impl JournaledFile {
     pub fn start(&mut self, partition: &TopicPartition, committed: Option<i64>) -> Option<i64> {
         let key = partition.to_string();
         if let Some(mark) = self.state.partitions.get_mut(&key) {
-            if mark.explains(committed) {
+            if mark.is_consistent_with(committed) {
                 // Record the committed offset now, so that a later reset can be detected.
                 mark.committed = committed;
                 return (committed != Some(mark.next)).then_some(mark.next);
@@ -138,17 +138,17 @@ impl JournaledFile {
             );
         }
         match committed {
-            Some(next) => self.state.partitions.insert(key, Mark { next, committed }),
+            Some(next) => self.state.partitions.insert(key, Checkpoint { next, committed }),
             None => self.state.partitions.remove(&key),
         };
         None
     }
 
     /// Creates a new file if the old one was moved or deleted.
-    fn follow_path(&mut self) -> Result<(), JournalError> {
+    fn recreate_if_moved(&mut self) -> Result<(), JournalError> {
         let open = self.file.metadata().map_err(at("read", &self.path))?;
         let same = match std::fs::metadata(&self.path) {
-            Ok(there) => (there.dev(), there.ino()) == (open.dev(), open.ino()),
+            Ok(at_path) => (at_path.dev(), at_path.ino()) == (open.dev(), open.ino()),
             Err(e) if e.kind() == io::ErrorKind::NotFound => false,
             Err(e) => return Err(at("read", &self.path)(e)),
         };
@@ -164,7 +164,7 @@ impl JournaledFile {
 
     /// Adopts the length of an externally truncated file. It must be journaled before any append,
     /// or unflushed data would count as flushed after a crash.
-    fn follow_truncation(&mut self) -> Result<(), JournalError> {
+    fn handle_truncation(&mut self) -> Result<(), JournalError> {
         let length = self.file.metadata().map_err(at("read", &self.path))?.len();
         if length >= self.length {
             return Ok(());
@@ -184,8 +184,8 @@ impl JournaledFile {
     /// # Errors
     /// When they cannot be written, for example because the disk is full.
     pub fn append(&mut self, bytes: &[u8]) -> Result<(), JournalError> {
-        self.follow_path()?;
-        self.follow_truncation()?;
+        self.recreate_if_moved()?;
+        self.handle_truncation()?;
         if let Err(source) = self.file.write_all(bytes) {
             // Remove the partial line. If this fails too, the next start truncates the file.
             let _ = self.file.set_len(self.length);
@@ -200,7 +200,7 @@ impl JournaledFile {
     /// # Errors
     /// If syncing fails. The file must then be reopened.
     pub fn flush(&mut self, offsets: &SinkOffsets) -> Result<(), JournalError> {
-        self.follow_truncation()?;
+        self.handle_truncation()?;
         let moved = offsets.iter().any(|(partition, next)| {
             self.state.partitions.get(&partition.to_string()).is_none_or(|mark| mark.next != *next)
         });
@@ -235,7 +235,7 @@ impl JournaledFile {
     /// # Errors
     /// When the file or its journal cannot be written.
     pub fn close(mut self) -> Result<(), JournalError> {
-        self.follow_truncation()?;
+        self.handle_truncation()?;
         if self.length > self.state.length {
             self.file.set_len(self.state.length).map_err(at("truncate", &self.path))?;
         }
@@ -259,7 +259,7 @@ impl JournaledFile {
             file.sync_data()?;
             std::fs::rename(&temporary, &self.journal)?;
             match self.journal.parent() {
-                Some(folder) if !folder.as_os_str().is_empty() => File::open(folder)?.sync_all(),
+                Some(dir) if !dir.as_os_str().is_empty() => File::open(dir)?.sync_all(),
                 _ => Ok(()),
             }
         };
@@ -286,7 +286,7 @@ fn open_locked(path: &Path) -> Result<(File, u64), JournalError> {
 }
 
 fn load(journal: &Path) -> Result<Option<State>, JournalError> {
-    let damaged = |why: String| JournalError::Damaged { path: journal.to_owned(), why };
+    let damaged = |reason: String| JournalError::Damaged { path: journal.to_owned(), why: reason };
     let length = match std::fs::metadata(journal) {
         Ok(metadata) => metadata.len(),
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),

@@ -17,11 +17,11 @@ pub fn look(file: &File, position: u64, before: usize) -> io::Result<Look> {
         bytes.truncate(read);
         Ok(bytes)
     };
-    let beginning = most(position);
+    let prefix = most(position);
     Ok(Look {
         length: metadata.len(),
         modified: metadata.modified().ok(),
-        beginning: part(0, beginning)?,
+        beginning: part(0, prefix)?,
         before: part(position - before as u64, before)?,
     })
 }

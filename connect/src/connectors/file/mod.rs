@@ -24,7 +24,7 @@ pub mod source;
 mod source_task;
 pub mod text;
 pub mod text_reader;
-mod writers;
+mod writer_registry;
 
 #[allow(deprecated)]
 pub use compat::reader;

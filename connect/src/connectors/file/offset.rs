@@ -22,8 +22,9 @@ impl FileOffset {
     pub fn read(offset: &OffsetMap) -> Option<FileOffset> {
         let position = offset.get(POSITION).and_then(Value::as_u64)?;
         let checksum = offset.get(CHECKSUM).and_then(Value::as_str).and_then(|text| {
-            let (of, checksum) = text.split_once(':')?;
-            (of.parse() == Ok(position)).then(|| u32::from_str_radix(checksum, 16).ok())?
+            let (checked_position, checksum) = text.split_once(':')?;
+            (checked_position.parse() == Ok(position))
+                .then(|| u32::from_str_radix(checksum, 16).ok())?
         });
         Some(FileOffset { position, checksum })
     }
@@ -43,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_checksum_counts_for_its_position_only() {
+    fn checksum_applies_only_to_its_position() {
         let offset = FileOffset { position: 14, checksum: Some(0x1f2e) };
         let mut written = offset.write();
         assert_eq!(FileOffset::read(&written), Some(offset));
@@ -52,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_are_written_as_they_are_stored() {
+    fn encodes_offsets_in_stored_format() {
         let text =
             |checksum| Value::from(FileOffset { position: 14, checksum }.write()).to_string();
         assert_eq!(text(Some(0x1f2e)), r#"{"position":14,"checksum":"14:00001f2e"}"#);

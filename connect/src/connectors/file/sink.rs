@@ -14,7 +14,7 @@ use futures_util::future::BoxFuture;
 
 use super::format::LineFormat;
 use super::journal::{JournalError, JournaledFile};
-use super::writers::Writer;
+use super::writer_registry::Writer;
 use super::{FILE, check_file, named};
 use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use crate::api::{
@@ -109,11 +109,11 @@ impl FileStreamSinkTask {
 }
 
 /// Opens the file once its current writer releases it. Blocks.
-fn open_when_free(path: &Path) -> Result<JournaledFile, JournalError> {
-    let began = Instant::now();
+fn open_when_unlocked(path: &Path) -> Result<JournaledFile, JournalError> {
+    let started = Instant::now();
     loop {
         match JournaledFile::open(path) {
-            Err(JournalError::Locked { .. }) if began.elapsed() < FILE_WAIT => {
+            Err(JournalError::Locked { .. }) if started.elapsed() < FILE_WAIT => {
                 std::thread::sleep(FILE_RETRY_DELAY);
             }
             opened => return opened,
@@ -127,11 +127,11 @@ fn open_for(
     connector: Arc<str>,
     path: &Path,
 ) -> Result<(JournaledFile, Arc<Writer>), ConnectError> {
-    let opened = open_when_free(path);
+    let opened = open_when_unlocked(path);
     let writer = Writer::new(connector, path);
     match opened {
         Ok(file) => Ok((file, writer.register())),
-        Err(error @ JournalError::Locked { .. }) if !writer.has_rival() => {
+        Err(error @ JournalError::Locked { .. }) if !writer.has_other_writer() => {
             Err(ConnectError::retriable(error.to_string()))
         }
         Err(error) => Err(ConnectError::fatal(error.to_string())),
@@ -242,9 +242,9 @@ mod tests {
     };
 
     #[derive(Debug)]
-    struct NoReports;
+    struct NoopReporter;
 
-    impl ErrantRecordReporter for NoReports {
+    impl ErrantRecordReporter for NoopReporter {
         fn report<'a>(
             &'a self,
             _record: &'a SinkRecord,
@@ -271,7 +271,7 @@ mod tests {
             [(FILE, "out.txt"), (LINE_FORMAT, format)].map(|(k, v)| (k.into(), v.into())).into();
         let mut task = FileStreamSinkConnector.task();
         let connector = ConnectorContext::new("c", dir);
-        let context = SinkTaskContext { connector, task: 0, errant: Arc::new(NoReports) };
+        let context = SinkTaskContext { connector, task: 0, errant: Arc::new(NoopReporter) };
         task.start(context, &config).await?;
         Ok(task)
     }
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn records_are_lines_and_a_killed_task_repeats_nothing() {
+    async fn killed_task_writes_no_duplicate_lines() {
         let dir = tempfile::tempdir().unwrap();
         let counts = TopicPartition::new("counts", 0);
         let mut task = start(dir.path(), r"{key}\t{value}").await.unwrap();
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn two_tasks_do_not_write_one_file() {
+    async fn rejects_second_task_on_same_file() {
         let dir = tempfile::tempdir().unwrap();
         let _first = start(dir.path(), "{value}").await.unwrap();
         let error = start(dir.path(), "{value}").await.err().unwrap().to_string();

@@ -111,7 +111,7 @@ impl FileStreamSourceTask {
         }
     }
 
-    fn batch_of(&self, lines: Vec<Line>, timestamp_ms: i64) -> SourceBatch {
+    fn to_batch(&self, lines: Vec<Line>, timestamp_ms: i64) -> SourceBatch {
         let offset = |line: &Line| FileOffset { position: line.end, checksum: line.checksum };
         let offsets: Vec<_> = lines.iter().map(offset).collect();
         let offsets =
@@ -179,7 +179,7 @@ impl SourceTask for FileStreamSourceTask {
             }
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let now_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
-            Ok(vec![self.batch_of(lines, now_ms)])
+            Ok(vec![self.to_batch(lines, now_ms)])
         })
     }
 

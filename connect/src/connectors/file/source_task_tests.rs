@@ -63,7 +63,7 @@ async fn poll_until(task: &mut Box<dyn SourceTask>, count: usize) -> Vec<String>
 }
 
 #[tokio::test]
-async fn lines_become_records_with_the_position_after_them() {
+async fn record_offset_is_position_after_line() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("in.txt"), "skipped\nhello\nunfinished").unwrap();
     let mut task = started(dir.path(), Some(8)).await;
@@ -78,7 +78,7 @@ async fn lines_become_records_with_the_position_after_them() {
 }
 
 #[tokio::test]
-async fn the_last_line_of_a_finished_file_needs_no_ending() {
+async fn emits_unterminated_last_line_of_finished_file() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("in.txt"), "first\nlast").unwrap();
     let mut task = start(&FinishedFileSourceConnector, dir.path(), None, &[]).await;
@@ -134,7 +134,7 @@ async fn strips_bom_and_enforces_configured_encoding() {
 }
 
 #[tokio::test]
-async fn a_file_that_was_replaced_while_no_task_ran_is_read_from_its_start() {
+async fn rereads_file_replaced_while_stopped() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("in.txt");
     std::fs::write(&path, "plum\ncherry\n").unwrap();
@@ -179,7 +179,7 @@ async fn tolerates_invalid_bytes_without_configured_encoding() {
 }
 
 #[tokio::test]
-async fn a_file_that_replaced_one_with_unread_lines_is_read_too() {
+async fn reads_replacement_after_unread_lines_of_old_file() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("in.txt");
     std::fs::write(&path, "one\n").unwrap();

@@ -42,11 +42,11 @@ pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
 
 impl TextFormat {
     /// Detects the format from a file's first bytes, falling back to `configured`.
-    pub fn of(beginning: &[u8], configured: &'static Encoding) -> TextFormat {
-        if let Some((encoding, mark)) = Encoding::for_bom(beginning) {
+    pub fn of(prefix: &[u8], configured: &'static Encoding) -> TextFormat {
+        if let Some((encoding, mark)) = Encoding::for_bom(prefix) {
             return TextFormat { encoding, mark };
         }
-        let zeros = beginning.iter().map(|byte| *byte == 0).collect::<Vec<_>>();
+        let zeros = prefix.iter().map(|byte| *byte == 0).collect::<Vec<_>>();
         let encoding = match zeros[..] {
             [false, true, false, true, ..] => UTF_16LE,
             [true, false, true, false, ..] => UTF_16BE,

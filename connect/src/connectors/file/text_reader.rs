@@ -27,7 +27,7 @@ use super::text::{DECISIVE_BYTES, TextFormat};
 pub use outcome::{Line, ReadError, Seen};
 
 /// Maximum bytes scanned to find a line number for a warning. Later lines are reported by position.
-const MOST_COUNTED_BYTES: u64 = 1 << 30;
+const MAX_COUNTED_BYTES: u64 = 1 << 30;
 
 /// Maximum line length. A longer line would not fit in a record, and fails the task.
 pub const MAX_LINE_BYTES: usize = 16 << 20;
@@ -148,7 +148,7 @@ impl TextReader {
                 let unfinished = self.buffer.len() - self.mark();
                 if unfinished <= CHUNK_BYTES {
                     // An unterminated line may still change, so reread it next time.
-                    self.forget_buffer();
+                    self.clear_buffer();
                 }
                 return Ok(match opened {
                     Opened::Renamed => Seen::Renamed,
@@ -193,7 +193,7 @@ impl TextReader {
         }
     }
 
-    fn forget_buffer(&mut self) {
+    fn clear_buffer(&mut self) {
         self.buffer.clear();
         self.searched = 0;
     }
@@ -252,7 +252,7 @@ impl TextReader {
             return Err(ReadError::OtherEncoding { path: self.path.clone(), line, encoding });
         }
         if self.garbled.is_none() {
-            let garbled = format!("{} is not {encoding} text", self.place()?);
+            let garbled = format!("{} is not {encoding} text", self.describe_location()?);
             tracing::warn!(
                 file = %self.path.display(),
                 "{garbled}; U+FFFD takes the place of wrong bytes, also in later lines"
@@ -282,8 +282,8 @@ impl TextReader {
     }
 
     /// Describes the current line's location.
-    fn place(&self) -> Result<String, ReadError> {
-        if self.position > MOST_COUNTED_BYTES {
+    fn describe_location(&self) -> Result<String, ReadError> {
+        if self.position > MAX_COUNTED_BYTES {
             return Ok(format!("the line at byte {}", self.position));
         }
         Ok(format!("line {}", self.line_number()?))

@@ -3,15 +3,15 @@ use std::time::Duration;
 
 use super::*;
 
-struct Place {
+struct Fixture {
     _dir: tempfile::TempDir,
     path: PathBuf,
 }
 
-fn place() -> Place {
+fn fixture() -> Fixture {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("lines.txt");
-    Place { _dir: dir, path }
+    Fixture { _dir: dir, path }
 }
 
 fn append(path: &Path, text: &str) {
@@ -30,24 +30,24 @@ fn lines(reader: &mut TextReader) -> Vec<String> {
 
 #[test]
 fn reads_appended_lines_and_holds_partial_line() {
-    let place = place();
-    let mut reader = reader_at(&place.path, 0);
+    let fixture = fixture();
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(reader.read(10).unwrap(), (vec![], Seen::Missing));
-    append(&place.path, "one\r\n\ntwo");
+    append(&fixture.path, "one\r\n\ntwo");
     assert_eq!(lines(&mut reader), ["one", ""]);
     assert_eq!(reader.position(), 6);
     assert_eq!(reader.read(10).unwrap(), (vec![], Seen::End { unfinished: 3 }));
-    append(&place.path, "2\nthree\n");
+    append(&fixture.path, "2\nthree\n");
     assert_eq!(lines(&mut reader), ["two2", "three"]);
-    let length = std::fs::metadata(&place.path).unwrap().len();
+    let length = std::fs::metadata(&fixture.path).unwrap().len();
     assert_eq!(reader.position(), length);
 }
 
 #[test]
-fn a_position_resumes_within_the_file_and_batches_are_bounded() {
-    let place = place();
-    append(&place.path, "a\nbb\nccc\ndddd\n");
-    let mut reader = reader_at(&place.path, 2);
+fn resumes_at_position_with_bounded_batches() {
+    let fixture = fixture();
+    append(&fixture.path, "a\nbb\nccc\ndddd\n");
+    let mut reader = reader_at(&fixture.path, 2);
     let (lines, seen) = reader.read(2).unwrap();
     assert_eq!(seen, Seen::More);
     assert_eq!((lines[1].text.as_str(), lines[1].end), ("ccc", 9));
@@ -57,34 +57,34 @@ fn a_position_resumes_within_the_file_and_batches_are_bounded() {
 
 #[test]
 fn rereads_truncated_file_after_second_check() {
-    let place = place();
-    append(&place.path, "one\ntwo\n");
-    let mut reader = reader_at(&place.path, 0);
+    let fixture = fixture();
+    append(&fixture.path, "one\ntwo\n");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader).len(), 2);
-    std::fs::write(&place.path, "new\n").unwrap();
+    std::fs::write(&fixture.path, "new\n").unwrap();
     assert_eq!(lines(&mut reader), Vec::<String>::new());
     assert_eq!(lines(&mut reader), ["new"]);
 }
 
 #[test]
 fn continues_after_slow_in_place_copy() {
-    let place = place();
-    append(&place.path, "one\ntwo\nthree\n");
-    let mut reader = reader_at(&place.path, 0);
+    let fixture = fixture();
+    append(&fixture.path, "one\ntwo\nthree\n");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader).len(), 3);
-    std::fs::write(&place.path, "one\n").unwrap();
+    std::fs::write(&fixture.path, "one\n").unwrap();
     assert_eq!(lines(&mut reader), Vec::<String>::new());
-    append(&place.path, "two\n");
+    append(&fixture.path, "two\n");
     assert_eq!(lines(&mut reader), Vec::<String>::new());
-    append(&place.path, "three\nfour\n");
+    append(&fixture.path, "three\nfour\n");
     assert_eq!(lines(&mut reader), ["four"]);
 }
 
 #[test]
 fn rereads_file_shorter_than_stored_position() {
-    let place = place();
-    append(&place.path, "one\n");
-    let mut reader = reader_at(&place.path, 1000);
+    let fixture = fixture();
+    append(&fixture.path, "one\n");
+    let mut reader = reader_at(&fixture.path, 1000);
     let mut read = Vec::new();
     while read.is_empty() {
         std::thread::sleep(Duration::from_millis(20));
@@ -96,25 +96,25 @@ fn rereads_file_shorter_than_stored_position() {
 
 #[test]
 fn continues_in_edited_copy() {
-    let place = place();
-    append(&place.path, "one\ntwo\n");
-    let mut reader = reader_at(&place.path, 0);
+    let fixture = fixture();
+    append(&fixture.path, "one\ntwo\n");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader).len(), 2);
-    let copy = place.path.with_extension("new");
+    let copy = fixture.path.with_extension("new");
     std::fs::write(&copy, "one\ntwo\nthree\n").unwrap();
-    std::fs::rename(&copy, &place.path).unwrap();
+    std::fs::rename(&copy, &fixture.path).unwrap();
     assert_eq!(lines(&mut reader), ["three"]);
 }
 
 #[test]
-fn a_rotated_file_is_read_to_its_end_and_then_the_new_one() {
-    let place = place();
-    append(&place.path, "one\n");
-    let mut reader = reader_at(&place.path, 0);
+fn drains_rotated_file_before_new_file() {
+    let fixture = fixture();
+    append(&fixture.path, "one\n");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader), ["one"]);
-    append(&place.path, "two\n");
-    std::fs::rename(&place.path, place.path.with_extension("1")).unwrap();
-    append(&place.path, "different\nfile\n");
+    append(&fixture.path, "two\n");
+    std::fs::rename(&fixture.path, fixture.path.with_extension("1")).unwrap();
+    append(&fixture.path, "different\nfile\n");
     assert_eq!(lines(&mut reader), ["two"]);
     lines(&mut reader);
     assert_eq!(lines(&mut reader), ["different", "file"]);
@@ -122,95 +122,95 @@ fn a_rotated_file_is_read_to_its_end_and_then_the_new_one() {
 
 #[test]
 fn late_terminator_of_delivered_last_line_adds_no_line() {
-    let place = place();
-    append(&place.path, "one\ntwo");
-    let mut reader = reader_at(&place.path, 0);
+    let fixture = fixture();
+    append(&fixture.path, "one\ntwo");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader), ["one"]);
     let rest = reader.take_rest().unwrap().unwrap();
     assert_eq!((rest.text.as_str(), rest.end), ("two", 7));
     assert_eq!(reader.take_rest().unwrap(), None);
-    append(&place.path, "\n\nthree\n");
+    append(&fixture.path, "\n\nthree\n");
     assert_eq!(lines(&mut reader), ["", "three"]);
     // The same applies to a reader that starts after the unterminated line.
-    assert_eq!(lines(&mut reader_at(&place.path, 7)), ["", "three"]);
+    assert_eq!(lines(&mut reader_at(&fixture.path, 7)), ["", "three"]);
 }
 
 #[test]
 fn rejects_directories_and_oversized_lines() {
-    let place = place();
-    let folder = place.path.parent().unwrap().to_owned();
-    let error = reader_at(&folder, 0).read(1).unwrap_err();
+    let fixture = fixture();
+    let dir = fixture.path.parent().unwrap().to_owned();
+    let error = reader_at(&dir, 0).read(1).unwrap_err();
     assert!(matches!(error, ReadError::NotAFile { .. }), "{error}");
     let long = "x".repeat(MAX_LINE_BYTES + 1);
-    std::fs::write(&place.path, format!("one\r\ntwo\rthree\n{long}")).unwrap();
-    let mut reader = reader_at(&place.path, 0);
+    std::fs::write(&fixture.path, format!("one\r\ntwo\rthree\n{long}")).unwrap();
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader), ["one", "two", "three"]);
     let error = reader.read(1).unwrap_err();
     assert!(matches!(error, ReadError::LineTooLong { line: 4, .. }), "{error}");
 }
 
 #[test]
-fn a_carriage_return_alone_ends_a_line_and_one_at_the_end_waits_for_a_line_feed() {
-    let place = place();
-    append(&place.path, "one\rtwo\r");
-    let mut reader = reader_at(&place.path, 0);
+fn carriage_return_ends_line_except_at_end_of_input() {
+    let fixture = fixture();
+    append(&fixture.path, "one\rtwo\r");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader), ["one"]);
-    append(&place.path, "\nthree\r\rfour\n");
+    append(&fixture.path, "\nthree\r\rfour\n");
     assert_eq!(lines(&mut reader), ["two", "three", "", "four"]);
 }
 
 #[test]
-fn a_finished_file_may_end_with_a_carriage_return() {
-    let place = place();
-    append(&place.path, "one\rtwo\r");
-    let mut reader = reader_at(&place.path, 0);
+fn accepts_trailing_carriage_return_in_finished_file() {
+    let fixture = fixture();
+    append(&fixture.path, "one\rtwo\r");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader), ["one"]);
     assert_eq!(reader.take_rest().unwrap().unwrap().text, "two");
-    append(&place.path, "\nthree\n");
+    append(&fixture.path, "\nthree\n");
     assert_eq!(lines(&mut reader), ["three"]);
 }
 
 #[test]
 fn lone_bom_is_not_a_partial_line() {
-    let place = place();
-    append(&place.path, "\u{feff}");
-    let mut reader = reader_at(&place.path, 0);
+    let fixture = fixture();
+    append(&fixture.path, "\u{feff}");
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(reader.read(10).unwrap(), (vec![], Seen::End { unfinished: 0 }));
     assert_eq!(reader.take_rest().unwrap(), None);
-    append(&place.path, "one\n");
+    append(&fixture.path, "one\n");
     assert_eq!(lines(&mut reader), ["one"]);
 }
 
 #[test]
 fn resumes_after_split_utf16_line_feed() {
-    let place = place();
+    let fixture = fixture();
     let text: Vec<u8> = "\u{feff}a\nb\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
-    std::fs::write(&place.path, &text).unwrap();
-    assert_eq!(lines(&mut reader_at(&place.path, 5)), ["b"]);
-    assert_eq!(lines(&mut reader_at(&place.path, 0)), ["a", "b"]);
+    std::fs::write(&fixture.path, &text).unwrap();
+    assert_eq!(lines(&mut reader_at(&fixture.path, 5)), ["b"]);
+    assert_eq!(lines(&mut reader_at(&fixture.path, 0)), ["a", "b"]);
 }
 
 #[test]
 fn lines_are_numbered_across_chunks() {
-    let place = place();
+    let fixture = fixture();
     let line = format!("{}\r\n", "x".repeat(CHUNK_BYTES - 1));
-    std::fs::write(&place.path, [line.repeat(3).as_bytes(), b"\xff\n"].concat()).unwrap();
-    let mut reader = TextReader::new(&place.path, Some(UTF_8), 0, None);
+    std::fs::write(&fixture.path, [line.repeat(3).as_bytes(), b"\xff\n"].concat()).unwrap();
+    let mut reader = TextReader::new(&fixture.path, Some(UTF_8), 0, None);
     assert_eq!(lines(&mut reader).len(), 3);
     let error = reader.read(1).unwrap_err();
     assert!(matches!(error, ReadError::OtherEncoding { line: 4, .. }), "{error}");
-    let mut reader = reader_at(&place.path, 0);
+    let mut reader = reader_at(&fixture.path, 0);
     assert_eq!(lines(&mut reader)[3], "\u{fffd}");
     assert_eq!(reader.garbled(), Some("line 4 is not UTF-8 text"));
 }
 
 #[test]
-fn a_line_far_into_a_file_is_named_by_its_position() {
-    let place = place();
+fn reports_byte_position_for_distant_line() {
+    let fixture = fixture();
     let far = (1 << 30) + 1;
-    File::create(&place.path).unwrap().set_len(far).unwrap();
-    File::options().append(true).open(&place.path).unwrap().write_all(b"a\xff\n").unwrap();
-    let mut reader = reader_at(&place.path, far);
+    File::create(&fixture.path).unwrap().set_len(far).unwrap();
+    File::options().append(true).open(&fixture.path).unwrap().write_all(b"a\xff\n").unwrap();
+    let mut reader = reader_at(&fixture.path, far);
     assert_eq!(lines(&mut reader), ["a\u{fffd}"]);
     assert_eq!(reader.garbled(), Some("the line at byte 1073741825 is not UTF-8 text"));
 }

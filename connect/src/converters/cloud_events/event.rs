@@ -56,8 +56,9 @@ impl Mapping {
     }
 
     fn header(&self, headers: &[RawHeader], name: &str) -> Result<Value, DataError> {
-        let bytes = headers.iter().rfind(|(key, _)| &**key == name).and_then(|it| it.1.as_ref());
-        self.header_converter.to_connect(bytes).map(|it| it.value).map_err(|_| {
+        let bytes =
+            headers.iter().rfind(|(key, _)| &**key == name).and_then(|item| item.1.as_ref());
+        self.header_converter.to_connect(bytes).map(|item| item.value).map_err(|_| {
             DataError::new(format!(
                 "the header {name} is not JSON with a schema; set header.converter=JsonConverter"
             ))
@@ -84,7 +85,7 @@ impl Event<'_> {
             || connector == "mariadb"
             || self.record.get("after").is_none();
         let kept = |(name, ..): &Field| is_whole || name == "before" || name == "after";
-        structure(&name, fields(self.record).filter(kept).collect())
+        build_struct(&name, fields(self.record).filter(kept).collect())
     }
 
     /// `data_schema` is the URL of the schema of Avro data.
@@ -115,7 +116,7 @@ impl Event<'_> {
         if self.mapping.has_extensions {
             let operation = ("op".to_owned(), Schema::string(), self.operation.clone());
             let transaction = ["id", "total_order", "data_collection_order"].map(|name| {
-                let value = self.transaction.as_ref().and_then(|it| it.get(name)).cloned();
+                let value = self.transaction.as_ref().and_then(|item| item.get(name)).cloned();
                 (format!("tx{name}"), Schema::optional_string(), value.unwrap_or_default())
             });
             all.extend(
@@ -154,7 +155,8 @@ impl Event<'_> {
                 ));
             }
         };
-        Ok(Vec::from_iter(names.iter().map(|it| format!("{it}:{}", self.source(it)))).join(";"))
+        Ok(Vec::from_iter(names.iter().map(|item| format!("{item}:{}", self.source(item))))
+            .join(";"))
     }
 
     fn source(&self, field: &str) -> String {
@@ -200,7 +202,7 @@ pub(super) fn fields(record: &Struct) -> impl Iterator<Item = Field> {
     fields.map(|(field, value)| (field.name.clone(), field.schema.clone(), value.clone()))
 }
 
-pub(super) fn structure(name: &str, fields: Vec<Field>) -> Result<SchemaAndValue, DataError> {
+pub(super) fn build_struct(name: &str, fields: Vec<Field>) -> Result<SchemaAndValue, DataError> {
     let (mut builder, mut values) = (SchemaBuilder::structure().name(name), Vec::new());
     for (name, schema, value) in fields {
         builder = builder.field(name, schema);

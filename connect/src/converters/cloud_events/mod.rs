@@ -51,7 +51,7 @@ impl CloudEventsConverter {
         let data =
             self.data.from_connect(&self.data_topic(topic), &event.data()?)?.unwrap_or_default();
         if self.layout == Layout::Json {
-            let attributes = event::structure("", event.attributes(None)?)?;
+            let attributes = event::build_struct("", event.attributes(None)?)?;
             let object = self.json.from_connect(topic, &attributes)?.unwrap_or_default();
             let open = object.strip_suffix(b"}").unwrap_or_default();
             return Ok(Some([open, br#","data":"#, &data, b"}"].concat().into()));
@@ -62,7 +62,7 @@ impl CloudEventsConverter {
             event.attributes(Some(&format!("{}/schemas/ids/{id}", self.registry_url)))?;
         fields.push((DATA.to_owned(), Schema::bytes(), Value::Bytes(data)));
         let converter = if self.layout == Layout::Avro { &*self.data } else { &self.json };
-        converter.from_connect(topic, &event::structure(&event.schema_name(), fields)?)
+        converter.from_connect(topic, &event::build_struct(&event.schema_name(), fields)?)
     }
 
     fn read_json(&self, topic: &str, bytes: &Bytes) -> Result<SchemaAndValue, DataError> {
@@ -97,7 +97,7 @@ impl CloudEventsConverter {
                 data.schema.ok_or_else(|| DataError::new("the event's data has no schema"))?;
             *value = data.value;
         }
-        event::structure(event.schema().name().unwrap_or_default(), fields)
+        event::build_struct(event.schema().name().unwrap_or_default(), fields)
     }
 }
 
@@ -125,7 +125,7 @@ impl Converter for CloudEventsConverter {
         headers: &mut Vec<RawHeader>,
         value: &SchemaAndValue,
     ) -> Result<Option<Bytes>, DataError> {
-        self.mapping.event(headers, &value.value)?.map_or(Ok(None), |it| self.write(topic, &it))
+        self.mapping.event(headers, &value.value)?.map_or(Ok(None), |item| self.write(topic, &item))
     }
 
     fn to_connect(&self, topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue, DataError> {

@@ -9,7 +9,7 @@ use crate::api::config::{
 };
 use crate::api::{Converter, ConverterPlugin, DataError, Role};
 use crate::converters::json::{DecimalFormat, JsonConverter, JsonPlugin};
-use crate::definitions::connector::{is_word, one_of_any_case};
+use crate::definitions::connector::{equals_ignore_case, one_of_any_case};
 
 pub(crate) const CLASS: &str = "io.debezium.converters.CloudEventsConverter";
 pub(crate) const AVRO_CLASS: &str = "io.confluent.connect.avro.AvroConverter";
@@ -34,9 +34,10 @@ impl ConverterPlugin for CloudEventsPlugin {
         let text = |name, default| ConfigKey::with_default(name, ConfigType::String, default);
         let flag = |name, default| ConfigKey::with_default(name, ConfigType::Boolean, default);
         let format = |name| {
-            text(name, "json").check(Validator::Custom(|it| one_of_any_case(it, &["json", "avro"])))
+            text(name, "json")
+                .check(Validator::Custom(|item| one_of_any_case(item, &["json", "avro"])))
         };
-        let adjustments = Validator::Custom(|it| one_of_any_case(it, &["avro", "none"]));
+        let adjustments = Validator::Custom(|item| one_of_any_case(item, &["avro", "none"]));
         let sources = "value,id:generate,type:generate,traceparent:header,dataSchemaName:generate";
         let keys = [
             (format(SERIALIZER), "The format of events: json or avro."),
@@ -61,13 +62,16 @@ impl ConverterPlugin for CloudEventsPlugin {
 
     fn make(&self, role: Role, config: &Config) -> Result<Box<dyn Converter>, DataError> {
         let (parsed, _) = self.config_def().parse(config);
-        let layout = match [SERIALIZER, DATA_SERIALIZER].map(|key| is_word(&parsed, key, "avro")) {
+        let layout = match [SERIALIZER, DATA_SERIALIZER]
+            .map(|key| equals_ignore_case(&parsed, key, "avro"))
+        {
             [false, false] => Layout::Json,
             [false, true] => Layout::AvroInJson,
             [true, true] => Layout::Avro,
             [true, false] => return Err(invalid(DATA_SERIALIZER, "Avro events need avro data")),
         };
-        let registry_url = parsed.list(REGISTRY_URL).first().and_then(|it| without_credentials(it));
+        let registry_url =
+            parsed.list(REGISTRY_URL).first().and_then(|item| without_credentials(item));
         let data = match (layout, &self.avro, &registry_url) {
             (Layout::Json, ..) => JsonPlugin.make(role, &with_prefix(config, "json."))?,
             (_, None, _) => {
@@ -91,9 +95,9 @@ impl ConverterPlugin for CloudEventsPlugin {
 
 fn mapping(config: &Parsed) -> Result<Mapping, DataError> {
     let malformed = || {
-        let why = "expected value or header, then NAME:header or NAME:generate for id, type, \
+        let reason = "expected value or header, then NAME:header or NAME:generate for id, type, \
                    traceparent or dataSchemaName";
-        invalid(METADATA_SOURCE, why)
+        invalid(METADATA_SOURCE, reason)
     };
     let is_header = |word: &str, other: &str| match word.trim().to_ascii_lowercase().as_str() {
         "header" => Ok(true),
@@ -103,10 +107,10 @@ fn mapping(config: &Parsed) -> Result<Mapping, DataError> {
     let (first, entries) = config.list(METADATA_SOURCE).split_first().ok_or_else(malformed)?;
     let metadata_in_headers = is_header(first, "value")?;
     let mut attributes =
-        ["id", "type", "traceparent", "dataSchemaName"].map(|it| (it, metadata_in_headers));
+        ["id", "type", "traceparent", "dataSchemaName"].map(|item| (item, metadata_in_headers));
     for entry in entries {
         let (name, origin) = entry.split_once(':').ok_or_else(malformed)?;
-        let attribute = attributes.iter_mut().find(|it| it.0 == name).ok_or_else(malformed)?;
+        let attribute = attributes.iter_mut().find(|item| item.0 == name).ok_or_else(malformed)?;
         attribute.1 = is_header(origin, "generate")?;
     }
     let in_headers = attributes.into_iter().filter(|(name, in_header)| match *name {
@@ -120,7 +124,7 @@ fn mapping(config: &Parsed) -> Result<Mapping, DataError> {
         header_converter: JsonConverter::new(true, DecimalFormat::Base64, true),
         has_extensions: config.is_true(EXTENSIONS),
         schema_name: config.text(SCHEMA_NAME).map(str::to_owned),
-        adjusts_schema_name: is_word(config, NAME_ADJUSTMENT, "avro"),
+        adjusts_schema_name: equals_ignore_case(config, NAME_ADJUSTMENT, "avro"),
     })
 }
 
@@ -129,6 +133,6 @@ fn without_credentials(url: &str) -> Option<String> {
     Some(format!("{scheme}://{}", rest.rsplit('@').next()?))
 }
 
-fn invalid(key: &str, why: &str) -> DataError {
-    DataError::new(ConfigProblem::invalid(key, why).message)
+fn invalid(key: &str, reason: &str) -> DataError {
+    DataError::new(ConfigProblem::invalid(key, reason).message)
 }

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
 
-use super::event::{Field, structure};
+use super::event::{Field, build_struct};
 use super::*;
 use crate::api::Role;
 use crate::converters::json::DecimalFormat;
@@ -22,7 +22,7 @@ fn string(name: &str, text: &str) -> Field {
 }
 
 fn nested(name: &str, fields: Vec<Field>) -> Field {
-    let SchemaAndValue { schema, value } = structure(name, fields).unwrap();
+    let SchemaAndValue { schema, value } = build_struct(name, fields).unwrap();
     (name.to_owned(), schema.unwrap(), value)
 }
 
@@ -40,7 +40,7 @@ fn change() -> Vec<Field> {
 
 #[test]
 fn writes_attributes_and_row() {
-    let change = structure("shop.Envelope", change()).unwrap();
+    let change = build_struct("shop.Envelope", change()).unwrap();
     let bytes = converter("json.schemas.enable=false").unwrap().from_connect("t", &change).unwrap();
     let expected = json!({
         "id": "name:shop;file:log.1;pos:4", "source": "/debezium/mysql/shop", "specversion": "1.0",
@@ -66,7 +66,7 @@ fn takes_metadata_from_headers() {
         (name.into(), json.from_connect("", &SchemaAndValue::new(schema, value)).unwrap())
     };
     let mut headers = change().into_iter().chain([string("id", "7")]).map(header).collect();
-    let payload = structure("Order", vec![string("item", "tea")]).unwrap();
+    let payload = build_struct("Order", vec![string("item", "tea")]).unwrap();
     let mut write =
         |config| converter(config).unwrap().from_connect_with("t", &mut headers, &payload);
     let bytes = write("metadata.source=header,type:generate").unwrap().unwrap();
@@ -78,14 +78,14 @@ fn takes_metadata_from_headers() {
 
 #[test]
 fn heartbeats_and_tombstones_become_null() {
-    let heartbeat = structure("io.debezium.connector.common.Heartbeat", Vec::new()).unwrap();
+    let heartbeat = build_struct("io.debezium.connector.common.Heartbeat", Vec::new()).unwrap();
     for value in [heartbeat, SchemaAndValue::NULL] {
         assert_eq!(converter("").unwrap().from_connect("t", &value), Ok(None));
     }
 }
 
 #[test]
-fn names_the_invalid_key() {
+fn error_names_invalid_key() {
     for (key, value) in [
         ("serializer.type", "avro"),
         ("data.serializer.type", "xml"),

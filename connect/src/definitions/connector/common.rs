@@ -6,13 +6,13 @@ const TRANSFORMS_GROUP: &str = "Transforms";
 const PREDICATES_GROUP: &str = "Predicates";
 
 pub(super) fn identity_def() -> ConfigDef {
-    let converter = |name: &str, order: i32, shown: &str| {
+    let converter = |name: &str, order: i32, displayed: &str| {
         ConfigKey::optional(name, ConfigType::Class)
             .doc(
                 Importance::Low,
-                format!("{shown} of this connector; without it, that of the worker is used."),
+                format!("{displayed} of this connector; without it, that of the worker is used."),
             )
-            .show(COMMON, order, Width::Short, shown)
+            .show(COMMON, order, Width::Short, displayed)
     };
     ConfigDef::new()
         .define(

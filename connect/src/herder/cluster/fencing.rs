@@ -21,7 +21,7 @@ pub(crate) type LeaderProducer = tokio::sync::Mutex<Option<TransactionalProducer
 
 impl Started {
     /// Fences the previous leader's config writes. Called on becoming leader.
-    pub(crate) async fn fence_last_leader(&self) -> Result<(), HerderError> {
+    pub(crate) async fn fence_previous_leader(&self) -> Result<(), HerderError> {
         if !self.shared.settings.group().fences_leaders {
             return Ok(());
         }
@@ -50,7 +50,7 @@ impl Started {
         let mut transactions = TransactionConfig::new(id);
         transactions.transaction_timeout_ms = WRITE_TIMEOUT_MS;
         let producer = TransactionalProducer::new(client, config, transactions);
-        producer.init_transactions().await.map_err(not_written)?;
+        producer.init_transactions().await.map_err(write_error)?;
         Ok(producer)
     }
 
@@ -70,7 +70,7 @@ impl Started {
         if !self.role.borrow().leads() {
             return Err(rebalancing());
         }
-        producer.begin_transaction().await.map_err(not_written)?;
+        producer.begin_transaction().await.map_err(write_error)?;
         for (key, value) in records {
             let record = ProducerRecord {
                 topic: Str::copy(self.config_log.topic()),
@@ -78,16 +78,16 @@ impl Started {
                 value: value.map(Into::into),
                 ..ProducerRecord::default()
             };
-            producer.send(record).await.map_err(not_written)?;
+            producer.send(record).await.map_err(write_error)?;
         }
-        producer.commit_transaction().await.map_err(not_written)?;
+        producer.commit_transaction().await.map_err(write_error)?;
         *kept = Some(producer);
         Ok(self.config_log.read_to_end().await?)
     }
 
     /// Asks the leader to fence a connector's previous task producers, unless already done for the
     /// current task configs.
-    pub(crate) async fn fence_earlier_tasks(
+    pub(crate) async fn fence_previous_tasks(
         &self,
         name: &str,
         forward: Forward,
@@ -102,9 +102,9 @@ impl Started {
         let group = self.shared.settings.tasks.group_id.lock().clone();
         let mut fenced = None;
         loop {
-            let no_task_configs = self.writing_tasks.lock().await;
+            let no_task_configs = self.task_config_lock.lock().await;
             self.catch_up_as_leader().await?;
-            let (tasks, count) = (self.committed_tasks(name)?, self.task_counts.of(name));
+            let (tasks, count) = (self.committed_tasks(name)?, self.task_counts.get(name));
             if count.is_current {
                 return Ok(());
             }
@@ -128,6 +128,6 @@ impl Started {
     }
 }
 
-fn not_written(error: TransactionError) -> HerderError {
+fn write_error(error: TransactionError) -> HerderError {
     HerderError::Timeout(format!("The config topic could not be written: {error}"))
 }

@@ -19,7 +19,7 @@ use crate::herder::service::Started;
 pub(crate) const REBALANCE_WAIT: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-const MAX_ANSWER_BYTES: usize = 8 << 20;
+const MAX_RESPONSE_BYTES: usize = 8 << 20;
 
 /// Kafka's `forward` query parameter, which limits a request to two hops.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -67,8 +67,8 @@ pub(crate) fn rebalancing() -> HerderError {
 /// Returns the error for a request that was in flight when ownership changed. Unlike a 409, it is
 /// not safe to retry blindly.
 pub(crate) fn interrupted() -> HerderError {
-    let why = "The workers began to rebalance during the request; it may have taken effect";
-    HerderError::Timeout(why.to_owned())
+    let reason = "The workers began to rebalance during the request; it may have taken effect";
+    HerderError::Timeout(reason.to_owned())
 }
 
 #[derive(Debug)]
@@ -92,13 +92,13 @@ impl Peers {
         request: &Request,
         forward: Forward,
     ) -> Result<Option<Json>, HerderError> {
-        let mut answer = self.exchange(url, request, forward).await?;
+        let mut response = self.exchange(url, request, forward).await?;
         if let (Some((StatusCode::UPGRADE_REQUIRED, _)), Some(address)) =
-            (&answer, url.strip_prefix("http://"))
+            (&response, url.strip_prefix("http://"))
         {
-            answer = self.exchange(&format!("https://{address}"), request, forward).await?;
+            response = self.exchange(&format!("https://{address}"), request, forward).await?;
         }
-        answer.map(|(status, body)| outcome(status, body)).transpose()
+        response.map(|(status, body)| outcome(status, body)).transpose()
     }
 
     async fn exchange(
@@ -133,7 +133,7 @@ impl Peers {
             sent => sent.map_err(failed)?,
         };
         let mut body = Vec::new();
-        while body.len() <= MAX_ANSWER_BYTES
+        while body.len() <= MAX_RESPONSE_BYTES
             && let Some(chunk) = response.chunk().await.map_err(failed)?
         {
             body.extend_from_slice(&chunk);
@@ -186,11 +186,11 @@ impl Started {
                 return Ok(false);
             }
             if let Leader::At(url) = &role.leader {
-                let answer = tokio::select! {
-                    answer = self.peers.send(url, request, forward) => answer?,
+                let response = tokio::select! {
+                    response = self.peers.send(url, request, forward) => response?,
                     _ = roles.wait_for(|now| now.leader != role.leader) => return Err(interrupted()),
                 };
-                if answer.is_some() {
+                if response.is_some() {
                     self.read_configs().await?;
                     return Ok(true);
                 }
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_escaped_in_paths() {
+    fn escapes_connector_name_in_path() {
         assert_eq!(connector_path("my-source_1.a", ""), "/connectors/my-source_1.a");
         assert_eq!(connector_path("a b/č", "/stop"), "/connectors/a%20b%2F%C4%8D/stop");
     }

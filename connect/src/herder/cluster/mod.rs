@@ -24,7 +24,7 @@ pub(crate) use forward::{
     Forward, Peers, REBALANCE_WAIT, Request, connector_path, interrupted, peer_client, rebalancing,
 };
 pub(crate) use owner::Owner;
-pub(crate) use producers::{leaders_producer, owners_producer};
+pub(crate) use producers::{config_producer, offset_producer};
 pub(crate) use role::{Leader, Lease, Role};
 pub(crate) use session_key::{SessionKeys, Signature};
 pub(crate) use task_counts::TaskCounts;

@@ -31,11 +31,11 @@ impl Owner {
 
 impl TaskOwner for Owner {
     fn may_run(&self) -> bool {
-        self.lease.holds()
+        self.lease.is_valid()
     }
 
     fn resumes(&self) -> BoxFuture<'_, bool> {
-        Box::pin(self.lease.is_extended())
+        Box::pin(self.lease.wait_for_renewal())
     }
 
     fn fence_predecessors(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
@@ -46,10 +46,10 @@ impl TaskOwner for Owner {
                 let (worker, name) = (Arc::clone(&self.worker), self.id.connector.clone());
                 let attempt = tokio::spawn(fence_within(self.lease.clone(), worker, name));
                 match AbortOnDropHandle::new(attempt).await {
-                    Ok(Some(fenced)) => return fenced.map_err(not_fenced),
+                    Ok(Some(fenced)) => return fenced.map_err(fencing_error),
                     // The task is being polled, so the lease is valid again.
                     Ok(None) => {}
-                    Err(_) => return Err(not_fenced(HerderError::Closed)),
+                    Err(_) => return Err(fencing_error(HerderError::Closed)),
                 }
             }
         })
@@ -57,10 +57,10 @@ impl TaskOwner for Owner {
 
     fn configs_are_current(&self) -> BoxFuture<'_, Result<bool, ConnectError>> {
         Box::pin(async {
-            self.worker.read_configs().await.map_err(not_fenced)?;
-            let is_fenced = self.worker.task_counts.of(&self.id.connector).is_current;
-            let wanted = self.worker.machine.lock().wanted_task(&self.id);
-            Ok(is_fenced && wanted.is_some_and(|(spec, _)| spec == self.spec))
+            self.worker.read_configs().await.map_err(fencing_error)?;
+            let is_fenced = self.worker.task_counts.get(&self.id.connector).is_current;
+            let desired = self.worker.machine.lock().desired_task(&self.id);
+            Ok(is_fenced && desired.is_some_and(|(spec, _)| spec == self.spec))
         })
     }
 }
@@ -73,11 +73,11 @@ async fn fence_within(
 ) -> Option<Result<(), HerderError>> {
     tokio::select! {
         biased;
-        () = lease.run_out() => None,
-        fenced = worker.fence_earlier_tasks(&connector, Forward::Twice) => Some(fenced),
+        () = lease.expired() => None,
+        fenced = worker.fence_previous_tasks(&connector, Forward::Twice) => Some(fenced),
     }
 }
 
-fn not_fenced(error: HerderError) -> ConnectError {
+fn fencing_error(error: HerderError) -> ConnectError {
     ConnectError::retriable(format!("cannot fence the connector's earlier tasks: {error}"))
 }

@@ -11,37 +11,37 @@ use crate::kafka::topic_log::{LeasedProducer, Permit};
 use crate::tasks::overrides::patient_producer;
 
 /// Writes source offsets.
-pub(crate) fn owners_producer(client: &Client, roles: watch::Receiver<Role>) -> LeasedProducer {
+pub(crate) fn offset_producer(client: &Client, roles: watch::Receiver<Role>) -> LeasedProducer {
     LeasedProducer::new(client, patient_producer(), move || Arc::new(roles.borrow().lease.clone()))
 }
 
 /// Writes the config topic, until another worker leads. A rebalance alone does not interrupt it.
-pub(crate) fn leaders_producer(client: &Client, roles: watch::Receiver<Role>) -> LeasedProducer {
+pub(crate) fn config_producer(client: &Client, roles: watch::Receiver<Role>) -> LeasedProducer {
     LeasedProducer::new(client, patient_producer(), move || {
         let lease = roles.borrow().lease.clone();
-        Arc::new(LeadersLease { lease, roles: roles.clone() })
+        Arc::new(LeaderLease { lease, roles: roles.clone() })
     })
 }
 
 impl Permit for Lease {
-    fn is_granted(&self) -> BoxFuture<'_, bool> {
-        Box::pin(self.is_extended())
+    fn wait_until_valid(&self) -> BoxFuture<'_, bool> {
+        Box::pin(self.wait_for_renewal())
     }
 
-    fn run_out(&self) -> BoxFuture<'_, ()> {
-        Box::pin(Lease::run_out(self))
+    fn expired(&self) -> BoxFuture<'_, ()> {
+        Box::pin(Lease::expired(self))
     }
 }
 
 /// A lease that also ends when another worker leads.
-struct LeadersLease {
+struct LeaderLease {
     lease: Lease,
     roles: watch::Receiver<Role>,
 }
 
-impl LeadersLease {
+impl LeaderLease {
     /// Returns `None` if another worker becomes leader or this one shuts down first.
-    async fn unless_deposed<T>(&self, waiting: impl Future<Output = T>) -> Option<T> {
+    async fn while_leader<T>(&self, waiting: impl Future<Output = T>) -> Option<T> {
         let mut roles = self.roles.clone();
         tokio::select! {
             biased;
@@ -51,13 +51,13 @@ impl LeadersLease {
     }
 }
 
-impl Permit for LeadersLease {
-    fn is_granted(&self) -> BoxFuture<'_, bool> {
-        Box::pin(async { self.unless_deposed(self.lease.is_extended()).await == Some(true) })
+impl Permit for LeaderLease {
+    fn wait_until_valid(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { self.while_leader(self.lease.wait_for_renewal()).await == Some(true) })
     }
 
-    fn run_out(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async { self.unless_deposed(self.lease.run_out()).await.unwrap_or_default() })
+    fn expired(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async { self.while_leader(self.lease.expired()).await.unwrap_or_default() })
     }
 }
 
@@ -70,13 +70,13 @@ mod tests {
     #[test]
     fn leader_write_survives_rebalance_but_not_leader_change() {
         let role = watch::Sender::new(Role::default());
-        let permit = LeadersLease { lease: Lease::Unlimited, roles: role.subscribe() };
-        let mut run_out = permit.run_out();
+        let permit = LeaderLease { lease: Lease::Unlimited, roles: role.subscribe() };
+        let mut expired = permit.expired();
         role.send_modify(|role| role.leader = Leader::Unknown);
-        assert_eq!((&mut run_out).now_or_never(), None);
-        assert_eq!(permit.is_granted().now_or_never(), Some(true));
+        assert_eq!((&mut expired).now_or_never(), None);
+        assert_eq!(permit.wait_until_valid().now_or_never(), Some(true));
         role.send_modify(|role| role.leader = Leader::At("http://other/".to_owned()));
-        assert_eq!(run_out.now_or_never(), Some(()));
-        assert_eq!(permit.is_granted().now_or_never(), Some(false));
+        assert_eq!(expired.now_or_never(), Some(()));
+        assert_eq!(permit.wait_until_valid().now_or_never(), Some(false));
     }
 }

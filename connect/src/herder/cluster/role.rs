@@ -21,7 +21,7 @@ impl Lease {
         Lease::Until(watch::Sender::new(Some(end)))
     }
 
-    pub(crate) fn holds(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         match self {
             Lease::Unlimited => true,
             Lease::Until(end) => end.borrow().is_some_and(|end| Instant::now() < end),
@@ -33,14 +33,14 @@ impl Lease {
     }
 
     /// Sets the expiry time, or revokes the lease with `None`.
-    pub(crate) fn set_end(&self, new: Option<Instant>) {
+    pub(crate) fn set_expiry(&self, new: Option<Instant>) {
         if let Lease::Until(end) = self {
             end.send_modify(|end| *end = end.and(new));
         }
     }
 
     /// Waits until the lease expires or is revoked.
-    pub(crate) async fn run_out(&self) {
+    pub(crate) async fn expired(&self) {
         let Lease::Until(end) = self else { return std::future::pending().await };
         let mut changes = end.subscribe();
         loop {
@@ -51,7 +51,7 @@ impl Lease {
     }
 
     /// Waits until the lease is valid (`true`) or revoked (`false`).
-    pub(crate) async fn is_extended(&self) -> bool {
+    pub(crate) async fn wait_for_renewal(&self) -> bool {
         let Lease::Until(end) = self else { return true };
         let mut end = end.subscribe();
         let decided = end.wait_for(|end| end.is_none_or(|end| Instant::now() < end)).await;
@@ -99,14 +99,14 @@ impl Role {
 
     /// Returns whether it is certain that no other worker has a task of the connector, even one
     /// starting or stopping.
-    pub(crate) fn others_have_no_tasks_of(&self, connector: &str) -> bool {
+    pub(crate) fn has_no_remote_tasks(&self, connector: &str) -> bool {
         (self.jobs_of_others.as_ref()).is_some_and(|jobs| {
             !jobs.iter().any(|job| job.is_task() && job.connector() == connector)
         })
     }
 
     pub(crate) fn leads(&self) -> bool {
-        self.leader == Leader::This && self.lease.holds()
+        self.leader == Leader::This && self.lease.is_valid()
     }
 }
 
@@ -117,12 +117,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lease_that_is_revoked_is_not_extended() {
+    fn revoked_lease_cannot_be_extended() {
         let later = Instant::now() + Duration::from_secs(3600);
         let lease = Lease::until(later);
-        assert!(lease.holds());
-        lease.set_end(None);
-        lease.set_end(Some(later));
-        assert!(!lease.holds());
+        assert!(lease.is_valid());
+        lease.set_expiry(None);
+        lease.set_expiry(Some(later));
+        assert!(!lease.is_valid());
     }
 }

@@ -36,8 +36,8 @@ pub(crate) struct Signature {
 
 impl Signature {
     pub(crate) fn from_headers(headers: &HeaderMap) -> Option<Signature> {
-        let of = |name| Some(headers.get(name)?.to_str().ok()?.to_owned());
-        Some(Signature { algorithm: of(ALGORITHM_HEADER)?, base64: of(SIGNATURE_HEADER)? })
+        let header = |name| Some(headers.get(name)?.to_str().ok()?.to_owned());
+        Some(Signature { algorithm: header(ALGORITHM_HEADER)?, base64: header(SIGNATURE_HEADER)? })
     }
 
     pub(super) fn headers(self) -> [(&'static str, String); 2] {
@@ -93,8 +93,8 @@ impl SessionKeys {
         signature: Option<&Signature>,
     ) -> Result<(), HerderError> {
         let Some(signature) = signature else {
-            let why = "This request is for workers of the group, and has no signature";
-            return Err(HerderError::BadRequest(why.to_owned()));
+            let reason = "This request is for workers of the group, and has no signature";
+            return Err(HerderError::BadRequest(reason.to_owned()));
         };
         if signature.algorithm != ALGORITHM {
             return Err(HerderError::BadRequest(format!(

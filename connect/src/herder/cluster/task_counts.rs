@@ -43,7 +43,7 @@ impl TaskCounts {
         (format!("{RECORD_PREFIX}{name}"), Some(json!({ "task-count": tasks }).to_string()))
     }
 
-    pub(super) fn of(&self, name: &str) -> TaskCount {
+    pub(super) fn get(&self, name: &str) -> TaskCount {
         self.counts.lock().get(name).copied().unwrap_or_default()
     }
 
@@ -85,15 +85,15 @@ mod tests {
         let observe = |(key, value): (String, Option<String>)| {
             counts.observe(&LogRecord { key: Some(key.into()), value: value.map(Into::into) });
         };
-        assert_eq!((counts.of("a").is_current, counts.of("a").to_fence(3)), (false, 0));
+        assert_eq!((counts.get("a").is_current, counts.get("a").to_fence(3)), (false, 0));
         observe(TaskCounts::record("a", 3));
-        assert!(counts.of("a").is_current);
+        assert!(counts.get("a").is_current);
         observe(("commit-a".to_owned(), Some(r#"{"tasks":1}"#.to_owned())));
-        assert_eq!((counts.of("a").is_current, counts.of("a").to_fence(1)), (false, 3));
-        let fenced = counts.of("a");
+        assert_eq!((counts.get("a").is_current, counts.get("a").to_fence(1)), (false, 3));
+        let fenced = counts.get("a");
         observe(("commit-a".to_owned(), Some(r#"{"tasks":3}"#.to_owned())));
-        assert_ne!(counts.of("a"), fenced, "a commit during the fencing is noticed");
+        assert_ne!(counts.get("a"), fenced, "a commit during the fencing is noticed");
         observe(TaskCounts::record("a", 1));
-        assert_eq!((counts.of("a").to_fence(1), counts.of("a").to_fence(0)), (0, 1));
+        assert_eq!((counts.get("a").to_fence(1), counts.get("a").to_fence(0)), (0, 1));
     }
 }

@@ -81,7 +81,7 @@ impl Started {
             within_timeout(self.write_in_transaction(records)).await?;
         } else {
             self.write_for_request(async {
-                self.leaders_log.write(records).await.map_err(not_written)
+                self.leader_log.write(records).await.map_err(write_error)
             })
             .await?;
         }
@@ -118,14 +118,14 @@ impl Started {
             return Ok(());
         }
         // Avoid the write lock, whose holder may be waiting for the connector to stop.
-        let _one_at_a_time = self.writing_tasks.lock().await;
+        let _one_at_a_time = self.task_config_lock.lock().await;
         self.catch_up_as_leader().await?;
         let target = self.machine.lock().config().get(name).map(|entry| entry.target);
         match target {
             None => Err(HerderError::NotFound(format!("Connector {name} not found"))),
             // The connector's worker has not seen the stop yet.
             Some(TargetState::Stopped) if !configs.is_empty() => Ok(()),
-            Some(_) => self.write(&ConfigRecord::of_tasks(name, configs)).await,
+            Some(_) => self.write(&ConfigRecord::task_records(name, configs)).await,
         }
     }
 
@@ -167,19 +167,19 @@ async fn within_lease(
 ) -> Result<(), HerderError> {
     tokio::select! {
         biased;
-        () = lease.run_out() => Err(no_longer_leader()),
+        () = lease.expired() => Err(not_leader_error()),
         written = writing => written,
     }
 }
 
-fn no_longer_leader() -> HerderError {
-    let why = "This worker is no longer the leader; the request may have taken effect";
-    HerderError::Timeout(why.to_owned())
+fn not_leader_error() -> HerderError {
+    let reason = "This worker is no longer the leader; the request may have taken effect";
+    HerderError::Timeout(reason.to_owned())
 }
 
-fn not_written(error: StoreError) -> HerderError {
+fn write_error(error: StoreError) -> HerderError {
     match error {
-        StoreError::Produce { source: ProduceError::Closed, .. } => no_longer_leader(),
+        StoreError::Produce { source: ProduceError::Closed, .. } => not_leader_error(),
         other => other.into(),
     }
 }
@@ -188,9 +188,10 @@ fn not_written(error: StoreError) -> HerderError {
 async fn within_timeout(
     writing: impl Future<Output = Result<(), HerderError>>,
 ) -> Result<(), HerderError> {
-    let why = "Request timed out: a topic could not be written; the request may still take effect";
+    let reason =
+        "Request timed out: a topic could not be written; the request may still take effect";
     let written = tokio::time::timeout(REQUEST_TIMEOUT, writing).await;
-    written.unwrap_or_else(|_| Err(HerderError::Timeout(why.to_owned())))
+    written.unwrap_or_else(|_| Err(HerderError::Timeout(reason.to_owned())))
 }
 
 #[cfg(test)]
@@ -203,7 +204,7 @@ mod tests {
         let lease = Lease::until(now + Duration::from_secs(3600));
         within_lease(&lease, async { Ok(()) }).await.unwrap();
         let cut_off = async {
-            lease.set_end(Some(now + Duration::from_millis(10)));
+            lease.set_expiry(Some(now + Duration::from_millis(10)));
             std::future::pending().await
         };
         let error = within_lease(&lease, cut_off).await.unwrap_err();

@@ -17,7 +17,7 @@ use crate::herder::service::Started;
 use crate::kafka::TopicLog;
 
 /// Backoff before regenerating task configs after a failed write.
-const WRITE_BACK_OFF: Duration = Duration::from_secs(1);
+const WRITE_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Pending task config writes, by connector.
 pub(super) type ConfigOutbox = Outbox<String, (Epoch, Vec<ConfigRecord>)>;
@@ -46,7 +46,7 @@ pub(super) async fn write_configs(
             };
             if let Err(error) = written {
                 tracing::warn!(connector = %name, %error, "cannot write the task configurations; trying again");
-                tokio::time::sleep(WRITE_BACK_OFF).await;
+                tokio::time::sleep(WRITE_BACKOFF).await;
                 let again = Event::ReconfigurationRequested { name, epoch };
                 if events.send(Message::Event(again)).await.is_err() {
                     return;

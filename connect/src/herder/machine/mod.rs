@@ -163,7 +163,7 @@ impl Machine {
     pub fn handle(&mut self, event: Event) -> Vec<Command> {
         let mut out = Vec::new();
         let is_status = matches!(event, Event::Status(_));
-        self.take_in(event, &mut out);
+        self.apply_event(event, &mut out);
         if self.replayed {
             if !is_status {
                 self.reconcile(&mut out);
@@ -173,15 +173,15 @@ impl Machine {
         out
     }
 
-    fn take_in(&mut self, event: Event, out: &mut Vec<Command>) {
+    fn apply_event(&mut self, event: Event, out: &mut Vec<Command>) {
         match event {
             Event::Config(ConfigRecord::Restart { name, include_tasks, only_failed }) => {
                 if self.replayed {
                     self.restart(&name, include_tasks, only_failed);
                 }
             }
-            Event::Config(record) => self.take_config(record, out),
-            Event::Status(record) => self.take_status(record),
+            Event::Config(record) => self.apply_config(record, out),
+            Event::Status(record) => self.apply_status(record),
             Event::Replayed => self.replayed = true,
             Event::ConnectorRunning { name, epoch } => {
                 if let Some(run) = self.connector_run(&name, epoch)
@@ -213,16 +213,16 @@ impl Machine {
                     out.push(Command::SplitWork { name, epoch });
                 }
             }
-            Event::TopicUsed(usage) => self.use_topic(usage, out),
+            Event::TopicUsed(usage) => self.track_topic(usage, out),
             Event::TopicsReset { name } => self.reset_topics(&name, out),
             Event::RestartConnector { name } => self.restart(&name, false, false),
             Event::RestartTask { id } => self.restart_task(&id),
             Event::Closing => self.closing = true,
-            task => self.take_task_event(task),
+            task => self.apply_task_event(task),
         }
     }
 
-    fn take_task_event(&mut self, event: Event) {
+    fn apply_task_event(&mut self, event: Event) {
         match event {
             Event::TaskRunning { id, epoch } => {
                 if let Some(run) = self.task_run(&id, epoch)
@@ -251,7 +251,7 @@ impl Machine {
         }
     }
 
-    fn take_config(&mut self, record: ConfigRecord, out: &mut Vec<Command>) {
+    fn apply_config(&mut self, record: ConfigRecord, out: &mut Vec<Command>) {
         let committed = match &record {
             ConfigRecord::Commit { name, .. } => Some(name.clone()),
             _ => None,
@@ -280,7 +280,7 @@ impl Machine {
         }
     }
 
-    fn take_status(&mut self, record: StatusRecord) {
+    fn apply_status(&mut self, record: StatusRecord) {
         match record {
             StatusRecord::Status { key, status } => self.read_status(key, status),
             StatusRecord::TopicUsed(usage) => {
@@ -295,7 +295,7 @@ impl Machine {
         }
     }
 
-    fn use_topic(&mut self, usage: TopicUse, out: &mut Vec<Command>) {
+    fn track_topic(&mut self, usage: TopicUse, out: &mut Vec<Command>) {
         if self.config.get(&usage.connector).is_none() {
             return;
         }
@@ -365,7 +365,7 @@ impl Machine {
             return;
         }
         run.proposed = Some(configs.clone());
-        let records = ConfigRecord::of_tasks(name, configs);
+        let records = ConfigRecord::task_records(name, configs);
         out.push(Command::WriteConfig { name: name.to_owned(), epoch, records });
     }
 }

@@ -11,12 +11,12 @@ use super::{Command, ConnectorRun, Epoch, Machine, Phase, TaskRun, TaskSpec};
 
 impl Machine {
     /// Returns the connector's desired state on this worker.
-    fn wanted_connector(&self, name: &str) -> Option<&ConnectorEntry> {
+    fn desired_connector(&self, name: &str) -> Option<&ConnectorEntry> {
         self.config.get(name).filter(|_| !self.closing && self.ownership.has_connector(name))
     }
 
     /// Returns the task's desired spec on this worker, and whether it is paused.
-    pub(crate) fn wanted_task(&self, id: &TaskId) -> Option<(TaskSpec, bool)> {
+    pub(crate) fn desired_task(&self, id: &TaskId) -> Option<(TaskSpec, bool)> {
         let entry = self.config.get(&id.connector)?;
         if self.closing || entry.target == TargetState::Stopped || !self.ownership.has_task(id) {
             return None;
@@ -41,33 +41,33 @@ impl Machine {
     }
 
     fn reconcile_connector(&mut self, name: &str, out: &mut Vec<Command>) {
-        let wanted = self.wanted_connector(name).map(|entry| {
+        let desired = self.desired_connector(name).map(|entry| {
             let running = entry.target != TargetState::Stopped;
             (Arc::clone(&entry.config), running)
         });
         if let Some(run) = self.connectors.get_mut(name) {
-            let as_wanted = match &wanted {
+            let is_desired = match &desired {
                 Some((config, true)) => *config == run.config && !run.restart,
                 _ => false,
             };
             match run.phase {
-                Phase::Starting | Phase::Running if !as_wanted => {
+                Phase::Starting | Phase::Running if !is_desired => {
                     run.phase = Phase::Stopping;
                     let epoch = run.epoch;
                     out.push(Command::StopConnector { name: name.to_owned(), epoch });
                     return;
                 }
-                Phase::Failed(_) if !as_wanted => {}
-                Phase::Stopped if !matches!(wanted, Some((_, false))) => {}
+                Phase::Failed(_) if !is_desired => {}
+                Phase::Stopped if !matches!(desired, Some((_, false))) => {}
                 _ => return,
             }
             self.connectors.remove(name);
         }
-        let Some((config, running)) = wanted else {
+        let Some((config, running)) = desired else {
             self.restarting.remove(&StatusKey::Connector(name.to_owned()));
             return;
         };
-        let epoch = self.take_epoch();
+        let epoch = self.allocate_epoch();
         let phase = if running { Phase::Starting } else { Phase::Stopped };
         let run = ConnectorRun {
             epoch,
@@ -98,13 +98,13 @@ impl Machine {
     }
 
     fn reconcile_task(&mut self, id: &TaskId, out: &mut Vec<Command>) {
-        let wanted = self.wanted_task(id);
+        let desired = self.desired_task(id);
         if let Some(run) = self.tasks.get_mut(id) {
             let epoch = run.epoch;
-            let as_wanted =
-                wanted.as_ref().is_some_and(|(spec, _)| *spec == run.spec && !run.restart);
-            match (&run.phase, &wanted) {
-                (Phase::Starting | Phase::Running, Some((_, paused))) if as_wanted => {
+            let is_desired =
+                desired.as_ref().is_some_and(|(spec, _)| *spec == run.spec && !run.restart);
+            match (&run.phase, &desired) {
+                (Phase::Starting | Phase::Running, Some((_, paused))) if is_desired => {
                     if run.paused != *paused {
                         run.paused = *paused;
                         let (id, paused) = (id.clone(), *paused);
@@ -118,19 +118,19 @@ impl Machine {
                     out.push(Command::StopTask { id: id.clone(), epoch });
                     return;
                 }
-                (Phase::Failed(_), _) if !as_wanted => {}
+                (Phase::Failed(_), _) if !is_desired => {}
                 _ => return,
             }
             self.tasks.remove(id);
         }
-        let Some((spec, paused)) = wanted else {
+        let Some((spec, paused)) = desired else {
             self.restarting.remove(&StatusKey::Task(id.clone()));
             return;
         };
         if self.recreates_tasks(&id.connector) {
             return;
         }
-        let epoch = self.take_epoch();
+        let epoch = self.allocate_epoch();
         let run = TaskRun {
             epoch,
             spec: spec.clone(),
@@ -154,7 +154,7 @@ impl Machine {
         is_changed && matches!(phase, Some(Phase::Starting | Phase::Running | Phase::Stopping))
     }
 
-    fn take_epoch(&mut self) -> Epoch {
+    fn allocate_epoch(&mut self) -> Epoch {
         let epoch = self.next_epoch;
         self.next_epoch += 1;
         epoch

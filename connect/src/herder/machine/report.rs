@@ -43,38 +43,38 @@ impl Machine {
 
     /// Writes the statuses that have changed.
     pub(super) fn report(&mut self, out: &mut Vec<Command>) {
-        let running = self.states_of_runs();
+        let running = self.local_states();
         self.written.retain(|key| running.contains_key(key));
         let others = self.reported.iter().filter(|(key, _)| !running.contains_key(key));
         let corrections: Vec<_> = others
             .filter_map(|(key, status)| Some((key.clone(), self.correction(key, status)?)))
             .collect();
         for (key, state) in corrections {
-            let status = state.map(|state| self.own_status(state, None));
+            let status = state.map(|state| self.local_status(state, None));
             self.write_status(key, status, out);
         }
         for (key, (state, trace)) in running {
             let known = self.reported.get(&key).filter(|_| self.written.contains(&key));
             if !known.is_some_and(|known| known.state == state && known.trace == trace) {
                 self.written.insert(key.clone());
-                self.write_status(key, Some(self.own_status(state, trace)), out);
+                self.write_status(key, Some(self.local_status(state, trace)), out);
             }
         }
-        self.show_unassigned();
+        self.add_unassigned_statuses();
     }
 
-    fn states_of_runs(&self) -> BTreeMap<StatusKey, (State, Option<String>)> {
+    fn local_states(&self) -> BTreeMap<StatusKey, (State, Option<String>)> {
         let mut states = BTreeMap::new();
         for (name, run) in &self.connectors {
             let paused =
                 self.config.get(name).is_some_and(|entry| entry.target == TargetState::Paused);
             let key = StatusKey::Connector(name.clone());
-            let state = self.state_of(&key, &run.phase, paused);
+            let state = self.phase_state(&key, &run.phase, paused);
             states.insert(key, state);
         }
         for (id, run) in &self.tasks {
             let key = StatusKey::Task(id.clone());
-            let state = self.state_of(&key, &run.phase, run.paused);
+            let state = self.phase_state(&key, &run.phase, run.paused);
             states.insert(key, state);
         }
         states
@@ -89,17 +89,17 @@ impl Machine {
         }
         let is_abandoned = self.ownership.has_left(&status.worker_id)
             && status.generation <= self.ownership.generation();
-        let is_wrong = status.state != State::Unassigned && (is_own || is_abandoned);
-        is_wrong.then_some(Some(State::Unassigned))
+        let is_invalid = status.state != State::Unassigned && (is_own || is_abandoned);
+        is_invalid.then_some(Some(State::Unassigned))
     }
 
     /// Adds in-memory placeholder statuses for jobs without one.
-    fn show_unassigned(&mut self) {
+    fn add_unassigned_statuses(&mut self) {
         let connectors = self.config.connectors().keys().cloned().map(StatusKey::Connector);
         let keys = connectors.chain(self.config.tasks().map(StatusKey::Task));
         let unknown: Vec<_> = keys.filter(|key| !self.reported.contains_key(key)).collect();
         for key in unknown {
-            let status = self.own_status(State::Unassigned, None);
+            let status = self.local_status(State::Unassigned, None);
             self.reported.insert(key, Status { generation: NO_GENERATION, ..status });
         }
     }
@@ -124,7 +124,7 @@ impl Machine {
             || self.task_statuses(name).iter().any(|(_, status)| self.runs_elsewhere(status))
     }
 
-    fn own_status(&self, state: State, trace: Option<String>) -> Status {
+    fn local_status(&self, state: State, trace: Option<String>) -> Status {
         let (worker_id, generation) = (self.worker_id.clone(), self.ownership.generation());
         Status { state, trace, worker_id, generation }
     }
@@ -137,7 +137,7 @@ impl Machine {
         out.push(Command::WriteStatus(StatusRecord::Status { key, status }));
     }
 
-    fn state_of(&self, key: &StatusKey, phase: &Phase, paused: bool) -> (State, Option<String>) {
+    fn phase_state(&self, key: &StatusKey, phase: &Phase, paused: bool) -> (State, Option<String>) {
         let unchanged = || match self.reported.get(key) {
             Some(last) => (last.state, last.trace.clone()),
             None => (State::Unassigned, None),

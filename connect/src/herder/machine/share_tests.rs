@@ -13,7 +13,7 @@ fn worker() -> Machine {
     let mut machine = Machine::in_group("w1");
     let connector = ConfigRecord::Connector { name: "a".into(), config: Some(Config::new()) };
     machine.handle(Event::Config(connector));
-    for record in ConfigRecord::of_tasks("a", vec![Config::new(); 2]) {
+    for record in ConfigRecord::task_records("a", vec![Config::new(); 2]) {
         machine.handle(Event::Config(record));
     }
     assert_eq!(machine.handle(Event::Replayed), []);
@@ -42,7 +42,7 @@ fn status(key: StatusKey, state: State, worker: &str, generation: i32) -> Status
 }
 
 #[test]
-fn a_revoked_task_is_released_once_it_has_stopped() {
+fn releases_revoked_task_after_it_stops() {
     let (mut machine, epoch) = running();
     let id = TaskId::new("a", 0);
     let commands = machine.assign(assigned(6, &[]));
@@ -67,7 +67,7 @@ fn owner_overwrites_late_status_of_previous_owner() {
 }
 
 #[test]
-fn a_late_status_does_not_hide_that_of_another_worker() {
+fn late_status_does_not_override_other_worker() {
     let mut machine = worker();
     machine.handle(Event::Status(status(task(1), State::Running, "w2", 7)));
     machine.handle(Event::Status(status(task(1), State::Unassigned, "w3", 6)));
@@ -102,17 +102,17 @@ fn owner_overwrites_late_task_configs_of_previous_owner() {
     let own = vec![Config::new(); 2];
     machine.handle(Event::TaskConfigs { name: "a".into(), epoch, configs: own.clone() });
     let mut commit = |configs| -> Vec<Command> {
-        let records = ConfigRecord::of_tasks("a", configs).into_iter();
+        let records = ConfigRecord::task_records("a", configs).into_iter();
         records.flat_map(|record| machine.handle(Event::Config(record))).collect()
     };
     let late = vec![Config::from([("file".to_owned(), "old".to_owned())]); 2];
-    let records = ConfigRecord::of_tasks("a", own.clone());
+    let records = ConfigRecord::task_records("a", own.clone());
     assert_eq!(commit(late), [Command::WriteConfig { name: "a".into(), epoch, records }]);
     assert_eq!(commit(own), []);
 }
 
 #[test]
-fn a_task_that_will_start_again_on_another_worker_has_not_stopped() {
+fn task_restarting_on_other_worker_is_not_stopped() {
     let mut machine = worker();
     let trace = Some(format!("{}: no database", crate::herder::TRYING_AGAIN));
     let status = Status { state: State::Failed, trace, worker_id: "w2".into(), generation: 3 };

@@ -42,13 +42,13 @@ impl Worker {
         let mut events = std::collections::VecDeque::from([event]);
         while let Some(event) = events.pop_front() {
             for command in self.machine.handle(event) {
-                events.extend(self.carry_out(command));
+                events.extend(self.execute(command));
             }
         }
         std::mem::take(&mut self.log)
     }
 
-    fn carry_out(&mut self, command: Command) -> Vec<Event> {
+    fn execute(&mut self, command: Command) -> Vec<Event> {
         match command {
             Command::StartConnector { name, epoch, config } => {
                 self.log.push(format!("start {name}"));
@@ -143,7 +143,7 @@ fn restarted_worker_starts_stored_jobs_without_writing() {
 }
 
 #[test]
-fn tasks_of_an_earlier_configuration_do_not_start() {
+fn does_not_start_tasks_of_stale_config() {
     let mut worker = Worker::new();
     worker.machine = Machine::new("w:8083");
     let task = ConfigRecord::Task { id: TaskId::new("a", 0), config: config("1") };
@@ -155,7 +155,7 @@ fn tasks_of_an_earlier_configuration_do_not_start() {
 }
 
 #[test]
-fn a_changed_connector_restarts_and_then_its_tasks() {
+fn config_change_restarts_connector_then_tasks() {
     let mut worker = Worker::new();
     worker.handle(connector("1"));
     assert_eq!(
@@ -184,7 +184,7 @@ fn pause_resume_and_stop() {
 }
 
 #[test]
-fn a_connector_may_be_created_paused_or_stopped() {
+fn creates_connector_paused_or_stopped() {
     let mut worker = Worker::new();
     worker.handle(target(TargetState::Paused));
     assert_eq!(worker.handle(connector("1")), ["start a", "write 2", "start a-0 1 paused"]);
@@ -196,21 +196,21 @@ fn a_connector_may_be_created_paused_or_stopped() {
 }
 
 #[test]
-fn a_deleted_connector_leaves_no_status() {
+fn deleting_connector_removes_statuses() {
     let mut worker = Worker::new();
     worker.handle(connector("1"));
     let usage =
         TopicUse { topic: "lines".into(), connector: "a".into(), task: 0, discovered_ms: 1 };
     worker.handle(Event::TopicUsed(usage));
     assert_eq!(worker.machine.topics("a"), ["lines"]);
-    let gone = Event::Config(ConfigRecord::Connector { name: "a".into(), config: None });
-    assert_eq!(worker.handle(gone), ["stop a", "stop a-0"]);
+    let deleted = Event::Config(ConfigRecord::Connector { name: "a".into(), config: None });
+    assert_eq!(worker.handle(deleted), ["stop a", "stop a-0"]);
     assert!(worker.statuses.is_empty(), "{:?}", worker.statuses);
     assert!(worker.machine.topics("a").is_empty());
 }
 
 #[test]
-fn a_failed_task_stays_failed_until_it_is_restarted() {
+fn failed_task_stays_failed_until_restart() {
     let mut worker = Worker::new();
     worker.broken = true;
     worker.handle(connector("1"));
@@ -227,7 +227,7 @@ fn a_failed_task_stays_failed_until_it_is_restarted() {
 }
 
 #[test]
-fn a_restart_is_shown_while_it_lasts() {
+fn reports_restarting_state_during_restart() {
     let mut worker = Worker::new();
     worker.handle(connector("1"));
     let id = TaskId::new("a", 0);
@@ -266,7 +266,7 @@ fn regenerates_partially_written_task_configs() {
 }
 
 #[test]
-fn a_closing_worker_stops_everything_and_leaves_it_unassigned() {
+fn shutdown_stops_and_unassigns_all_jobs() {
     let mut worker = Worker::new();
     worker.handle(connector("1"));
     assert!(!worker.machine.is_closed());
@@ -277,7 +277,7 @@ fn a_closing_worker_stops_everything_and_leaves_it_unassigned() {
 }
 
 #[test]
-fn a_note_of_a_running_task_is_shown_until_it_ends() {
+fn reports_status_message_until_cleared() {
     let mut worker = Worker::new();
     worker.handle(connector("1"));
     let id = TaskId::new("a", 0);

@@ -12,49 +12,49 @@ use super::{OffsetChange, OffsetStore};
 use crate::api::canonical;
 use crate::kafka::StoreError;
 
-const BACK_OFF: Duration = Duration::from_secs(1);
+const BACKOFF: Duration = Duration::from_secs(1);
 
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The latest unmirrored offsets, keyed by canonical partition.
-type Uncopied = Mutex<BTreeMap<String, OffsetChange>>;
+type PendingOffsets = Mutex<BTreeMap<String, OffsetChange>>;
 
 #[derive(Debug)]
 pub(super) struct Mirror {
     /// The worker's store.
     pub(super) store: OffsetStore,
-    uncopied: Arc<Uncopied>,
+    pending: Arc<PendingOffsets>,
     changed: watch::Sender<()>,
-    _copying: AbortOnDropHandle<()>,
+    _task: AbortOnDropHandle<()>,
 }
 
 impl Mirror {
     pub(super) fn start(store: OffsetStore, connector: &str) -> Mirror {
-        let (uncopied, changed) = (Arc::default(), watch::Sender::new(()));
+        let (pending, changed) = (Arc::default(), watch::Sender::new(()));
         let copying =
-            copy(store.clone(), connector.to_owned(), Arc::clone(&uncopied), changed.clone());
-        Mirror { store, uncopied, changed, _copying: AbortOnDropHandle::new(tokio::spawn(copying)) }
+            copy(store.clone(), connector.to_owned(), Arc::clone(&pending), changed.clone());
+        Mirror { store, pending, changed, _task: AbortOnDropHandle::new(tokio::spawn(copying)) }
     }
 }
 
 async fn copy(
     store: OffsetStore,
     connector: String,
-    uncopied: Arc<Uncopied>,
+    pending: Arc<PendingOffsets>,
     changed: watch::Sender<()>,
 ) {
     let mut changes = changed.subscribe();
-    while changes.wait_for(|()| !uncopied.lock().is_empty()).await.is_ok() {
-        let taken = uncopied.lock().clone();
+    while changes.wait_for(|()| !pending.lock().is_empty()).await.is_ok() {
+        let taken = pending.lock().clone();
         let offsets: Vec<OffsetChange> = taken.values().cloned().collect();
         match store.append(&connector, &offsets).await {
             Ok(()) => {
-                uncopied.lock().retain(|name, latest| taken.get(name) != Some(latest));
+                pending.lock().retain(|name, latest| taken.get(name) != Some(latest));
                 changed.send_replace(());
             }
             Err(error) => {
                 tracing::warn!(connector, %error, "cannot copy offsets to the worker's topic; trying again");
-                tokio::time::sleep(BACK_OFF).await;
+                tokio::time::sleep(BACKOFF).await;
             }
         }
     }
@@ -63,7 +63,7 @@ async fn copy(
 impl OffsetStore {
     /// Must precede deletion from the per-connector topic, or the fallback offset would take
     /// effect.
-    pub(crate) async fn forget_in_fallback(
+    pub(crate) async fn delete_from_fallback(
         &self,
         connector: &str,
         changes: &[OffsetChange],
@@ -78,7 +78,7 @@ impl OffsetStore {
     pub(crate) fn mirror(&self, changes: Vec<OffsetChange>) {
         let Some(fallback) = &self.fallback else { return };
         let set = changes.into_iter().filter(|(_, offset)| offset.is_some());
-        fallback.uncopied.lock().extend(set.map(|change| (canonical(&change.0), change)));
+        fallback.pending.lock().extend(set.map(|change| (canonical(&change.0), change)));
         fallback.changed.send_replace(());
     }
 
@@ -87,7 +87,7 @@ impl OffsetStore {
     pub(crate) async fn flush_mirror(&self) {
         let Some(fallback) = &self.fallback else { return };
         let mut changes = fallback.changed.subscribe();
-        let copied = changes.wait_for(|()| fallback.uncopied.lock().is_empty());
+        let copied = changes.wait_for(|()| fallback.pending.lock().is_empty());
         if tokio::time::timeout(FLUSH_TIMEOUT, copied).await.is_err() {
             tracing::warn!(
                 topic = self.log.topic(),

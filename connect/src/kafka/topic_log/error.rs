@@ -26,11 +26,11 @@ pub enum StoreError {
 
 impl StoreError {
     /// A log without a topic could not save records on the disk.
-    pub(super) fn not_saved(error: &std::io::Error) -> StoreError {
+    pub(super) fn save_failed(error: &std::io::Error) -> StoreError {
         Self::with_code(ErrorCode::KAFKA_STORAGE_ERROR, error.to_string())
     }
 
-    pub(super) fn several_partitions(topic: &str, partitions: usize) -> StoreError {
+    pub(super) fn multiple_partitions(topic: &str, partitions: usize) -> StoreError {
         let message = format!(
             "the topic {topic}, which config.storage.topic names, must have a single partition so that every worker reads the \
              configurations in the same order, and has {partitions}"

@@ -13,10 +13,10 @@ use tokio_util::sync::CancellationToken;
 /// One write's view of the lease that it began under.
 pub(crate) trait Permit: Send + Sync {
     /// Waits until the lease is valid (`true`) or revoked (`false`).
-    fn is_granted(&self) -> BoxFuture<'_, bool>;
+    fn wait_until_valid(&self) -> BoxFuture<'_, bool>;
 
     /// Waits until the lease is no longer valid. It may be extended later.
-    fn run_out(&self) -> BoxFuture<'_, ()>;
+    fn expired(&self) -> BoxFuture<'_, ()>;
 }
 
 /// Clones share the producer.
@@ -53,7 +53,7 @@ impl LeasedProducer {
         records: Vec<ProducerRecord>,
     ) -> Result<Vec<RecordMetadata>, ProduceError> {
         let permit = (self.permit)();
-        while permit.is_granted().await {
+        while permit.wait_until_valid().await {
             // Spawn a task, since the records stay in the producer if the caller is cancelled.
             let attempt = self.clone().attempt(records.clone(), Arc::clone(&permit));
             if let Some(outcome) = tokio::spawn(attempt).await.map_err(|_| ProduceError::Closed)? {
@@ -75,7 +75,7 @@ impl LeasedProducer {
         tokio::select! {
             biased;
             () = given_up.cancelled() => None,
-            () = permit.run_out() => {
+            () = permit.expired() => {
                 let mut current = self.current.lock();
                 given_up.cancel();
                 current.take_if(|(_, given_up)| given_up.is_cancelled());
@@ -107,14 +107,14 @@ mod tests {
     use super::*;
 
     /// A lease that is always or never valid.
-    struct Holds(bool);
+    struct FixedLease(bool);
 
-    impl Permit for Holds {
-        fn is_granted(&self) -> BoxFuture<'_, bool> {
+    impl Permit for FixedLease {
+        fn wait_until_valid(&self) -> BoxFuture<'_, bool> {
             Box::pin(std::future::ready(self.0))
         }
 
-        fn run_out(&self) -> BoxFuture<'_, ()> {
+        fn expired(&self) -> BoxFuture<'_, ()> {
             if self.0 { Box::pin(std::future::pending()) } else { Box::pin(async {}) }
         }
     }
@@ -125,9 +125,9 @@ mod tests {
         let address = silent.local_addr().unwrap().to_string();
         let client = Client::new(client::ClientConfig::new(&address));
         let leased =
-            LeasedProducer::new(&client, ProducerConfig::default(), || Arc::new(Holds(true)));
+            LeasedProducer::new(&client, ProducerConfig::default(), || Arc::new(FixedLease(true)));
         let attempt = |holds| {
-            leased.clone().attempt(vec![ProducerRecord::new("t", "v")], Arc::new(Holds(holds)))
+            leased.clone().attempt(vec![ProducerRecord::new("t", "v")], Arc::new(FixedLease(holds)))
         };
         let (first, second) = tokio::join!(attempt(true), attempt(false));
         assert!(first.is_none() && second.is_none());

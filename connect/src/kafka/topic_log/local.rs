@@ -44,7 +44,7 @@ impl LocalLog {
             Ok(())
         });
         let written = writing.await.unwrap_or_else(|error| Err(error.into()));
-        written.map_err(|error| StoreError::not_saved(&error))
+        written.map_err(|error| StoreError::save_failed(&error))
     }
 
     /// Waits for in-progress writes.

@@ -83,7 +83,7 @@ impl TopicLog {
     }
 
     /// The same log, written by `producer` if there is one.
-    pub(crate) fn written_by(mut self, producer: Option<LeasedProducer>) -> TopicLog {
+    pub(crate) fn with_producer(mut self, producer: Option<LeasedProducer>) -> TopicLog {
         if let Backing::Topic(topic) = &mut self.0 {
             topic.leased = producer;
         }

@@ -33,10 +33,10 @@ pub(super) struct Topic {
 
 const POLL: Duration = Duration::from_secs(1);
 
-const BACK_OFF: Duration = Duration::from_millis(500);
+const BACKOFF: Duration = Duration::from_millis(500);
 
 /// Delay before retrying a metadata request for an unknown topic.
-const UNKNOWN_PAUSE: Duration = Duration::from_millis(50);
+const UNKNOWN_TOPIC_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Timeout for a new topic to appear, and for reaching the end of the log.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -98,7 +98,7 @@ impl Topic {
     pub(super) fn check_single_partition(&self) -> Result<(), StoreError> {
         match self.positions.borrow().len() {
             0 | 1 => Ok(()),
-            partitions => Err(StoreError::several_partitions(&self.topic, partitions)),
+            partitions => Err(StoreError::multiple_partitions(&self.topic, partitions)),
         }
     }
 
@@ -126,7 +126,7 @@ impl Topic {
     }
 
     pub(super) async fn read_to_end(&self) -> Result<(), StoreError> {
-        let asked: Vec<_> = self
+        let requested: Vec<_> = self
             .positions
             .borrow()
             .keys()
@@ -134,17 +134,17 @@ impl Topic {
                 (TopicPartition::new(self.topic.clone(), *partition), OffsetSpec::Latest)
             })
             .collect();
-        let mut goal = Positions::new();
-        for (partition, end) in self.client.admin().list_offsets(&asked).await {
-            goal.insert(partition.partition, end?.offset);
+        let mut target = Positions::new();
+        for (partition, end) in self.client.admin().list_offsets(&requested).await {
+            target.insert(partition.partition, end?.offset);
         }
-        self.wait_for(goal).await
+        self.wait_for(target).await
     }
 
-    async fn wait_for(&self, goal: Positions) -> Result<(), StoreError> {
+    async fn wait_for(&self, target: Positions) -> Result<(), StoreError> {
         let mut positions = self.positions.clone();
         let reached = positions.wait_for(|positions| {
-            goal.iter().all(|(partition, end)| positions.get(partition).is_some_and(|p| p >= end))
+            target.iter().all(|(partition, end)| positions.get(partition).is_some_and(|p| p >= end))
         });
         match tokio::time::timeout(READ_TIMEOUT, reached).await {
             Ok(Ok(_)) => Ok(()),
@@ -178,7 +178,7 @@ async fn partitions(client: &Client, topic: &str) -> Result<Vec<i32>, StoreError
             Some(description) if !description.partitions.is_empty() => {
                 return Ok(description.partitions.iter().map(|partition| partition.id).collect());
             }
-            _ if Instant::now() < deadline => tokio::time::sleep(UNKNOWN_PAUSE).await,
+            _ if Instant::now() < deadline => tokio::time::sleep(UNKNOWN_TOPIC_BACKOFF).await,
             _ => return Err(StoreError::NoTopic(topic.to_owned())),
         }
     }
@@ -205,7 +205,7 @@ async fn tail(
                 if !std::mem::replace(&mut failing, true) {
                     tracing::warn!(%topic, %error, "cannot read an internal topic; trying again");
                 }
-                tokio::time::sleep(BACK_OFF).await;
+                tokio::time::sleep(BACKOFF).await;
                 continue;
             }
         };

@@ -6,7 +6,7 @@ fn worker(properties: &[(&str, &str)]) -> WorkerConfig {
 }
 
 #[test]
-fn kafkas_keys_name_the_topics() {
+fn reads_topic_names_from_kafka_keys() {
     let mut config = worker(&[
         ("offset.storage.topic", " connect-demo-offsets"),
         ("offset.storage.partitions", "3"),
@@ -26,7 +26,7 @@ fn reports_invalid_number() {
 }
 
 #[test]
-fn each_topic_has_its_own_replicas_and_configs_and_is_compacted() {
+fn applies_per_topic_configs_and_forces_compaction() {
     let properties = [
         ("offset.storage.replication.factor", "5 "),
         ("offset.storage.min.insync.replicas", "3"),

@@ -47,7 +47,7 @@ fn rejects_invalid_file_without_modifying_it() {
 }
 
 #[test]
-fn a_write_that_fails_changes_nothing() {
+fn failed_write_leaves_offsets_unchanged() {
     let dir = tempfile::tempdir().unwrap();
     let mut file = OffsetFile::open(&dir.path().join("offsets")).unwrap();
     fs::create_dir(dir.path().join("offsets.new")).unwrap();
@@ -87,11 +87,12 @@ fn preserves_owner_and_locks_read_only_lock_file() {
 }
 
 #[test]
-fn a_partition_keeps_the_key_that_kafka_gave_it() {
-    let (kafkas, ours) = (r#"["a",{"filename":"\uD83D\uDE00"}]"#, r#"["a",{"filename":"😀"}]"#);
+fn preserves_key_bytes_written_by_kafka() {
+    let (java_workers, ours) =
+        (r#"["a",{"filename":"\uD83D\uDE00"}]"#, r#"["a",{"filename":"😀"}]"#);
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("offsets");
-    let entries = |value: &'static str| Entries::from([(kafkas.into(), value.into())]);
+    let entries = |value: &'static str| Entries::from([(java_workers.into(), value.into())]);
     fs::write(&path, java_map::encode(&entries("1")).unwrap()).unwrap();
     let mut file = OffsetFile::open(&path).unwrap();
     file.write(&[record(ours, Some("2"))]).unwrap();

@@ -6,7 +6,9 @@ use tokio::time::Instant;
 
 use crate::api::config::Parsed;
 use crate::api::{TransactionContext, TransactionEnd, TransactionRequests};
-use crate::definitions::connector::{TRANSACTION_BOUNDARY, TRANSACTION_INTERVAL_MS, is_word};
+use crate::definitions::connector::{
+    TRANSACTION_BOUNDARY, TRANSACTION_INTERVAL_MS, equals_ignore_case,
+};
 
 #[derive(Debug)]
 pub(in crate::tasks) enum Boundary {
@@ -26,12 +28,12 @@ pub(in crate::tasks) enum Boundary {
 impl Boundary {
     /// `flush_interval` is the worker's.
     pub(in crate::tasks) fn new(connector: &Parsed, flush_interval: Duration) -> Boundary {
-        if is_word(connector, TRANSACTION_BOUNDARY, "interval") {
+        if equals_ignore_case(connector, TRANSACTION_BOUNDARY, "interval") {
             let own = connector
                 .int(TRANSACTION_INTERVAL_MS)
                 .map(|ms| Duration::from_millis(ms.unsigned_abs()));
             Boundary::Interval { interval: own.unwrap_or(flush_interval), began: None }
-        } else if is_word(connector, TRANSACTION_BOUNDARY, "connector") {
+        } else if equals_ignore_case(connector, TRANSACTION_BOUNDARY, "connector") {
             Boundary::Connector {
                 context: TransactionContext::default(),
                 requests: TransactionRequests::default(),
@@ -50,7 +52,7 @@ impl Boundary {
     }
 
     /// Returns the maximum commit delay in normal operation.
-    pub(super) fn longest_wait(&self, transaction_timeout: Duration) -> Duration {
+    pub(super) fn max_commit_delay(&self, transaction_timeout: Duration) -> Duration {
         self.context().map_or(self.interval(), |_| transaction_timeout)
     }
 
@@ -77,9 +79,11 @@ impl Boundary {
     pub(super) fn after_poll(&mut self, has_records: bool, now: Instant) -> Option<TransactionEnd> {
         match self {
             Boundary::Poll => Some(TransactionEnd::Commit),
-            Boundary::Interval { interval, began } => {
-                *began = has_records.then(|| began.unwrap_or(now));
-                began.take_if(|began| now - *began >= *interval).map(|_| TransactionEnd::Commit)
+            Boundary::Interval { interval, began: started } => {
+                *started = has_records.then(|| started.unwrap_or(now));
+                started
+                    .take_if(|started| now - *started >= *interval)
+                    .map(|_| TransactionEnd::Commit)
             }
             Boundary::Connector { requests, .. } => requests.after_poll.take(),
         }
@@ -99,7 +103,7 @@ mod tests {
     use crate::definitions::connector::source_def;
 
     #[test]
-    fn an_interval_begins_with_the_first_record() {
+    fn interval_starts_at_first_record() {
         let config = Config::from([(TRANSACTION_BOUNDARY.to_owned(), "Interval".to_owned())]);
         let mut boundary = Boundary::new(&source_def().parse(&config).0, Duration::from_secs(10));
         let start = Instant::now();

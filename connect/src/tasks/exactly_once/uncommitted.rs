@@ -14,7 +14,7 @@ const MAX_RECORDS: usize = 100_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sent {
     Record,
-    Letter,
+    DeadLetter,
     Nothing,
 }
 
@@ -35,7 +35,7 @@ impl Uncommitted {
     pub(super) fn add(&mut self, output: &Output) {
         self.sent.push(match output {
             Output::Record(_) => Sent::Record,
-            Output::Letter(_) => Sent::Letter,
+            Output::DeadLetter(_) => Sent::DeadLetter,
             Output::Nothing => Sent::Nothing,
         });
     }
@@ -68,7 +68,7 @@ impl Uncommitted {
         let mut offsets = offsets.into_iter();
         self.acknowledgements.add(self.sent.drain(..).map(|sent| match sent {
             Sent::Record => offsets.next().flatten(),
-            Sent::Letter => offsets.next().and(None),
+            Sent::DeadLetter => offsets.next().and(None),
             Sent::Nothing => None,
         }));
     }

@@ -3,15 +3,15 @@
 use client::{ProducerRecord, TransactionalProducer};
 use tokio::time::Instant;
 
-use super::letters::fit;
+use super::dead_letters::fit;
 use super::uncommitted::Uncommitted;
 use super::{Boundary, failed};
 use crate::api::{ConnectError, TransactionEnd};
 use crate::kafka::OffsetStore;
 use crate::tasks::pending_offsets::Pending;
-use crate::tasks::source_task::in_flight::{InFlight, cost_of};
+use crate::tasks::source_task::in_flight::{InFlight, record_cost};
 use crate::tasks::source_task::pipeline::{Forwarded, Output, Position};
-use crate::tasks::source_task::polling::{Polling, Writer};
+use crate::tasks::source_task::polling::{SourceLoop, Writer};
 use crate::tasks::supervision::Supervision;
 use connect_group::TaskId;
 
@@ -34,7 +34,7 @@ pub(super) struct TransactionWriter {
 
 impl TransactionWriter {
     pub(super) fn new(
-        task: &Polling,
+        task: &SourceLoop,
         producer: TransactionalProducer,
         boundary: Boundary,
         max_record_bytes: usize,
@@ -88,12 +88,12 @@ impl TransactionWriter {
 
     async fn send(&mut self, record: ProducerRecord) -> Result<(), ConnectError> {
         self.begin().await?;
-        let bytes = cost_of(&record);
+        let bytes = record_cost(&record);
         if !self.in_flight.fits(bytes) {
-            Box::pin(self.hand_over()).await?;
+            Box::pin(self.send_pending()).await?;
             Box::pin(self.in_flight.wait_for_space(bytes)).await;
         }
-        self.in_flight.gather(record, bytes);
+        self.in_flight.buffer_record(record, bytes);
         Ok(())
     }
 
@@ -102,7 +102,7 @@ impl TransactionWriter {
             return Ok(());
         }
         if end == TransactionEnd::Abort && self.is_open {
-            self.hand_over().await?;
+            self.send_pending().await?;
             self.producer.abort_transaction().await.map_err(failed)?;
             self.is_open = false;
             if let Some(uncommitted) = &mut self.uncommitted {
@@ -114,7 +114,7 @@ impl TransactionWriter {
         for record in self.offsets.records(&self.id.connector, &changes) {
             self.send(record).await?;
         }
-        self.hand_over().await?;
+        self.send_pending().await?;
         self.supervision.check_ownership().await;
         self.producer.commit_transaction().await.map_err(failed)?;
         (self.is_open, self.has_committed) = (false, true);
@@ -139,7 +139,7 @@ impl Writer for TransactionWriter {
         }
         match output {
             Output::Record(record) => self.send(record).await?,
-            Output::Letter(letter) => {
+            Output::DeadLetter(letter) => {
                 Box::pin(self.send(fit(*letter, self.max_record_bytes))).await?;
             }
             Output::Nothing => {}
@@ -169,7 +169,7 @@ impl Writer for TransactionWriter {
         Ok(())
     }
 
-    async fn hand_over(&mut self) -> Result<(), ConnectError> {
+    async fn send_pending(&mut self) -> Result<(), ConnectError> {
         if let Some((records, taken)) = self.in_flight.unsent() {
             self.supervision.check_ownership().await;
             self.producer.send_all(records, taken).await.map_err(failed)?;

@@ -28,12 +28,12 @@ fn number<T: std::str::FromStr>(key: &str, value: &str, into: &mut T) -> Result<
     }
 }
 
-fn not_one_of(key: &str, value: &str, known: &str) -> SettingError {
+fn invalid_choice(key: &str, value: &str, known: &str) -> SettingError {
     invalid(key, value, format!("String must be one of: {known}"))
 }
 
-fn invalid(key: &str, value: &str, why: String) -> SettingError {
-    SettingError::Invalid { key: key.to_owned(), value: value.to_owned(), why }
+fn invalid(key: &str, value: &str, reason: String) -> SettingError {
+    SettingError::Invalid { key: key.to_owned(), value: value.to_owned(), why: reason }
 }
 
 pub(crate) fn set_producer(
@@ -58,7 +58,7 @@ pub(crate) fn set_producer(
                 "snappy" => Compression::Snappy,
                 "lz4" => Compression::Lz4,
                 "zstd" => Compression::Zstd,
-                _ => return Err(not_one_of(key, value, "none, gzip, snappy, lz4, zstd")),
+                _ => return Err(invalid_choice(key, value, "none, gzip, snappy, lz4, zstd")),
             };
             Ok(())
         }
@@ -86,7 +86,7 @@ pub(crate) fn set_consumer(
                 "earliest" => AutoOffsetReset::Earliest,
                 "latest" => AutoOffsetReset::Latest,
                 "none" => AutoOffsetReset::None,
-                _ => return Err(not_one_of(key, value, "earliest, latest, none")),
+                _ => return Err(invalid_choice(key, value, "earliest, latest, none")),
             };
             Ok(())
         }
@@ -94,7 +94,7 @@ pub(crate) fn set_consumer(
             config.isolation = match value {
                 "read_uncommitted" => Isolation::ReadUncommitted,
                 "read_committed" => Isolation::ReadCommitted,
-                _ => return Err(not_one_of(key, value, "read_uncommitted, read_committed")),
+                _ => return Err(invalid_choice(key, value, "read_uncommitted, read_committed")),
             };
             Ok(())
         }

@@ -30,8 +30,8 @@ pub(crate) fn problems(worker: &Config, connector: &Config) -> Vec<ConfigProblem
     for prefix in Role::ALL.map(Role::override_prefix) {
         let keys = with_prefix(connector, &prefix).into_keys();
         problems.extend(keys.filter(|key| !allowed.contains(&key.as_str())).map(|key| {
-            let why = format!("the worker's {POLICY} does not allow it");
-            ConfigProblem::invalid(&format!("{prefix}{key}"), why)
+            let reason = format!("the worker's {POLICY} does not allow it");
+            ConfigProblem::invalid(&format!("{prefix}{key}"), reason)
         }));
     }
     problems
@@ -45,7 +45,7 @@ mod tests {
     fn each_policy_allows_its_keys() {
         let keys = ["producer.override.linger.ms", "admin.override.sasl.jaas.config"];
         let connector = Config::from(keys.map(|key| (key.to_owned(), "1".to_owned())));
-        for (policy, refused) in [
+        for (policy, rejected) in [
             ("All", &keys[..0]),
             ("None", &keys[..]),
             ("PrincipalConnectorClientConfigOverridePolicy", &keys[..1]),
@@ -56,8 +56,8 @@ mod tests {
             let worker =
                 Config::from(worker.map(|(key, value)| (key.to_owned(), value.to_owned())));
             let found: Vec<_> =
-                problems(&worker, &connector).into_iter().map(|it| it.key).collect();
-            assert_eq!(found, refused, "{policy}");
+                problems(&worker, &connector).into_iter().map(|item| item.key).collect();
+            assert_eq!(found, rejected, "{policy}");
         }
     }
 }

@@ -4,8 +4,8 @@ use client::secret::is_secret_key;
 use client::{Client, ClientConfig, ClientSecurity};
 use transport::laid_over;
 
+use super::forbidden::{TOKEN_URL, find_forbidden};
 use super::keys::BOOTSTRAP;
-use super::refused::{TOKEN_URL, refused};
 use crate::api::config::{Config, ConfigProblem, with_prefix};
 
 /// Prefixes of the `ssl.*` keys that control server verification.
@@ -87,8 +87,8 @@ impl Role {
         is_remote: bool,
     ) -> Result<Config, ConfigProblem> {
         let mut inherited = laid_over(keys(worker, ""), keys(worker, self.prefix()));
-        if let Some((key, why)) = refused(&inherited, &overrides) {
-            return Err(ConfigProblem::invalid(&(self.override_prefix() + key), why));
+        if let Some((key, reason)) = find_forbidden(&inherited, &overrides) {
+            return Err(ConfigProblem::invalid(&(self.override_prefix() + key), reason));
         }
         // Otherwise a connector could send the worker's password in plaintext or to any server.
         let exposes =
@@ -105,7 +105,7 @@ impl Role {
 }
 
 /// Returns the worker's client security, after also validating its task clients' keys.
-pub(crate) fn of_worker(worker: &Config) -> Result<ClientSecurity, ConfigProblem> {
+pub(crate) fn worker_security(worker: &Config) -> Result<ClientSecurity, ConfigProblem> {
     let own = read(worker, "")?;
     for role in Role::ALL {
         role.security(worker, &Config::new())?;
@@ -137,14 +137,14 @@ mod tests {
         sasl.jaas.config=M required username=w password=s3cret;\nconsumer.sasl.mechanism=SCRAM-SHA-512";
 
     #[test]
-    fn a_task_shares_the_workers_client_unless_a_key_differs() {
+    fn shares_worker_client_unless_overridden() {
         let (worker, connector) = (config(WORKER), config("admin.override.sasl.mechanism=PLAIN"));
         let is_own = Role::ALL.map(|role| role.security(&worker, &connector).unwrap().is_some());
         assert_eq!(is_own, [false, true, false]);
     }
 
     #[test]
-    fn topics_are_created_on_the_workers_cluster() {
+    fn admin_client_uses_worker_cluster() {
         let connector = config("admin.override.bootstrap.servers=other:1");
         assert!(Role::Admin.security(&config(WORKER), &connector).unwrap().is_none());
     }

@@ -24,7 +24,7 @@ fn only_the_default_batch_size_is_capped() {
 }
 
 #[test]
-fn the_connector_overrides_the_worker() {
+fn connector_overrides_worker_settings() {
     let worker = config(&[("producer.linger.ms", "7"), ("producer.batch.size", "9")]);
     let connector = config(&[
         ("producer.override.linger.ms", "50"),
@@ -57,13 +57,13 @@ fn accepts_only_overrides_that_match_built_in_behavior() {
 
 #[test]
 fn invalid_keys_are_reported_for_connector_and_ignored_for_worker() {
-    let wrong = config(&[
+    let invalid = config(&[
         ("consumer.override.session.timeout.ms", "soon"),
         ("consumer.override.auto.offset.reset", "middle"),
         ("consumer.override.client.dns", "x"),
     ]);
-    let problems = consumer(&Config::new(), &wrong).unwrap_err();
+    let problems = consumer(&Config::new(), &invalid).unwrap_err();
     assert_eq!(problems.len(), 3);
-    assert!(problems.iter().all(|problem| wrong.contains_key(&problem.key)));
+    assert!(problems.iter().all(|problem| invalid.contains_key(&problem.key)));
     assert!(producer(&config(&[("producer.unknown", "x")]), &Config::new()).is_ok());
 }

@@ -5,18 +5,18 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use crate::api::{ConnectError, ErrantRecordReporter, SinkRecord};
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use crate::tasks::tolerance::{Concerned, ErrorHandler, Stage};
 
 #[derive(Debug)]
-pub(super) struct Errant {
+pub(super) struct ErrantReporter {
     pub(super) errors: Arc<ErrorHandler>,
     pub(super) class: String,
     /// Stored here because a task may report from another thread.
-    pub(super) hidden: Hidden,
+    pub(super) redactor: Redactor,
 }
 
-impl ErrantRecordReporter for Errant {
+impl ErrantRecordReporter for ErrantReporter {
     fn report<'a>(
         &'a self,
         record: &'a SinkRecord,
@@ -29,12 +29,12 @@ impl ErrantRecordReporter for Errant {
             consumed: Some((&record.original, record.offset, &record.raw)),
         };
         let concerned = concerned.written_at(record.record.timestamp_ms);
-        Box::pin(self.hidden.clone().around(self.errors.give_up(concerned, error)))
+        Box::pin(self.redactor.clone().around(self.errors.give_up(concerned, error)))
     }
 
     fn flush(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
         match &self.errors.dead_letters {
-            Some(letters) => Box::pin(self.hidden.clone().around(letters.flush())),
+            Some(letters) => Box::pin(self.redactor.clone().around(letters.flush())),
             None => Box::pin(std::future::ready(Ok(()))),
         }
     }

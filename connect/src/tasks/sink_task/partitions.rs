@@ -1,8 +1,8 @@
 //! Partition assignment of a sink task.
 //!
-//! The assignment changes only in [`SinkLoop::rebalance`] and [`SinkLoop::follow_topics`]. Records
-//! are flushed before revocation, and a new partition delivers nothing until the task has chosen
-//! its start offset.
+//! The assignment changes only in [`SinkLoop::rebalance`] and
+//! [`SinkLoop::handle_recreated_topics`]. Records are flushed before revocation, and a new
+//! partition delivers nothing until the task has chosen its start offset.
 //!
 //! Tracks topic IDs to detect recreated topics.
 
@@ -13,7 +13,7 @@ use client::{CommitError, ConsumerRecord, RebalanceEvent, TopicPartition};
 use super::SinkLoop;
 use super::state::SinkState;
 use crate::api::{ConnectError, OpenedPartition, SinkOffsets};
-use crate::tasks::failure::{BACK_OFF, wait};
+use crate::tasks::failure::{BACKOFF, wait};
 use crate::tasks::stall::Step;
 
 impl SinkLoop {
@@ -25,15 +25,15 @@ impl SinkLoop {
     ) -> Result<Vec<TopicPartition>, ConnectError> {
         match event {
             RebalanceEvent::Revoked(_) => {
-                self.give_up_partitions(at, true).await?;
+                self.revoke_partitions(at, true).await?;
                 Ok(Vec::new())
             }
             RebalanceEvent::Lost(_) => {
-                self.give_up_partitions(at, false).await?;
+                self.revoke_partitions(at, false).await?;
                 Ok(Vec::new())
             }
             RebalanceEvent::Assigned(partitions) => {
-                self.give_up_partitions(at, false).await?;
+                self.revoke_partitions(at, false).await?;
                 self.open(at, partitions).await
             }
         }
@@ -52,7 +52,7 @@ impl SinkLoop {
             return Ok(partitions);
         };
         loop {
-            if !self.find_topic_ids(at, &partitions).await? {
+            if !self.fetch_topic_ids(at, &partitions).await? {
                 return Ok(partitions);
             }
             at.committed = committed;
@@ -73,7 +73,7 @@ impl SinkLoop {
                 return Ok(moved);
             }
             // Do this even when stopping, or the commit would include records that were never put.
-            self.give_up_partitions(at, false).await?;
+            self.revoke_partitions(at, false).await?;
             let Some(now) = now else { return Ok(partitions) };
             committed = now;
         }
@@ -90,7 +90,7 @@ impl SinkLoop {
                 Ok(committed) => return Ok(Some(committed.into_iter().collect())),
                 Err(CommitError::Client(error)) if error.is_retriable() => {
                     tracing::warn!(task = %self.errors.id, %error, "no committed offsets; trying again");
-                    if !wait(&self.stop, BACK_OFF).await {
+                    if !wait(&self.stop, BACKOFF).await {
                         return Ok(None);
                     }
                 }
@@ -123,7 +123,7 @@ impl SinkLoop {
         let opened: Vec<OpenedPartition> = opened.collect();
         at.supervision.check_ownership().await;
         let mut starts = self.task.open(&opened).await?;
-        starts.retain(|partition, _| !at.is_replaced(partition));
+        starts.retain(|partition, _| !at.is_recreated(partition));
         for (partition, offset) in &starts {
             at.consumer
                 .seek(partition, *offset)
@@ -135,7 +135,7 @@ impl SinkLoop {
         Ok(moved)
     }
 
-    pub(super) async fn give_up_partitions(
+    pub(super) async fn revoke_partitions(
         &mut self,
         at: &mut SinkState,
         commit: bool,
@@ -143,7 +143,7 @@ impl SinkLoop {
         if at.open.is_empty() {
             return Ok(());
         }
-        at.again = None;
+        at.retry_batch = None;
         if commit {
             self.commit(at).await?;
         }
@@ -161,7 +161,7 @@ impl SinkLoop {
     /// The client may have cached the ID of a topic that was deleted while other tasks owned its
     /// partitions. With a stale ID, the task would reread the new topic or miss other tasks'
     /// output, so it restarts.
-    pub(super) async fn find_topic_ids(
+    pub(super) async fn fetch_topic_ids(
         &mut self,
         at: &mut SinkState,
         partitions: &[TopicPartition],
@@ -175,17 +175,17 @@ impl SinkLoop {
                 None => return Ok(false),
                 Some(Err(error)) if error.is_retriable() => {
                     tracing::warn!(task = %self.errors.id, %error, "no ids of the topics; trying again");
-                    wait(&self.stop, BACK_OFF).await;
+                    wait(&self.stop, BACKOFF).await;
                 }
                 // The consumer surfaces any other error.
                 Some(topics) => break topics.unwrap_or_default(),
             }
         };
         for topic in topics.iter().filter(|topic| !topic.topic_id.is_zero()) {
-            let of_topic = partitions.iter().filter(|one| *one.topic == *topic.name);
-            at.topic_ids.extend(of_topic.map(|one| (one.clone(), topic.topic_id)));
+            let topic_partitions = partitions.iter().filter(|one| *one.topic == *topic.name);
+            at.topic_ids.extend(topic_partitions.map(|one| (one.clone(), topic.topic_id)));
         }
-        match partitions.iter().find(|one| at.is_replaced(one)) {
+        match partitions.iter().find(|one| at.is_recreated(one)) {
             Some(one) => Err(ConnectError::Retriable(format!(
                 "the topic {} was deleted and created again",
                 one.topic
@@ -197,12 +197,12 @@ impl SinkLoop {
     /// Closes the old partitions of a recreated topic and opens the new ones, discarding old
     /// offsets. Runs before the first new records. Returns the partitions whose start offset the
     /// task overrides.
-    pub(super) async fn follow_topics(
+    pub(super) async fn handle_recreated_topics(
         &mut self,
         at: &mut SinkState,
         records: &[ConsumerRecord],
     ) -> Result<Vec<TopicPartition>, ConnectError> {
-        let replaced = at.take_replaced(records);
+        let replaced = at.take_recreated(records);
         if replaced.is_empty() {
             return Ok(Vec::new());
         }

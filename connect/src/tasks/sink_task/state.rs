@@ -21,15 +21,15 @@ pub(super) struct SinkState {
     pub(super) put: SinkOffsets,
     pub(super) committed: SinkOffsets,
     /// Records to retry and their next offsets. Consumption pauses until the task accepts them.
-    pub(super) again: Option<(Vec<SinkRecord>, SinkOffsets)>,
-    /// Whether the consumer is paused, by request or because of `again`.
+    pub(super) retry_batch: Option<(Vec<SinkRecord>, SinkOffsets)>,
+    /// Whether the consumer is paused, by request or because of `retry_batch`.
     pub(super) held: bool,
-    /// The error that the task returned for `again`.
-    pub(super) refusal: String,
+    /// The error that the task returned for `retry_batch`.
+    pub(super) retry_error: String,
     /// Time of the next commit.
     pub(super) due: Instant,
     /// Whether the task requested an early commit.
-    pub(super) is_commit_wanted: bool,
+    pub(super) commit_requested: bool,
     pub(super) topics: HashSet<Str>,
     pub(super) chain: Chain,
     pub(super) pattern: Option<Pattern>,
@@ -40,7 +40,7 @@ pub(super) struct SinkState {
 impl SinkState {
     /// Advances past trailing transaction markers and aborted records after an empty poll, so that
     /// the committed offset shows the connector as caught up.
-    pub(super) fn pass_hidden(&mut self) {
+    pub(super) fn skip_control_offsets(&mut self) {
         for partition in &self.open {
             let known = self.put.get(partition).or_else(|| self.committed.get(partition));
             let position = self.consumer.position(partition);
@@ -59,13 +59,13 @@ impl SinkState {
     }
 
     /// Returns whether the topic was recreated with an ID other than that in `topic_ids`.
-    pub(super) fn is_replaced(&self, partition: &TopicPartition) -> bool {
+    pub(super) fn is_recreated(&self, partition: &TopicPartition) -> bool {
         let ids = self.topic_ids.get(partition).zip(self.consumer.topic_id(partition));
         ids.is_some_and(|(opened, read)| *opened != read)
     }
 
     /// Returns the partitions whose records come from a recreated topic.
-    pub(super) fn take_replaced(&mut self, records: &[ConsumerRecord]) -> Vec<TopicPartition> {
+    pub(super) fn take_recreated(&mut self, records: &[ConsumerRecord]) -> Vec<TopicPartition> {
         let mut replaced = Vec::new();
         for record in records.chunk_by(same_partition).filter_map(<[_]>::first) {
             let partition = record.topic_partition();

@@ -8,15 +8,15 @@ use futures_util::FutureExt;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::polling::{Polling, Writer};
+use super::polling::{SourceLoop, Writer};
 use super::submitter::{MAX_UNACKNOWLEDGED, Submitter};
 use crate::api::ConnectError;
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use crate::tasks::committer::Committer;
 use crate::tasks::failure::overdue;
 use crate::tasks::sent_run::SentRun;
 
-impl Polling {
+impl SourceLoop {
     /// Runs until stopped or failed, then commits the records acknowledged within the timeout.
     pub(in crate::tasks) async fn run_at_least_once(
         mut self,
@@ -52,7 +52,7 @@ impl Polling {
         // Abandon unacknowledged records even if this future is dropped.
         let abandon = abandoned.clone().drop_guard();
         let (supervision, ends_loop) = (self.supervision.clone(), end.clone().drop_guard());
-        let mut committing = tokio::spawn(Hidden::of_task().around(async move {
+        let mut committing = tokio::spawn(Redactor::current().around(async move {
             let _ends_loop = ends_loop;
             let committing = committer.run_until(&abandoned, submitted, commits);
             supervision.while_owned(committing).await.unwrap_or(Ok(()))
@@ -62,7 +62,7 @@ impl Polling {
         let overdue = overdue(&stop, max_wait).shared();
         let writing = async {
             let polled = self.run(&mut writer, &end).await;
-            writer.give_up_unsent().await;
+            writer.discard_unsent().await;
             polled?;
             // After a mid-poll stop, the writer still holds the records that follow a dead letter.
             if stop.is_cancelled() { writer.end_batch().await } else { Ok(()) }

@@ -14,16 +14,16 @@ use crate::settings::budget::{MIN_SHARE_BYTES, Share};
 const MAX_RUN_BYTES: usize = MIN_SHARE_BYTES;
 
 /// Approximate per-record overhead for the source offset and delivery.
-pub(super) const BOOKKEEPING_BYTES: usize = 256;
+pub(super) const OVERHEAD_BYTES: usize = 256;
 
 /// The bytes that a producer counts for a record.
-pub(crate) fn size_of_record(record: &ProducerRecord) -> usize {
+pub(crate) fn record_size(record: &ProducerRecord) -> usize {
     BatchBuilder::record_bound(record.key.as_deref(), record.value.as_deref(), &record.headers)
 }
 
 /// The bytes that the budget counts for a record.
-pub(in crate::tasks) fn cost_of(record: &ProducerRecord) -> usize {
-    size_of_record(record) + BOOKKEEPING_BYTES
+pub(in crate::tasks) fn record_cost(record: &ProducerRecord) -> usize {
+    record_size(record) + OVERHEAD_BYTES
 }
 
 /// The records that wait for the producer or may still be in its buffer.
@@ -31,10 +31,10 @@ pub(in crate::tasks) fn cost_of(record: &ProducerRecord) -> usize {
 pub(in crate::tasks) struct InFlight {
     share: Share,
     /// The records of the open run and their cost.
-    gathered: Vec<ProducerRecord>,
-    gathered_bytes: usize,
+    buffered: Vec<ProducerRecord>,
+    buffered_bytes: usize,
     /// Maximum cost of the open run. Zero until [`InFlight::wait_for_space`] begins the run.
-    max_gathered_bytes: usize,
+    max_buffered_bytes: usize,
     /// The first records of the open run, which the producer has taken.
     taken: Deliveries,
     /// Closed runs, oldest first, with their bytes.
@@ -44,12 +44,12 @@ pub(in crate::tasks) struct InFlight {
 
 impl InFlight {
     pub(in crate::tasks) fn new(share: Share) -> InFlight {
-        let (gathered, taken, runs) = Default::default();
+        let (buffered, taken, runs) = Default::default();
         InFlight {
             share,
-            gathered,
-            gathered_bytes: 0,
-            max_gathered_bytes: 0,
+            buffered,
+            buffered_bytes: 0,
+            max_buffered_bytes: 0,
             taken,
             runs,
             closed_bytes: 0,
@@ -59,7 +59,7 @@ impl InFlight {
     /// Returns whether a record fits the open run and the share. If not, send and close the run
     /// first.
     pub(in crate::tasks) fn fits(&self, bytes: usize) -> bool {
-        self.gathered_bytes + bytes <= self.max_gathered_bytes
+        self.buffered_bytes + bytes <= self.max_buffered_bytes
     }
 
     fn capacity(&self) -> usize {
@@ -67,32 +67,32 @@ impl InFlight {
     }
 
     fn update_share(&mut self) {
-        self.share.hold(self.closed_bytes + self.gathered_bytes);
+        self.share.hold(self.closed_bytes + self.buffered_bytes);
     }
 
     /// Waits until a record of this cost fits into the share, or is the only one.
     pub(in crate::tasks) async fn wait_for_space(&mut self, bytes: usize) {
         while bytes > self.capacity() && self.wait_for_oldest().await {}
-        self.max_gathered_bytes = self.capacity().min(MAX_RUN_BYTES);
+        self.max_buffered_bytes = self.capacity().min(MAX_RUN_BYTES);
     }
 
     /// Begins a run of encoded records with this cost. The previous run must be closed.
     pub(in crate::tasks) async fn begin_forwarding(&mut self, bytes: usize) -> &mut Deliveries {
         self.wait_for_space(bytes).await;
-        self.gathered_bytes = bytes;
+        self.buffered_bytes = bytes;
         self.update_share();
         &mut self.taken
     }
 
-    pub(in crate::tasks) fn gather(&mut self, record: ProducerRecord, bytes: usize) {
-        self.gathered.push(record);
-        self.gathered_bytes += bytes;
+    pub(in crate::tasks) fn buffer_record(&mut self, record: ProducerRecord, bytes: usize) {
+        self.buffered.push(record);
+        self.buffered_bytes += bytes;
     }
 
     /// Returns the arguments for `send_all`, or `None` if everything was sent.
     pub(in crate::tasks) fn unsent(&mut self) -> Option<(&[ProducerRecord], &mut Deliveries)> {
         self.update_share();
-        let unsent = self.gathered.get(self.taken.len()..).filter(|unsent| !unsent.is_empty())?;
+        let unsent = self.buffered.get(self.taken.len()..).filter(|unsent| !unsent.is_empty())?;
         Some((unsent, &mut self.taken))
     }
 
@@ -104,16 +104,16 @@ impl InFlight {
     /// Removes the first record that the producer has not taken.
     pub(super) fn skip_one(&mut self) -> Option<ProducerRecord> {
         let first = self.taken.len();
-        (first < self.gathered.len()).then(|| self.gathered.remove(first))
+        (first < self.buffered.len()).then(|| self.buffered.remove(first))
     }
 
     /// Closes the open run. Records that the producer has not taken are never sent.
     pub(in crate::tasks) fn close_run(&mut self) -> Arc<Deliveries> {
-        self.gathered.clear();
-        self.max_gathered_bytes = 0;
-        self.closed_bytes += self.gathered_bytes;
+        self.buffered.clear();
+        self.max_buffered_bytes = 0;
+        self.closed_bytes += self.buffered_bytes;
         let taken = Arc::new(std::mem::take(&mut self.taken));
-        self.runs.push_back((Arc::clone(&taken), std::mem::take(&mut self.gathered_bytes)));
+        self.runs.push_back((Arc::clone(&taken), std::mem::take(&mut self.buffered_bytes)));
         taken
     }
 

@@ -6,13 +6,13 @@ use client::{ProduceError, ProducerRecord, TopicPartition};
 use protocol::Str;
 use protocol::records::EncodedRecords;
 
-use super::in_flight::{BOOKKEEPING_BYTES, size_of_record};
+use super::in_flight::{OVERHEAD_BYTES, record_size};
 use crate::api::{ConnectError, ConnectRecord, SourceBatch, SourceOffsets, SourceRecord};
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use crate::settings::reserved::Reserved;
 use crate::tasks::conversion::SourceConversion;
+use crate::tasks::dead_letter::DeadLetter;
 use crate::tasks::dead_letters::DeadLetters;
-use crate::tasks::letter::Letter;
 use crate::tasks::reporting::Reporter;
 use crate::tasks::tolerance::Incident;
 use crate::tasks::topic_creation::TopicCreation;
@@ -22,7 +22,7 @@ use crate::transforms::Chain;
 #[derive(Debug)]
 pub(in crate::tasks) enum Output {
     Record(ProducerRecord),
-    Letter(Box<Letter>),
+    DeadLetter(Box<DeadLetter>),
     /// The record has only an offset, was filtered out, or was skipped without a dead-letter topic.
     Nothing,
 }
@@ -91,7 +91,7 @@ impl Pipeline {
         let cost = records.iter().flat_map(EncodedRecords::iter).try_fold(0, |cost, record| {
             // A record without a timestamp gets the current time.
             let is_valid = record.timestamp() >= 0 && record.size_bound() <= max_bytes;
-            is_valid.then_some(cost + record.size_bound() + BOOKKEEPING_BYTES)
+            is_valid.then_some(cost + record.size_bound() + OVERHEAD_BYTES)
         })?;
         Some(Forwarded { target, records, offsets: batch.offsets(), count: batch.len(), cost })
     }
@@ -112,17 +112,17 @@ impl Pipeline {
         let Some(record) = self.convert(record).await? else {
             let Some((letters, original)) = original else { return Ok(Output::Nothing) };
             let original = Box::new(at.batch.attach(at.in_batch, *original));
-            return Ok(Box::pin(letter_of(&original, letters, reporter)).await);
+            return Ok(Box::pin(build_dead_letter(&original, letters, reporter)).await);
         };
         if self.last_topic.as_ref() != Some(&record.topic) {
-            Box::pin(self.use_topic(&record.topic, reporter)).await?;
+            Box::pin(self.track_topic(&record.topic, reporter)).await?;
             self.last_topic = Some(record.topic.clone());
         }
         Ok(Output::Record(record))
     }
 
     /// Creates and reports a topic on its first use.
-    pub(super) async fn use_topic(
+    pub(super) async fn track_topic(
         &mut self,
         topic: &Str,
         reporter: &Reporter,
@@ -164,8 +164,11 @@ impl Pipeline {
     }
 
     /// Applies `errors.tolerance` to a record that cannot be produced.
-    async fn reject(&self, topic: &Str, why: String) -> Result<(), ConnectError> {
-        self.conversion.errors.give_up(Incident::of_producer(topic), ConnectError::fatal(why)).await
+    async fn reject(&self, topic: &Str, reason: String) -> Result<(), ConnectError> {
+        self.conversion
+            .errors
+            .give_up(Incident::for_producer(topic), ConnectError::fatal(reason))
+            .await
     }
 }
 
@@ -177,13 +180,22 @@ fn has_only_offset(record: &ConnectRecord) -> bool {
 /// Builds a failed record's dead letter. If the topic cannot be created, the record is skipped
 /// according to `errors.tolerance`, since Kafka ignores these keys for sources and they may hold
 /// any value.
-async fn letter_of(record: &SourceRecord, letters: &DeadLetters, reporter: &Reporter) -> Output {
-    let Some(letter) = letters.take_letter(record) else { return Output::Nothing };
-    let Err(error) = letters.create_topic().await else { return Output::Letter(Box::new(letter)) };
-    let hidden = Hidden::of_task();
-    let (error, origin) = (hidden.in_message(error), hidden.in_message(&letter.summary.origin));
+async fn build_dead_letter(
+    record: &SourceRecord,
+    letters: &DeadLetters,
+    reporter: &Reporter,
+) -> Output {
+    let Some(letter) = letters.take_dead_letter(record) else { return Output::Nothing };
+    let Err(error) = letters.create_topic().await else {
+        return Output::DeadLetter(Box::new(letter));
+    };
+    let redactor = Redactor::current();
+    let (error, origin) =
+        (redactor.redact_message(error), redactor.redact_message(&letter.summary.origin));
     tracing::error!(task = %reporter.id, origin, error, "a record is skipped without a dead letter");
-    reporter.letters_missing(format!("records were skipped without a dead letter: {error}")).await;
+    reporter
+        .report_missing_dead_letters(format!("records were skipped without a dead letter: {error}"))
+        .await;
     Output::Nothing
 }
 
@@ -192,6 +204,6 @@ pub(in crate::tasks) fn check_size(
     record: &ProducerRecord,
     limit: usize,
 ) -> Result<(), ProduceError> {
-    let bytes = size_of_record(record);
+    let bytes = record_size(record);
     if bytes > limit { Err(ProduceError::RecordTooLarge { bytes, limit }) } else { Ok(()) }
 }

@@ -12,8 +12,8 @@ use super::pipeline::{Forwarded, Output, Pipeline, Position};
 use crate::api::config::Config;
 use crate::api::{ConnectError, SourceBatch, SourceTask, SourceTaskContext};
 use crate::kafka::OffsetStore;
-use crate::providers::Hidden;
-use crate::tasks::failure::{BACK_OFF, wait};
+use crate::providers::Redactor;
+use crate::tasks::failure::{BACKOFF, wait};
 use crate::tasks::reporting::Reporter;
 use crate::tasks::stall::Step;
 use crate::tasks::supervision::Supervision;
@@ -35,11 +35,11 @@ pub(in crate::tasks) trait Writer {
         true
     }
 
-    /// Writes encoded records, after [`Writer::hand_over`]. May be cancelled when the loop ends.
+    /// Writes encoded records, after [`Writer::send_pending`]. May be cancelled when the loop ends.
     async fn forward(&mut self, batch: Forwarded<'_>) -> Result<(), ConnectError>;
 
     /// Sends buffered records to the producer. May be cancelled when the loop ends.
-    async fn hand_over(&mut self) -> Result<(), ConnectError>;
+    async fn send_pending(&mut self) -> Result<(), ConnectError>;
 
     /// Called after all of a poll's records were handed over.
     async fn end_batch(&mut self) -> Result<(), ConnectError>;
@@ -51,7 +51,7 @@ pub(in crate::tasks) trait Writer {
     fn take_committed(&mut self) -> bool;
 }
 
-pub(in crate::tasks) struct Polling {
+pub(in crate::tasks) struct SourceLoop {
     pub(in crate::tasks) task: Box<dyn SourceTask>,
     pub(in crate::tasks) config: Arc<Config>,
     pub(in crate::tasks) context: SourceTaskContext,
@@ -65,7 +65,7 @@ pub(in crate::tasks) struct Polling {
     pub(in crate::tasks) stop: CancellationToken,
 }
 
-impl Polling {
+impl SourceLoop {
     /// Reads the offsets and starts the task. Returns `false` if stopped first.
     pub(in crate::tasks) async fn start(&mut self) -> Result<bool, ConnectError> {
         loop {
@@ -74,7 +74,7 @@ impl Polling {
                 Some(Ok(())) => break,
                 Some(Err(error)) => {
                     tracing::warn!(task = %self.errors.id, %error, "cannot read the source offsets; trying again");
-                    wait(&self.stop, BACK_OFF).await;
+                    wait(&self.stop, BACKOFF).await;
                 }
             }
         }
@@ -118,11 +118,11 @@ impl Polling {
                 None => break,
                 Some(Ok(batches)) => self.write(writer, batches, end).await?,
                 Some(Err(error)) if error.is_retriable() => {
-                    let error = Hidden::of_task().in_error(error);
+                    let error = Redactor::current().redact_error(error);
                     tracing::warn!(task = %self.errors.id, %error, "a poll failed; trying again");
                     self.reporter.note(Some(format!("{error}; trying again"))).await;
                     writer.end_batch().await?;
-                    wait(end, BACK_OFF).await;
+                    wait(end, BACKOFF).await;
                 }
                 Some(Err(error)) => return Err(error),
             }
@@ -179,8 +179,8 @@ impl Polling {
                 && let Some(forwarded) = pipeline.forwarded(&batch)
             {
                 in_poll += forwarded.count;
-                Box::pin(writer.hand_over()).await?;
-                Box::pin(pipeline.use_topic(&forwarded.target.topic, reporter)).await?;
+                Box::pin(writer.send_pending()).await?;
+                Box::pin(pipeline.track_topic(&forwarded.target.topic, reporter)).await?;
                 Box::pin(writer.forward(forwarded)).await?;
                 progress.advance();
                 continue;
@@ -188,7 +188,8 @@ impl Polling {
             let (records, offsets) = batch.into_records();
             for (in_batch, mut record) in records.into_iter().enumerate() {
                 if in_poll.is_multiple_of(RECORDS_PER_CHECK) {
-                    // Stopping between records ensures that every sent record's offset is committed.
+                    // Stopping between records ensures that every sent record's offset is
+                    // committed.
                     if end.is_cancelled() {
                         return Ok(false);
                     }
@@ -200,10 +201,12 @@ impl Polling {
                 let output = match poll_immediate(&mut preparing).await {
                     Some(Ok(output)) => output,
                     // Earlier records are written without waiting for this one, even if it fails.
-                    Some(Err(error)) => return Box::pin(writer.hand_over()).await.and(Err(error)),
+                    Some(Err(error)) => {
+                        return Box::pin(writer.send_pending()).await.and(Err(error));
+                    }
                     None => {
                         let preparing = async { Ok(preparing.await) };
-                        tokio::try_join!(Box::pin(writer.hand_over()), preparing)?.1?
+                        tokio::try_join!(Box::pin(writer.send_pending()), preparing)?.1?
                     }
                 };
                 writer.write(output, at).await?;
@@ -211,7 +214,7 @@ impl Polling {
                 in_poll += 1;
             }
         }
-        Box::pin(writer.hand_over()).await?;
+        Box::pin(writer.send_pending()).await?;
         Ok(true)
     }
 }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use client::Producer;
 use tokio::sync::{Semaphore, mpsc, watch};
 
-use super::in_flight::{InFlight, cost_of};
+use super::in_flight::{InFlight, record_cost};
 use super::pipeline::{Forwarded, Output, Position};
-use super::polling::{Polling, Writer};
+use super::polling::{SourceLoop, Writer};
 use crate::api::ConnectError;
 use crate::tasks::acknowledgements::Acknowledgements;
 use crate::tasks::sent_run::{Origins, SentRun};
@@ -31,8 +31,8 @@ pub(super) struct Submitter {
     closed: VecDeque<SentRun>,
     /// From a poll's first dead letter on, the committer gets nothing until the letters are
     /// written.
-    has_letters: bool,
-    places: Arc<Semaphore>,
+    has_dead_letters: bool,
+    permits: Arc<Semaphore>,
     submit: mpsc::Sender<SentRun>,
     committed: watch::Receiver<u64>,
     acknowledgements: Option<Acknowledgements>,
@@ -40,7 +40,7 @@ pub(super) struct Submitter {
 
 impl Submitter {
     pub(super) fn new(
-        task: &Polling,
+        task: &SourceLoop,
         producer: Producer,
         submit: mpsc::Sender<SentRun>,
         committed: watch::Receiver<u64>,
@@ -52,8 +52,8 @@ impl Submitter {
             in_flight: InFlight::new(task.supervision.budget.share()),
             origins: Origins::default(),
             closed: VecDeque::new(),
-            has_letters: false,
-            places: Arc::new(Semaphore::new(MAX_UNACKNOWLEDGED)),
+            has_dead_letters: false,
+            permits: Arc::new(Semaphore::new(MAX_UNACKNOWLEDGED)),
             submit,
             committed,
             acknowledgements: task.feedback.acknowledgements.clone(),
@@ -61,7 +61,7 @@ impl Submitter {
     }
 
     /// Drops records from the first unsent one on, after the loop exits. They remain in the source.
-    pub(super) async fn give_up_unsent(&mut self) {
+    pub(super) async fn discard_unsent(&mut self) {
         self.close_run();
         self.submit_closed().await;
     }
@@ -71,12 +71,12 @@ impl Submitter {
         (self.producer, self.in_flight)
     }
 
-    async fn send_gathered(&mut self) -> Result<(), ConnectError> {
+    async fn send_buffered(&mut self) -> Result<(), ConnectError> {
         while let Some((records, taken)) = self.in_flight.unsent() {
             self.supervision.check_ownership().await;
             let Err(error) = self.producer.send_all(records, taken).await else { break };
             let topic = self.in_flight.skip_one().map(|record| record.topic).unwrap_or_default();
-            if let Err(error) = self.errors.not_produced(&topic, &error) {
+            if let Err(error) = self.errors.handle_produce_error(&topic, &error) {
                 self.close_run();
                 return Err(error);
             }
@@ -92,22 +92,22 @@ impl Submitter {
         }
         self.origins.truncate_after(self.in_flight.taken());
         let (origins, deliveries) = (std::mem::take(&mut self.origins), self.in_flight.close_run());
-        let to_acknowledge = self.acknowledgements.clone().map(|to| (Arc::clone(&deliveries), to));
+        let pending_acks = self.acknowledgements.clone().map(|to| (Arc::clone(&deliveries), to));
         let failures = Box::pin(async move { deliveries.failures().await });
-        self.closed.push_back(SentRun { origins, failures, places: None, to_acknowledge });
+        self.closed.push_back(SentRun { origins, failures, permits: None, pending_acks });
     }
 
     /// Cancel safe.
     async fn submit_closed(&mut self) {
-        while !self.has_letters
+        while !self.has_dead_letters
             && let Some(records) = self.closed.front().map(|run| run.origins.records())
         {
             let records = u32::try_from(records.min(MAX_UNACKNOWLEDGED)).unwrap_or(u32::MAX);
-            let places = Arc::clone(&self.places).acquire_many_owned(records).await.ok();
+            let permits = Arc::clone(&self.permits).acquire_many_owned(records).await.ok();
             let slot = self.submit.reserve().await;
             // If the committer has exited, the loop ends too.
             if let (Some(mut run), Ok(slot)) = (self.closed.pop_front(), slot) {
-                run.places = places;
+                run.permits = permits;
                 slot.send(run);
             }
         }
@@ -119,26 +119,26 @@ impl Writer for Submitter {
         let records = at.in_batch..at.in_batch + 1;
         match output {
             Output::Record(record) => {
-                let bytes = cost_of(&record);
+                let bytes = record_cost(&record);
                 if !self.in_flight.fits(bytes) {
-                    Box::pin(self.hand_over()).await?;
+                    Box::pin(self.send_pending()).await?;
                     Box::pin(self.in_flight.wait_for_space(bytes)).await;
                 }
                 self.origins.push(at.batch, records, Some(&record.topic));
-                self.in_flight.gather(record, bytes);
+                self.in_flight.buffer_record(record, bytes);
             }
-            Output::Letter(letter) => {
-                Box::pin(self.hand_over()).await?;
-                self.has_letters = true;
+            Output::DeadLetter(letter) => {
+                Box::pin(self.send_pending()).await?;
+                self.has_dead_letters = true;
                 if let Some(letters) = &self.errors.dead_letters {
-                    Box::pin(letters.send_letter(*letter)).await?;
+                    Box::pin(letters.send_dead_letter(*letter)).await?;
                 }
                 self.origins.push(at.batch, records, None);
             }
             Output::Nothing => self.origins.push(at.batch, records, None),
         }
         if self.origins.records() >= MAX_RUN_RECORDS {
-            Box::pin(self.hand_over()).await?;
+            Box::pin(self.send_pending()).await?;
         }
         Ok(())
     }
@@ -158,8 +158,8 @@ impl Writer for Submitter {
         Ok(())
     }
 
-    async fn hand_over(&mut self) -> Result<(), ConnectError> {
-        self.send_gathered().await?;
+    async fn send_pending(&mut self) -> Result<(), ConnectError> {
+        self.send_buffered().await?;
         self.close_run();
         self.submit_closed().await;
         Ok(())
@@ -169,7 +169,7 @@ impl Writer for Submitter {
         if let Some(letters) = &self.errors.dead_letters {
             letters.flush().await?;
         }
-        self.has_letters = false;
+        self.has_dead_letters = false;
         self.submit_closed().await;
         self.in_flight.release_finished();
         Ok(())

@@ -13,7 +13,7 @@ use crate::definitions::connector::{
     DLQ_CONTEXT_HEADERS, DLQ_REPLICATION_FACTOR, DLQ_TOPIC, TOPICS,
 };
 use crate::kafka::{OffsetStore, StoreError, TopicSpec};
-use crate::providers::Hidden;
+use crate::providers::Redactor;
 use crate::tasks::conversion::{Classes, SinkConversion, SourceConversion};
 use crate::tasks::converters::Converters;
 use crate::tasks::dead_letters::DeadLetters;
@@ -25,7 +25,7 @@ use crate::tasks::reporting::Reporter;
 use crate::tasks::shared::Shared;
 use crate::tasks::sink_task::{SinkLoop, group_id};
 use crate::tasks::source_task::pipeline::Pipeline;
-use crate::tasks::source_task::polling::Polling;
+use crate::tasks::source_task::polling::SourceLoop;
 use crate::tasks::supervision::Supervision;
 use crate::tasks::tolerance::{ErrorHandler, ErrorPolicy};
 use crate::tasks::topic_creation::TopicCreation;
@@ -73,9 +73,9 @@ impl Setup<'_> {
     pub(super) fn client(&self, role: Role) -> Result<Client, ConnectError> {
         let (worker, connector) = (&self.shared.settings.properties, self.connector_config());
         // A worker with a different policy may have accepted the configuration.
-        let refused = policy::problems(worker, connector).pop();
+        let rejected = policy::problems(worker, connector).pop();
         let client =
-            refused.map_or_else(|| role.client(&self.shared.client, worker, connector), Err);
+            rejected.map_or_else(|| role.client(&self.shared.client, worker, connector), Err);
         client.map_err(|problem| ConnectError::Fatal(problem.message))
     }
 
@@ -162,7 +162,7 @@ impl Setup<'_> {
     pub(super) async fn run_source(self, source: &dyn SourceConnector) -> Result<(), ConnectError> {
         let (client, settings) = (&self.client(Role::Producer)?, &self.shared.settings);
         // A worker with different settings may have accepted the configuration.
-        source_offsets::own_topic(settings, self.connector_config())
+        source_offsets::configured_topic(settings, self.connector_config())
             .map_err(|problem| ConnectError::Fatal(problem.message))?;
         if let Some(problem) =
             checks::problems(settings, source, &self.parsed, self.connector_config()).pop()
@@ -207,7 +207,7 @@ impl Setup<'_> {
         self,
         source: &dyn SourceConnector,
         max_record_bytes: usize,
-    ) -> Result<Option<Polling>, ConnectError> {
+    ) -> Result<Option<SourceLoop>, ConnectError> {
         let (client, settings) = (&self.client(Role::Admin)?, &self.shared.settings);
         let (chain, (converters, classes)) = (self.chain()?, self.converters(source.task_class())?);
         let Some(errors) = self.start.stop.run_until_cancelled(self.errors()).await.transpose()?
@@ -232,7 +232,7 @@ impl Setup<'_> {
             task: id.task,
             offsets: offsets.reader(&id.connector),
         };
-        Ok(Some(Polling {
+        Ok(Some(SourceLoop {
             task: source.task(),
             config: self.start.spec.task,
             context,
@@ -260,7 +260,7 @@ impl Setup<'_> {
         if let Some(letters) = &letters
             && let Err(error) = letters.create_topic().await
         {
-            let error = Hidden::of_task().in_error(error);
+            let error = Redactor::current().redact_error(error);
             tracing::warn!(task = %self.start.id, %error, "trying again at each dead letter");
         }
         Ok(self.error_handler(policy, letters))

@@ -20,8 +20,8 @@ pub(super) fn usable_config(
     config: &Config,
 ) -> Config {
     let unusable = match kind {
-        PluginKind::Sink => of_sink(config),
-        _ => of_source(worker, config),
+        PluginKind::Sink => sink_keys(config),
+        _ => source_keys(worker, config),
     };
     let mut config = config.clone();
     for key in unusable {
@@ -31,13 +31,13 @@ pub(super) fn usable_config(
     config
 }
 
-fn of_sink(config: &Config) -> Vec<String> {
+fn sink_keys(config: &Config) -> Vec<String> {
     let is_set = |key| config.get(key).is_some_and(|value| !value.trim().is_empty());
     Vec::from_iter((is_set(TOPICS) && is_set(TOPICS_REGEX)).then(|| TOPICS_REGEX.to_owned()))
 }
 
 /// With exactly-once support, the worker never guesses the offset topic or transaction boundary.
-fn of_source(worker: &WorkerSettings, config: &Config) -> Vec<String> {
+fn source_keys(worker: &WorkerSettings, config: &Config) -> Vec<String> {
     let may_be_ignored = |key: &String| match key.as_str() {
         DLQ_REPLICATION_FACTOR | DLQ_CONTEXT_HEADERS => true,
         TRANSACTION_BOUNDARY | TRANSACTION_INTERVAL_MS | OFFSETS_TOPIC => {
@@ -46,6 +46,6 @@ fn of_source(worker: &WorkerSettings, config: &Config) -> Vec<String> {
         _ => false,
     };
     let problems = source_def().parse(config).1.into_iter();
-    let problems = problems.chain(source_offsets::own_topic(worker, config).err());
+    let problems = problems.chain(source_offsets::configured_topic(worker, config).err());
     problems.map(|problem| problem.key).filter(may_be_ignored).collect()
 }

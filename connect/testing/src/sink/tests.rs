@@ -12,18 +12,18 @@ use crate::PAUSE;
 const BUFFER: usize = 30;
 
 #[derive(Clone, Copy, PartialEq)]
-enum Mistake {
-    DropsItsBufferWhenIdle,
-    OvertakesItsBufferWhenIdle,
-    DoesNotWaitForItsFlush,
-    BuffersWithoutLimit,
-    KeepsWhatItRefuses,
-    CommitsPartOfAnOpenFile,
+enum Bug {
+    DropsBufferWhenIdle,
+    ReordersWhenIdle,
+    CommitsBeforeFlush,
+    UnboundedBuffer,
+    KeepsRejectedRecords,
+    CommitsOpenFile,
 }
 
 #[derive(Clone, Default)]
 struct List {
-    mistake: Option<Mistake>,
+    bug: Option<Bug>,
     /// Writes its buffer when it is woken, and not when it is flushed.
     has_files: bool,
     /// Blocks writes while locked.
@@ -36,11 +36,10 @@ struct List {
 impl List {
     fn take(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
         let offsets = records.iter().map(|record| record.offset);
-        let is_full =
-            self.buffer.len() >= BUFFER && self.mistake != Some(Mistake::BuffersWithoutLimit);
+        let is_full = self.buffer.len() >= BUFFER && self.bug != Some(Bug::UnboundedBuffer);
         if is_full || (self.has_files && records.is_empty()) {
             let Ok(mut system) = self.system.try_lock() else {
-                if self.mistake == Some(Mistake::KeepsWhatItRefuses) {
+                if self.bug == Some(Bug::KeepsRejectedRecords) {
                     self.buffer.extend(offsets);
                 }
                 return Err(ConnectError::retriable("the system is busy"));
@@ -51,9 +50,9 @@ impl List {
             self.last_put.replace(Instant::now()).is_some_and(|at| at.elapsed() >= PAUSE);
         let held = self.buffer.len();
         self.buffer.extend(offsets);
-        match self.mistake {
-            Some(Mistake::DropsItsBufferWhenIdle) if was_idle => drop(self.buffer.drain(..held)),
-            Some(Mistake::OvertakesItsBufferWhenIdle) if was_idle => self.buffer.rotate_left(held),
+        match self.bug {
+            Some(Bug::DropsBufferWhenIdle) if was_idle => drop(self.buffer.drain(..held)),
+            Some(Bug::ReordersWhenIdle) if was_idle => self.buffer.rotate_left(held),
             _ => {}
         }
         Ok(())
@@ -103,11 +102,11 @@ impl SinkTask for List {
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
         Box::pin(async move {
             if let Some(first) = self.buffer.first().filter(|_| self.has_files) {
-                let end = first + i64::from(self.mistake == Some(Mistake::CommitsPartOfAnOpenFile));
+                let end = first + i64::from(self.bug == Some(Bug::CommitsOpenFile));
                 return Ok(offsets.keys().map(|partition| (partition.clone(), end)).collect());
             }
             let is_busy = self.system.try_lock().is_err();
-            if !is_busy || self.mistake != Some(Mistake::DoesNotWaitForItsFlush) {
+            if !is_busy || self.bug != Some(Bug::CommitsBeforeFlush) {
                 self.system.lock().await.append(&mut self.buffer);
             }
             Ok(offsets.clone())
@@ -147,8 +146,8 @@ impl SinkUnderTest for List {
     }
 }
 
-async fn check(mistake: Mistake) {
-    check_sink(&mut List { mistake: Some(mistake), ..List::default() }).await;
+async fn check(bug: Bug) {
+    check_sink(&mut List { bug: Some(bug), ..List::default() }).await;
 }
 
 #[tokio::test]
@@ -159,41 +158,41 @@ async fn correct_sink_conforms() {
 #[tokio::test]
 #[should_panic(expected = "29] are committed, and not in the system")]
 async fn detects_loss_during_pause() {
-    check(Mistake::DropsItsBufferWhenIdle).await;
+    check(Bug::DropsBufferWhenIdle).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "after a pause records are in another order")]
 async fn detects_reordering_after_pause() {
-    check(Mistake::OvertakesItsBufferWhenIdle).await;
+    check(Bug::ReordersWhenIdle).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "may be committed, and the system took nothing")]
 async fn detects_commit_ahead_of_slow_system() {
-    check(Mistake::DoesNotWaitForItsFlush).await;
+    check(Bug::CommitsBeforeFlush).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "takes more than 100 records while its system takes none")]
 async fn detects_unbounded_buffer() {
-    check(Mistake::BuffersWithoutLimit).await;
+    check(Bug::UnboundedBuffer).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "after the system was slow records are there twice")]
 async fn detects_retained_rejected_records() {
-    check(Mistake::KeepsWhatItRefuses).await;
+    check(Bug::KeepsRejectedRecords).await;
 }
 
 #[tokio::test]
-async fn a_sink_that_commits_only_closed_files_conforms() {
+async fn sink_committing_only_closed_files_conforms() {
     check_sink(&mut List { has_files: true, ..List::default() }).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "[0] are committed, and not in the system")]
 async fn detects_commit_into_open_file() {
-    let mistake = Some(Mistake::CommitsPartOfAnOpenFile);
-    check_sink(&mut List { has_files: true, mistake, ..List::default() }).await;
+    let bug = Some(Bug::CommitsOpenFile);
+    check_sink(&mut List { has_files: true, bug, ..List::default() }).await;
 }

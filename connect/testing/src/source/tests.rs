@@ -10,19 +10,19 @@ use super::*;
 const POLL_SIZE: usize = 4;
 
 #[derive(Clone, Copy, PartialEq)]
-enum Mistake {
-    GivesAllAtOnce,
-    ReadsAllAhead,
+enum Bug {
+    UnboundedPoll,
+    UnboundedReadAhead,
     /// Triggered when items arrive during a backlog.
-    DropsTheOldest,
+    DropsOldest,
     /// Triggered when items arrive during a backlog.
-    GivesTheNewestFirst,
+    NewestFirst,
 }
 
 #[derive(Clone, Default)]
 struct Counter {
-    mistake: Option<Mistake>,
-    things: Arc<AtomicUsize>,
+    bug: Option<Bug>,
+    items: Arc<AtomicUsize>,
     handed_out: Arc<AtomicUsize>,
     /// Per-task state: discovered but unsent items, and the first undiscovered item.
     waiting: Vec<usize>,
@@ -31,30 +31,29 @@ struct Counter {
 
 impl Counter {
     fn take_batch(&mut self) -> Vec<usize> {
-        let new = self.next..self.things.load(Relaxed);
+        let new = self.next..self.items.load(Relaxed);
         let overflows = !new.is_empty() && !self.waiting.is_empty();
         self.next = new.end;
         self.waiting.extend(new.clone());
-        match self.mistake {
-            Some(Mistake::DropsTheOldest) if overflows => _ = self.waiting.remove(0),
-            Some(Mistake::GivesTheNewestFirst) if overflows => self.waiting.reverse(),
+        match self.bug {
+            Some(Bug::DropsOldest) if overflows => _ = self.waiting.remove(0),
+            Some(Bug::NewestFirst) if overflows => self.waiting.reverse(),
             _ => {}
         }
-        let most =
-            if self.mistake == Some(Mistake::GivesAllAtOnce) { usize::MAX } else { POLL_SIZE };
-        let size = most.min(self.waiting.len());
-        let fetched = if self.mistake == Some(Mistake::ReadsAllAhead) { new.len() } else { size };
+        let max = if self.bug == Some(Bug::UnboundedPoll) { usize::MAX } else { POLL_SIZE };
+        let size = max.min(self.waiting.len());
+        let fetched = if self.bug == Some(Bug::UnboundedReadAhead) { new.len() } else { size };
         self.handed_out.fetch_add(fetched, Relaxed);
         self.waiting.drain(..size).collect()
     }
 }
 
-fn record(thing: usize) -> SourceRecord {
-    let value = SchemaAndValue::new(Schema::string(), Value::string(&thing.to_string()));
+fn record(item: usize) -> SourceRecord {
+    let value = SchemaAndValue::new(Schema::string(), Value::string(&item.to_string()));
     SourceRecord {
         record: ConnectRecord { value, ..ConnectRecord::default() },
         source_partition: Arc::default(),
-        source_offset: OffsetMap::from_iter([("next".to_owned(), (thing + 1).into())]),
+        source_offset: OffsetMap::from_iter([("next".to_owned(), (item + 1).into())]),
     }
 }
 
@@ -104,7 +103,7 @@ impl SourceUnderTest for Counter {
     }
 
     fn add(&mut self, count: usize) -> BoxFuture<'_, ()> {
-        self.things.fetch_add(count, Relaxed);
+        self.items.fetch_add(count, Relaxed);
         Box::pin(async {})
     }
 
@@ -113,8 +112,8 @@ impl SourceUnderTest for Counter {
     }
 }
 
-async fn check(mistake: Mistake) {
-    check_source(&mut Counter { mistake: Some(mistake), ..Counter::default() }).await;
+async fn check(bug: Bug) {
+    check_source(&mut Counter { bug: Some(bug), ..Counter::default() }).await;
 }
 
 #[tokio::test]
@@ -125,23 +124,23 @@ async fn correct_source_conforms() {
 #[tokio::test]
 #[should_panic(expected = "one poll gives 300 records")]
 async fn detects_unbounded_poll() {
-    check(Mistake::GivesAllAtOnce).await;
+    check(Bug::UnboundedPoll).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "not polled reads 296 ahead")]
 async fn detects_unbounded_read_ahead() {
-    check(Mistake::ReadsAllAhead).await;
+    check(Bug::UnboundedReadAhead).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "missing, or come in another order, after a pause")]
 async fn detects_loss_during_pause() {
-    check(Mistake::DropsTheOldest).await;
+    check(Bug::DropsOldest).await;
 }
 
 #[tokio::test]
 #[should_panic(expected = "missing, or come in another order, after a pause")]
 async fn detects_reordering_after_pause() {
-    check(Mistake::GivesTheNewestFirst).await;
+    check(Bug::NewestFirst).await;
 }

@@ -11,25 +11,25 @@ use connect::herder::PutMode;
 use serde_json::json;
 
 use super::proxy::Proxy;
-use super::{join, member_config, put_probe, until_shared};
-use crate::support::{Platform, append, eventually};
+use super::{join, member_config, put_probe, wait_until_balanced};
+use crate::support::{TestEnv, append, eventually};
 
-fn exactly_once(platform: &Platform) -> WorkerConfig {
-    let mut config = WorkerConfig { group_id: "once".to_owned(), ..member_config(platform) };
+fn exactly_once(env: &TestEnv) -> WorkerConfig {
+    let mut config = WorkerConfig { group_id: "once".to_owned(), ..member_config(env) };
     config.properties.insert("exactly.once.source.support".to_owned(), "enabled".to_owned());
     config
 }
 
 /// The committed values of the topic `t`, once there are `count` or more.
-async fn committed(platform: &Platform, count: usize) -> Vec<String> {
-    platform.records("t", 1).await;
+async fn committed(env: &TestEnv, count: usize) -> Vec<String> {
+    env.records("t", 1).await;
     let config = ConsumerConfig {
         auto_offset_reset: AutoOffsetReset::Earliest,
         isolation: Isolation::ReadCommitted,
         ..ConsumerConfig::default()
     };
     let (consumer, values) =
-        (Consumer::new(&platform.client(), config), parking_lot::Mutex::new(Vec::new()));
+        (Consumer::new(&env.client(), config), parking_lot::Mutex::new(Vec::new()));
     consumer.assign(vec![TopicPartition::new("t", 0)]);
     eventually("committed records", || async {
         let records = consumer.poll(Duration::from_millis(200)).await.unwrap().into_iter();
@@ -43,39 +43,38 @@ async fn committed(platform: &Platform, count: usize) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn delivers_each_line_once_despite_network_partition() {
-    let platform = Platform::without_worker().await;
-    let proxy = Proxy::start(platform.bootstrap().parse().unwrap());
+    let env = TestEnv::without_worker().await;
+    let proxy = Proxy::start(env.bootstrap().parse().unwrap());
     let leader =
-        join(WorkerConfig { bootstrap: proxy.address.to_string(), ..exactly_once(&platform) })
-            .await;
+        join(WorkerConfig { bootstrap: proxy.address.to_string(), ..exactly_once(&env) }).await;
     let lines: Vec<String> = (0..3000).map(|n| n.to_string()).collect();
-    let write = |lines: &[String]| append(&platform.file("in.txt"), &(lines.join("\n") + "\n"));
+    let write = |lines: &[String]| append(&env.file("in.txt"), &(lines.join("\n") + "\n"));
     write(&lines[..1000]);
     let config = json!({
         "connector.class": "FileStreamSource", "file": "in.txt", "topic": "t", "exactly.once.support": "required",
     });
     let config = serde_json::from_value(config).unwrap();
     leader.herder().put_config("file", config, PutMode::Create, None).await.unwrap();
-    committed(&platform, 1000).await;
-    let follower = join(exactly_once(&platform)).await;
+    committed(&env, 1000).await;
+    let follower = join(exactly_once(&env)).await;
     write(&lines[1000..2000]);
-    platform.records("t", 1001).await;
+    env.records("t", 1001).await;
     proxy.cut(true);
     write(&lines[2000..]);
-    assert_eq!(committed(&platform, 3000).await, lines);
+    assert_eq!(committed(&env, 3000).await, lines);
     proxy.cut(false);
     follower.herder().stop("file").await.unwrap();
     follower.herder().reset_offsets("file").await.unwrap();
     follower.herder().resume("file").await.unwrap();
-    assert_eq!(committed(&platform, 6000).await, [&lines[..], &lines].concat());
+    assert_eq!(committed(&env, 6000).await, [&lines[..], &lines].concat());
     tokio::join!(leader.shutdown(), follower.shutdown());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leader_fences_previous_leader_and_removed_tasks() {
-    let platform = Platform::without_worker().await;
-    platform.produce("t", &[]).await;
-    let client = platform.client();
+    let env = TestEnv::without_worker().await;
+    env.produce("t", &[]).await;
+    let client = env.client();
     let zombie = async |id: &str| {
         let id = TransactionConfig::new(id);
         let producer = TransactionalProducer::new(&client, ProducerConfig::default(), id);
@@ -85,17 +84,16 @@ async fn leader_fences_previous_leader_and_removed_tasks() {
         producer
     };
     let last_leader = zombie("connect-cluster-once").await;
-    let (leader, follower) =
-        (join(exactly_once(&platform)).await, join(exactly_once(&platform)).await);
+    let (leader, follower) = (join(exactly_once(&env)).await, join(exactly_once(&env)).await);
     assert!(last_leader.commit_transaction().await.is_err());
     put_probe(&follower, "fenced", 4).await;
-    until_shared(&[&leader, &follower], "fenced", 2).await;
+    wait_until_balanced(&[&leader, &follower], "fenced", 2).await;
     let fourth_task = zombie("once-fenced-3").await;
     put_probe(&follower, "fenced", 2).await;
     // The topic's committed records end at an open transaction.
-    platform.produce("t", &[Some("after")]).await;
-    assert_eq!(committed(&platform, 1).await, ["after"]);
+    env.produce("t", &[Some("after")]).await;
+    assert_eq!(committed(&env, 1).await, ["after"]);
     assert!(fourth_task.commit_transaction().await.is_err());
-    until_shared(&[&leader, &follower], "fenced", 1).await;
+    wait_until_balanced(&[&leader, &follower], "fenced", 1).await;
     tokio::join!(leader.shutdown(), follower.shutdown());
 }

@@ -14,7 +14,7 @@ use protocol::Str;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::Platform;
+use crate::support::TestEnv;
 
 /// A Java worker with no connectors that has read its config topic up to `offset`.
 #[derive(Debug)]
@@ -24,12 +24,12 @@ pub(super) struct KafkaWorker {
 }
 
 impl KafkaWorker {
-    async fn join(platform: &Platform, offset: i64) -> (Arc<KafkaWorker>, GroupMember) {
+    async fn join(env: &TestEnv, offset: i64) -> (Arc<KafkaWorker>, GroupMember) {
         let assignment = watch::Sender::new(None);
         let worker = Arc::new(KafkaWorker { offset: offset.into(), assignment });
         let config =
             GroupConfig { heartbeat_interval_ms: 100, ..GroupConfig::new("connect-cluster") };
-        let member = GroupMember::start(&platform.client(), config, Arc::clone(&worker) as _);
+        let member = GroupMember::start(&env.client(), config, Arc::clone(&worker) as _);
         worker.assignment.subscribe().wait_for(Option::is_some).await.unwrap();
         (worker, member)
     }
@@ -37,8 +37,8 @@ impl KafkaWorker {
     /// Simulates a worker with the leader's config topic, which catches up after a successful
     /// assignment and only rejoins after a failed one. Returns the first assignment with jobs, and
     /// leaves.
-    pub(super) async fn catch_up(platform: &Platform, offset: i64) -> Assignment {
-        let (worker, member) = KafkaWorker::join(platform, offset).await;
+    pub(super) async fn catch_up(env: &TestEnv, offset: i64) -> Assignment {
+        let (worker, member) = KafkaWorker::join(env, offset).await;
         let mut assignments = worker.assignment.subscribe();
         loop {
             let last = assignments.borrow_and_update().clone().unwrap();
@@ -56,8 +56,8 @@ impl KafkaWorker {
 
     /// Simulates a worker with a different config topic, which rejoins on every offset mismatch.
     /// Leaves when the token is cancelled.
-    pub(super) async fn stray(platform: &Platform, offset: i64) -> CancellationToken {
-        let (worker, member) = KafkaWorker::join(platform, offset).await;
+    pub(super) async fn join_misconfigured(env: &TestEnv, offset: i64) -> CancellationToken {
+        let (worker, member) = KafkaWorker::join(env, offset).await;
         let assignments = worker.assignment.subscribe();
         let leave = CancellationToken::new();
         let leaving = leave.clone();

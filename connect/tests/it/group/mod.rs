@@ -1,15 +1,15 @@
 //! Several workers in one group.
 
-mod alone;
 mod exactly_once;
+mod foreign_members;
 mod forwarding;
 mod kafka_worker;
 mod leader;
 mod offsets;
 mod probe;
 mod proxy;
-mod sharing;
-mod strangers;
+mod rebalancing;
+mod single_worker;
 mod suspended;
 
 use std::collections::BTreeMap;
@@ -17,10 +17,10 @@ use std::collections::BTreeMap;
 use connect::herder::PutMode;
 use connect::{Worker, WorkerConfig, WorkerHandle};
 
-use crate::support::{Platform, eventually};
+use crate::support::{TestEnv, eventually};
 
-fn member_config(platform: &Platform) -> WorkerConfig {
-    let mut config = platform.worker_config();
+fn member_config(env: &TestEnv) -> WorkerConfig {
+    let mut config = env.worker_config();
     config.plugins.add([probe::PLUGIN]);
     for (key, value) in [("session.timeout.ms", "6000"), ("heartbeat.interval.ms", "200")] {
         config.properties.insert(key.to_owned(), value.to_owned());
@@ -42,7 +42,7 @@ async fn put_probe(worker: &WorkerHandle, name: &str, tasks: usize) {
 }
 
 /// Waits until all workers report exactly `each` of the connector's tasks per worker.
-async fn until_shared(workers: &[&WorkerHandle], name: &str, each: usize) {
+async fn wait_until_balanced(workers: &[&WorkerHandle], name: &str, each: usize) {
     let expected: BTreeMap<String, usize> =
         workers.iter().map(|worker| (worker.rest_addr().to_string(), each)).collect();
     for worker in workers {

@@ -1,16 +1,16 @@
 //! Offsets of a connector whose tasks are on several workers.
 
-use super::{join, member_config, probe, put_probe, until_shared};
-use crate::support::{Platform, eventually};
+use super::{join, member_config, probe, put_probe, wait_until_balanced};
+use crate::support::{TestEnv, eventually};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reset_waits_for_a_task_that_is_starting_on_another_worker() {
-    let platform = Platform::without_worker().await;
-    let leader = join(member_config(&platform)).await;
+async fn offset_reset_waits_for_task_starting_on_other_worker() {
+    let env = TestEnv::without_worker().await;
+    let leader = join(member_config(&env)).await;
     put_probe(&leader, "starting", 2).await;
-    until_shared(&[&leader], "starting", 2).await;
-    let mut config = member_config(&platform);
-    config.plugins = platform.worker_config().plugins;
+    wait_until_balanced(&[&leader], "starting", 2).await;
+    let mut config = member_config(&env);
+    config.plugins = env.worker_config().plugins;
     config.plugins.add([probe::SLOW_PLUGIN]);
     let follower = join(config).await;
     eventually("a task starts on the follower", || async {

@@ -44,7 +44,7 @@ impl Proxy {
 
     /// Rewrites the broker's address in responses to the proxy's.
     fn filter(&self, broker: SocketAddr, direction: Direction, frame: &mut [u8]) -> Action {
-        let has = |wanted: &mut &[u8]| frame.windows(wanted.len()).any(|bytes| bytes == *wanted);
+        let has = |desired: &mut &[u8]| frame.windows(desired.len()).any(|bytes| bytes == *desired);
         if direction == Direction::Response {
             test_proxy::redirect(frame, broker, self.address);
         } else if self.trigger.lock().take_if(has).is_some() {

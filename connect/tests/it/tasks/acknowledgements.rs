@@ -9,31 +9,31 @@ use crate::support::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn acknowledges_written_or_dead_lettered_records_and_removes_gauges_with_task() {
-    let mut platform = super::start(&[]).await;
+    let mut env = super::start(&[]).await;
     let config = json!({
         "connector.class": "Numbers", "topic": "t", "count": "12", "acknowledgements": "acks",
     });
-    platform.create("a", config.clone()).await;
+    env.create("a", config.clone()).await;
     let offsets = super::numbers(0..12);
-    platform.until_lines("acks", &offsets.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    env.wait_for_lines("acks", &offsets.iter().map(String::as_str).collect::<Vec<_>>()).await;
 
     // The converter rejects strings.
-    let mut refused = config;
-    refused["value.converter"] = json!("ByteArrayConverter");
-    refused["acknowledgements"] = json!("letters");
-    platform.create("b", refused.clone()).await;
-    platform.until_state("b", Some(0), "FAILED").await;
-    assert!(!platform.file("letters").exists());
-    refused["errors.tolerance"] = json!("all");
-    refused["errors.deadletterqueue.topic.name"] = json!("broken");
-    refused["errors.deadletterqueue.topic.replication.factor"] = json!("1");
-    platform.create("c", refused).await;
-    platform.until_lines("letters", &["-"; 12]).await;
-    assert_eq!(values(&platform, "broken", ReadCommitted).await.len(), 12);
+    let mut rejected = config;
+    rejected["value.converter"] = json!("ByteArrayConverter");
+    rejected["acknowledgements"] = json!("letters");
+    env.create("b", rejected.clone()).await;
+    env.wait_for_state("b", Some(0), "FAILED").await;
+    assert!(!env.file("letters").exists());
+    rejected["errors.tolerance"] = json!("all");
+    rejected["errors.deadletterqueue.topic.name"] = json!("broken");
+    rejected["errors.deadletterqueue.topic.replication.factor"] = json!("1");
+    env.create("c", rejected).await;
+    env.wait_for_lines("letters", &["-"; 12]).await;
+    assert_eq!(values(&env, "broken", ReadCommitted).await.len(), 12);
 
     let next = async |connector: &str| {
         let name = format!(r#"next_number{{connector="{connector}",task="0",topic="t"}}"#);
-        metric(&platform, &name).await
+        metric(&env, &name).await
     };
     let until = async |expected: Option<usize>| {
         eventually("the gauge", || async {
@@ -44,9 +44,9 @@ async fn acknowledges_written_or_dead_lettered_records_and_removes_gauges_with_t
     };
     until(Some(12)).await;
     assert_eq!(next("b").await, None);
-    platform.put("/connectors/a/stop", None).await;
+    env.put("/connectors/a/stop", None).await;
     until(None).await;
-    platform.stop_worker().await;
+    env.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -57,15 +57,15 @@ async fn acknowledges_transactional_records_on_commit() {
         "transaction.boundary": "connector", "record.1": "commit", "record.3": "abort", "record.5": "commit",
     }));
     eventually("the last record", || async {
-        let last = values(&host.platform, "t", ReadUncommitted).await.pop();
+        let last = values(&host.env, "t", ReadUncommitted).await.pop();
         if last.as_deref() == Some("8") { Ok(()) } else { Err(format!("{last:?}")) }
     })
     .await;
     // The last transaction is open, so it is aborted.
     task.stop().await;
-    let committed = read(&host.platform, "t", ReadCommitted).await;
+    let committed = read(&host.env, "t", ReadCommitted).await;
     let offsets: Vec<i64> = committed.iter().map(|record| record.offset).collect();
     let [a, b, c, d] = offsets[..] else { panic!("{offsets:?}") };
-    let acknowledged = std::fs::read_to_string(host.platform.file("acks")).unwrap();
+    let acknowledged = std::fs::read_to_string(host.env.file("acks")).unwrap();
     assert_eq!(acknowledged, format!("{a}\n{b}\n-\n-\n{c}\n{d}\n"));
 }

@@ -17,12 +17,12 @@ fn file_source(boundary: &str) -> Value {
 }
 
 fn write_lines(host: &Host, range: std::ops::Range<usize>) {
-    append(&host.platform.file("in.txt"), &(numbers(range).join("\n") + "\n"));
+    append(&host.env.file("in.txt"), &(numbers(range).join("\n") + "\n"));
 }
 
-async fn until_written(host: &Host, count: usize) {
+async fn wait_until_written(host: &Host, count: usize) {
     eventually("uncommitted records", || async {
-        let written = values(&host.platform, "t", ReadUncommitted).await.len();
+        let written = values(&host.env, "t", ReadUncommitted).await.len();
         if written == count { Ok(()) } else { Err(written.to_string()) }
     })
     .await;
@@ -32,40 +32,40 @@ async fn until_written(host: &Host, count: usize) {
 async fn with_open_transaction(host: &Host) -> Task {
     write_lines(host, 0..20);
     let first = host.run(&file_source("poll"));
-    first.until_committed().await;
+    first.wait_until_committed().await;
     first.stop().await;
     write_lines(host, 20..50);
     let second = host.run(&file_source("interval"));
-    until_written(host, 50).await;
+    wait_until_written(host, 50).await;
     second
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_task_that_is_killed_between_its_records_and_their_commit_repeats_nothing() {
+async fn task_killed_before_commit_writes_no_duplicates() {
     let host = Host::start().await;
     with_open_transaction(&host).await.kill().await;
     let successor = host.run(&file_source("poll"));
-    successor.until_committed().await;
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..50));
-    assert_eq!(values(&host.platform, "t", ReadUncommitted).await.len(), 80);
+    successor.wait_until_committed().await;
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, numbers(0..50));
+    assert_eq!(values(&host.env, "t", ReadUncommitted).await.len(), 80);
     successor.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_zombie_cannot_commit_after_its_successor_has_started() {
+async fn successor_fences_zombie_task() {
     let host = Host::start().await;
     let zombie = with_open_transaction(&host).await;
     let successor = host.run(&file_source("poll"));
-    successor.until_committed().await;
+    successor.wait_until_committed().await;
     zombie.pause.send_replace(true);
     let trace = zombie.ended().await.unwrap();
     assert!(trace.contains("the transaction has failed"), "{trace}");
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..50));
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, numbers(0..50));
     successor.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_leader_fences_a_task_that_has_no_successor() {
+async fn leader_fences_task_without_successor() {
     let host = Host::start().await;
     let zombie = with_open_transaction(&host).await;
     let before = host.offset().await;
@@ -74,7 +74,7 @@ async fn the_leader_fences_a_task_that_has_no_successor() {
     // A pause makes it commit.
     zombie.pause.send_replace(true);
     assert!(zombie.ended().await.is_some());
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..20));
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, numbers(0..20));
     assert_eq!(host.offset().await, before);
 }
 
@@ -86,11 +86,11 @@ async fn commits_on_stop_and_stale_task_writes_nothing() {
     let outdated = Owner { has_newer_configs: true, ..Owner::default() };
     let trace = host.run_for(outdated, &file_source("poll")).ended().await.unwrap();
     assert!(trace.contains("newer task configurations"), "{trace}");
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..50));
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, numbers(0..50));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connector_commits_and_aborts_its_own_transactions() {
+async fn connector_commits_and_aborts_transactions() {
     let host = Host::start().await;
     let task = host.run(&json!({
         "connector.class": "Numbers", "topic": "t", "count": "45", "transaction.boundary": "connector",
@@ -98,16 +98,16 @@ async fn a_connector_commits_and_aborts_its_own_transactions() {
     }));
     // Do not count records, since an abort drops unsent ones.
     eventually("the last record", || async {
-        let last = values(&host.platform, "t", ReadUncommitted).await.pop();
+        let last = values(&host.env, "t", ReadUncommitted).await.pop();
         if last.as_deref() == Some("44") { Ok(()) } else { Err(format!("{last:?}")) }
     })
     .await;
     // The last transaction is still open, so it is aborted.
     task.stop().await;
     let committed = [numbers(0..3), numbers(13..20), numbers(30..33)].concat();
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, committed);
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, committed);
     let offsets = [3, 13, 20, 30, 33].map(|next| json!({ "next": next }).to_string());
-    assert_eq!(values(&host.platform, "offsets", ReadCommitted).await, offsets);
+    assert_eq!(values(&host.env, "offsets", ReadCommitted).await, offsets);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -124,19 +124,19 @@ async fn rejects_unsupported_exactly_once_settings() {
         let trace = host.run(&config).ended().await.unwrap();
         assert!(trace.contains(cause), "{trace}");
     }
-    let mut platform = super::start(&[]).await;
-    let (status, answer) = platform.put("/connectors/a/config", Some(file_source("poll"))).await;
-    assert!(status == 400 && answer.to_string().contains("support=enabled"), "{answer}");
-    platform.stop_worker().await;
+    let mut env = super::start(&[]).await;
+    let (status, response) = env.put("/connectors/a/config", Some(file_source("poll"))).await;
+    assert!(status == 400 && response.to_string().contains("support=enabled"), "{response}");
+    env.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn disowned_sink_neither_flushes_nor_commits() {
     let host = Host::start().await;
-    host.platform.produce("t", &[Some("one")]).await;
+    host.env.produce("t", &[Some("one")]).await;
     let task = host.run(&json!({ "connector.class": "Gate", "topics": "t" }));
-    host.platform.until_lines("calls", &["put"]).await;
+    host.env.wait_for_lines("calls", &["put"]).await;
     task.kill().await;
-    assert_eq!(std::fs::read_to_string(host.platform.file("calls")).unwrap(), "put\n");
+    assert_eq!(std::fs::read_to_string(host.env.file("calls")).unwrap(), "put\n");
     assert!(host.shared.client.admin().committed_offsets("connect-a").await.unwrap().is_empty());
 }

@@ -8,7 +8,7 @@ use connect::config::{Config, ConfigDef, ConfigKey, ConfigType};
 use futures_util::future::BoxFuture;
 use serde_json::json;
 
-use crate::support::{Platform, append};
+use crate::support::{TestEnv, append};
 
 const IDLE: &str = "rotate.idle.ms";
 
@@ -104,16 +104,16 @@ impl SinkTask for Files {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn commits_last_file_of_finite_input() {
-    let mut platform = Platform::without_worker().await;
+    let mut env = TestEnv::without_worker().await;
     // Commit only at the task's request.
-    platform.flush_interval_ms = 600_000;
-    let mut config = platform.worker_config();
+    env.flush_interval_ms = 600_000;
+    let mut config = env.worker_config();
     config.plugins = config.plugins.for_finished_files();
     config.plugins.add([Plugin::Sink("Files", || Box::new(Files::default()))]);
-    platform.start_worker_with(config).await;
-    platform.produce("t", &[Some("zero"), Some("one"), Some("two")]).await;
-    platform.create("a", json!({ "connector.class": "Files", "topics": "t" })).await;
-    platform.until_idle("a").await;
-    assert_eq!(std::fs::read_to_string(platform.file("out.txt")).unwrap(), "[1, 2]\n");
-    platform.stop_worker().await;
+    env.start_worker_with(config).await;
+    env.produce("t", &[Some("zero"), Some("one"), Some("two")]).await;
+    env.create("a", json!({ "connector.class": "Files", "topics": "t" })).await;
+    env.wait_until_idle("a").await;
+    assert_eq!(std::fs::read_to_string(env.file("out.txt")).unwrap(), "[1, 2]\n");
+    env.stop_worker().await;
 }

@@ -18,7 +18,7 @@ use serde_json::Value;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Platform, eventually};
+use crate::support::{TestEnv, eventually};
 
 const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(60);
 
@@ -26,26 +26,26 @@ pub(super) const NAME: &str = "a";
 
 /// A broker and the shared state of a worker with exactly-once sources.
 pub(super) struct Host {
-    pub(super) platform: Platform,
+    pub(super) env: TestEnv,
     pub(super) shared: Arc<Shared>,
 }
 
 impl Host {
     pub(super) async fn start() -> Host {
-        let mut platform = Platform::without_worker().await;
+        let mut env = TestEnv::without_worker().await;
         // Disable periodic commits.
-        platform.flush_interval_ms = 600_000;
-        let mut config = platform.worker_config();
+        env.flush_interval_ms = 600_000;
+        let mut config = env.worker_config();
         config.plugins.add(super::plugins::all());
         config.properties.insert("exactly.once.source.support".into(), "enabled".into());
-        let client = platform.client();
+        let client = env.client();
         let producer = Producer::new(&client, ProducerConfig::default());
         let spec = TopicSpec::internal("offsets", 1, -1);
         let offsets = OffsetStore::start(&client, &producer, &spec).await.unwrap();
         let settings = WorkerSettings::new(config.properties).unwrap();
         let (plugins, files_dir) = (config.plugins, config.files_dir);
         let shared = Arc::new(Shared { client, producer, plugins, settings, files_dir, offsets });
-        Host { platform, shared }
+        Host { env, shared }
     }
 
     pub(super) fn run(&self, config: &Value) -> Task {
@@ -110,7 +110,7 @@ pub(super) struct Task {
 
 impl Task {
     /// Waits until a source has read and committed everything.
-    pub(super) async fn until_committed(&self) {
+    pub(super) async fn wait_until_committed(&self) {
         eventually("the task", || async { self.progress.busy().map_or(Ok(()), Err) }).await;
     }
 

@@ -9,7 +9,7 @@ mod json_text;
 mod offset_topics;
 mod plugins;
 mod runs;
-mod source_letters;
+mod source_dead_letters;
 mod stalls;
 mod upgrades;
 
@@ -20,24 +20,24 @@ use client::{
     TopicPartition,
 };
 
-use crate::support::{Platform, eventually};
+use crate::support::{TestEnv, eventually};
 
-async fn start(properties: &[(&str, &str)]) -> Platform {
-    let mut platform = Platform::without_worker().await;
-    let mut config = platform.worker_config();
+async fn start(properties: &[(&str, &str)]) -> TestEnv {
+    let mut env = TestEnv::without_worker().await;
+    let mut config = env.worker_config();
     config.plugins.add(plugins::all());
     config.properties.extend(properties.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())));
-    platform.start_worker_with(config).await;
-    platform
+    env.start_worker_with(config).await;
+    env
 }
 
 /// Reads all of partition 0. Committed reads wait for open transactions to end.
 pub(crate) async fn read(
-    platform: &Platform,
+    env: &TestEnv,
     topic: &'static str,
     isolation: Isolation,
 ) -> Vec<ConsumerRecord> {
-    let (client, partition) = (platform.client(), TopicPartition::new(topic, 0));
+    let (client, partition) = (env.client(), TopicPartition::new(topic, 0));
     let end = eventually(topic, || async {
         let mut ends =
             client.admin().list_offsets(&[(partition.clone(), OffsetSpec::Latest)]).await;
@@ -65,12 +65,12 @@ pub(crate) async fn read(
 }
 
 pub(crate) async fn values(
-    platform: &Platform,
+    env: &TestEnv,
     topic: &'static str,
     isolation: Isolation,
 ) -> Vec<String> {
     let text = |record: ConsumerRecord| String::from_utf8(record.value.unwrap().to_vec()).unwrap();
-    read(platform, topic, isolation).await.into_iter().map(text).collect()
+    read(env, topic, isolation).await.into_iter().map(text).collect()
 }
 
 pub(crate) fn numbers(range: Range<usize>) -> Vec<String> {
@@ -78,11 +78,11 @@ pub(crate) fn numbers(range: Range<usize>) -> Vec<String> {
 }
 
 /// Returns a worker metric. `name` includes its labels.
-async fn metric(platform: &Platform, name: &str) -> Option<usize> {
+async fn metric(env: &TestEnv, name: &str) -> Option<usize> {
     let text = transport::http::plain()
         .build()
         .unwrap()
-        .get(platform.url("/metrics"))
+        .get(env.url("/metrics"))
         .send()
         .await
         .unwrap()
@@ -95,10 +95,10 @@ async fn metric(platform: &Platform, name: &str) -> Option<usize> {
 
 /// Waits until the first task of a connector is stalled or not, in its status and in the metric.
 /// Returns its status.
-async fn until_stalled(platform: &Platform, name: &str, is_stalled: bool) -> serde_json::Value {
+async fn wait_until_stalled(env: &TestEnv, name: &str, is_stalled: bool) -> serde_json::Value {
     eventually(name, || async {
-        let status = platform.get(&format!("/connectors/{name}/tasks/0/status")).await.1;
-        let count = metric(platform, &format!("stalled_tasks{{connector=\"{name}\"}}")).await;
+        let status = env.get(&format!("/connectors/{name}/tasks/0/status")).await.1;
+        let count = metric(env, &format!("stalled_tasks{{connector=\"{name}\"}}")).await;
         let is_shown = status["message"].as_str().is_some_and(|note| note.starts_with("stalled"));
         let agrees = is_shown == is_stalled && count == Some(is_stalled.into());
         if agrees { Ok(status) } else { Err(format!("{status} {count:?}")) }

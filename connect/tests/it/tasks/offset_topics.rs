@@ -10,10 +10,10 @@ use serde_json::json;
 
 use super::host::{Host, NAME};
 use super::{numbers, values};
-use crate::support::Platform;
+use crate::support::TestEnv;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offsets_are_read_beyond_an_open_transaction_and_not_from_an_aborted_one() {
+async fn reads_offsets_past_open_transaction_and_ignores_aborted() {
     let host = Host::start().await;
     let offset = |task: u32, next: u32| {
         ProducerRecord::new("offsets", json!({ "next": next }).to_string())
@@ -38,16 +38,16 @@ async fn offsets_are_read_beyond_an_open_transaction_and_not_from_an_aborted_one
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_exactly_once_source_moves_to_its_own_topic_and_back_and_is_reset() {
+async fn exactly_once_source_switches_offset_topics_and_resets() {
     let host = Host::start().await;
     for (count, topic) in [(15, "offsets"), (30, "own"), (45, "offsets")] {
         let task = host.run(&json!({
             "connector.class": "Numbers", "topic": "t", "count": count.to_string(), "offsets.storage.topic": topic,
         }));
-        task.until_committed().await;
+        task.wait_until_committed().await;
         task.stop().await;
     }
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..45));
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, numbers(0..45));
 
     let config = Config::from([("offsets.storage.topic".to_owned(), "own".to_owned())]);
     let store = source_offsets::store(&host.shared, NAME, &config).await.unwrap();
@@ -60,27 +60,27 @@ async fn an_exactly_once_source_moves_to_its_own_topic_and_back_and_is_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offsets_in_a_connectors_own_topic_are_shown_altered_and_reset() {
-    let mut platform = super::start(&[]).await;
+async fn lists_alters_and_resets_offsets_in_connector_topic() {
+    let mut env = super::start(&[]).await;
     let config = json!({ "connector.class": "Numbers", "topic": "t", "count": "10", "offsets.storage.topic": "own" });
-    platform.create("a", config).await;
-    platform.until_idle("a").await;
+    env.create("a", config).await;
+    env.wait_until_idle("a").await;
     let at = |next: u32| json!({ "offsets": [{ "partition": { "task": 0 }, "offset": { "next": next } }] });
     let path = "/connectors/a/offsets";
-    assert_eq!(platform.get(path).await.1, at(10));
-    for (method, body, shown) in
+    assert_eq!(env.get(path).await.1, at(10));
+    for (method, body, displayed) in
         [(Method::PATCH, Some(at(7)), at(7)), (Method::DELETE, None, json!({ "offsets": [] }))]
     {
-        platform.put("/connectors/a/stop", None).await;
-        platform.until_state("a", None, "STOPPED").await;
-        assert_eq!(platform.request(method, path, body).await.0, 200);
-        assert_eq!(platform.get(path).await.1, shown);
-        platform.put("/connectors/a/resume", None).await;
-        platform.until_idle("a").await;
+        env.put("/connectors/a/stop", None).await;
+        env.wait_for_state("a", None, "STOPPED").await;
+        assert_eq!(env.request(method, path, body).await.0, 200);
+        assert_eq!(env.get(path).await.1, displayed);
+        env.put("/connectors/a/resume", None).await;
+        env.wait_until_idle("a").await;
     }
     let written = [numbers(0..10), numbers(7..10), numbers(0..10)].concat();
-    assert_eq!(values(&platform, "t", ReadCommitted).await, written);
-    platform.stop_worker().await;
+    assert_eq!(values(&env, "t", ReadCommitted).await, written);
+    env.stop_worker().await;
 }
 
 /// Leaves an open transaction in an offset topic, like a task killed mid-commit.
@@ -98,43 +98,43 @@ async fn open_transaction(client: &client::Client, id: &str, topic: &str) -> Tra
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_task_aborts_the_open_transaction_of_its_predecessor_before_it_reads_its_own_topic() {
+async fn aborts_predecessor_transaction_before_reading_offsets() {
     let host = Host::start().await;
     let _killed = open_transaction(&host.shared.client, "connect-cluster-a-0", "own").await;
     let task = host.run(&json!({ "connector.class": "Numbers", "topic": "t", "count": "10", "offsets.storage.topic": "own" }));
-    task.until_committed().await;
+    task.wait_until_committed().await;
     task.stop().await;
-    assert_eq!(values(&host.platform, "t", ReadCommitted).await, numbers(0..10));
+    assert_eq!(values(&host.env, "t", ReadCommitted).await, numbers(0..10));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_starts_while_a_transaction_is_open_in_its_offset_topic() {
-    let mut platform = Platform::without_worker().await;
-    let config = platform.worker_config();
-    let _killed = open_transaction(&platform.client(), "killed", &config.offset_topic).await;
-    platform.start_worker_with(config).await;
-    assert_eq!(platform.get("/connectors").await.1, json!([]));
-    platform.stop_worker().await;
+async fn starts_with_open_transaction_in_offset_topic() {
+    let mut env = TestEnv::without_worker().await;
+    let config = env.worker_config();
+    let _killed = open_transaction(&env.client(), "killed", &config.offset_topic).await;
+    env.start_worker_with(config).await;
+    assert_eq!(env.get("/connectors").await.1, json!([]));
+    env.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn offset_topic_cannot_be_reserved_topic_or_provider_value() {
-    let mut platform = super::start(&[]).await;
-    let worker = platform.worker_config();
+    let mut env = super::start(&[]).await;
+    let worker = env.worker_config();
     for topic in [&worker.config_topic, &worker.status_topic, "${env:PASSWORD}"] {
         let config =
             json!({ "connector.class": "Numbers", "topic": "t", "offsets.storage.topic": topic });
-        let (status, answer) = platform.put("/connectors/a/config", Some(config)).await;
+        let (status, response) = env.put("/connectors/a/config", Some(config)).await;
         assert_eq!(status, 400, "{topic}");
-        assert!(answer.to_string().contains("offsets.storage.topic"), "{answer}");
+        assert!(response.to_string().contains("offsets.storage.topic"), "{response}");
     }
-    platform.stop_worker().await;
+    env.stop_worker().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn non_compacted_offset_topic_falls_back_only_without_offsets() {
-    let mut platform = super::start(&[]).await;
-    let client = platform.client();
+    let mut env = super::start(&[]).await;
+    let client = env.client();
     client.admin().create_topics(vec![client::NewTopic::new("own")]).await.unwrap();
     let offset = ProducerRecord::new("own", json!({ "next": 5 }).to_string())
         .with_key(json!(["a", { "task": 0 }]).to_string());
@@ -142,9 +142,9 @@ async fn non_compacted_offset_topic_falls_back_only_without_offsets() {
     producer.send(offset).await.unwrap().await.unwrap();
     for (name, state, status) in [("a", "FAILED", 500), ("b", "RUNNING", 200)] {
         let config = json!({ "connector.class": "Numbers", "topic": "t", "count": "10", "offsets.storage.topic": "own" });
-        platform.create(name, config).await;
-        platform.until_state(name, Some(0), state).await;
-        assert_eq!(platform.get(&format!("/connectors/{name}/offsets")).await.0, status);
+        env.create(name, config).await;
+        env.wait_for_state(name, Some(0), state).await;
+        assert_eq!(env.get(&format!("/connectors/{name}/offsets")).await.0, status);
     }
-    platform.stop_worker().await;
+    env.stop_worker().await;
 }

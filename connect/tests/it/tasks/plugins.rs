@@ -49,14 +49,14 @@ impl SinkConnector for Tasks {
 
 /// Writes the numbers below `count` to `topic`, ten per poll, padded to `width`. `record.N` and
 /// `poll.N` end the transaction after number N or its poll. Once done, reports an unavailable
-/// source while the file `away` exists. Logs acknowledgements to the file named by
+/// source while the file `outage_file` exists. Logs acknowledgements to the file named by
 /// `acknowledgements`.
 #[derive(Default)]
 struct Numbers {
     config: Config,
     partition: Arc<OffsetMap>,
     next: u64,
-    away: PathBuf,
+    outage_file: PathBuf,
     acknowledgements: Option<PathBuf>,
     transactions: TransactionContext,
 }
@@ -98,8 +98,9 @@ impl SourceTask for Numbers {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         self.config = config.clone();
-        self.away = context.connector.file("away");
-        self.acknowledgements = config.get("acknowledgements").map(|it| context.connector.file(it));
+        self.outage_file = context.connector.file("away");
+        self.acknowledgements =
+            config.get("acknowledgements").map(|item| context.connector.file(item));
         self.partition = Arc::new(OffsetMap::from_iter([("task".to_owned(), context.task.into())]));
         self.next =
             context.offsets.offset(&self.partition).map_or(0, |at| at["next"].as_u64().unwrap());
@@ -138,7 +139,7 @@ impl SourceTask for Numbers {
     }
 
     fn is_waiting_for_source(&self) -> bool {
-        self.away.exists()
+        self.outage_file.exists()
     }
 
     fn at_end(&self) -> bool {
@@ -150,13 +151,13 @@ impl SourceTask for Numbers {
 /// `calls`. Logs the JSON text of values to the file named by `texts`.
 #[derive(Default)]
 struct Gate {
-    folder: PathBuf,
+    dir: PathBuf,
     texts: Option<PathBuf>,
 }
 
 impl Gate {
     fn called<T: Send + 'static>(&self, name: &str, result: T) -> BoxFuture<'static, T> {
-        append(&self.folder.join("calls"), &format!("{name}\n"));
+        append(&self.dir.join("calls"), &format!("{name}\n"));
         Box::pin(std::future::ready(result))
     }
 }
@@ -167,7 +168,7 @@ impl SinkTask for Gate {
         context: SinkTaskContext,
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
-        self.folder = context.connector.file("");
+        self.dir = context.connector.file("");
         self.texts = config.get("texts").map(|name| context.connector.file(name));
         Box::pin(async { Ok(()) })
     }
@@ -181,7 +182,7 @@ impl SinkTask for Gate {
         _partitions: &'a [OpenedPartition],
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
         Box::pin(async {
-            while self.folder.join("silent").exists() {
+            while self.dir.join("silent").exists() {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             Ok(Default::default())
@@ -189,11 +190,11 @@ impl SinkTask for Gate {
     }
 
     fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
-        if self.folder.join("closed").exists() {
+        if self.dir.join("closed").exists() {
             return Box::pin(async { Err(ConnectError::retriable("the gate is closed")) });
         }
         if let Some(file) = &self.texts {
-            for SchemaAndValue { schema, value } in records.iter().map(|it| &it.record.value) {
+            for SchemaAndValue { schema, value } in records.iter().map(|item| &item.record.value) {
                 let text = json::as_text(schema.as_ref(), value).unwrap_or(b"decoded");
                 append(file, &format!("{}\n", text.escape_ascii()));
             }

@@ -5,10 +5,10 @@ use serde_json::json;
 use crate::support::append;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn values_that_were_never_checked_do_not_make_a_stored_connector_fail() {
-    let mut platform = super::start(&[]).await;
-    let (worker, client) = (platform.worker_config(), platform.client());
-    append(&platform.file("in.txt"), "one\n");
+async fn stored_connector_tolerates_previously_ignored_values() {
+    let mut env = super::start(&[]).await;
+    let (worker, client) = (env.worker_config(), env.client());
+    append(&env.file("in.txt"), "one\n");
     let letters = |tolerance| {
         json!({
             "errors.tolerance": tolerance, "errors.deadletterqueue.topic.name": "letters",
@@ -35,10 +35,10 @@ async fn values_that_were_never_checked_do_not_make_a_stored_connector_fail() {
         let record = client::ProducerRecord::new(worker.config_topic.clone(), value)
             .with_key(format!("connector-{name}"));
         producer.send(record).await.unwrap().await.unwrap();
-        platform.until_state(&name, Some(0), "RUNNING").await;
-        platform.until_idle(&name).await;
-        let (status, offsets) = platform.get(&format!("/connectors/{name}/offsets")).await;
+        env.wait_for_state(&name, Some(0), "RUNNING").await;
+        env.wait_until_idle(&name).await;
+        let (status, offsets) = env.get(&format!("/connectors/{name}/offsets")).await;
         assert!(status == 200 && offsets["offsets"][0].is_object(), "{keys}: {offsets}");
     }
-    platform.stop_worker().await;
+    env.stop_worker().await;
 }

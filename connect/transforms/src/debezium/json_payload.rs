@@ -3,7 +3,7 @@
 use connect_api::{DataError, Field, Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value};
 use serde_json::{Map, Value as Json};
 
-use super::names::Adjustment;
+use super::names::NameAdjustment;
 use crate::structs;
 
 /// Bounds the values of one struct type, since each array item gets the fields of all items.
@@ -18,13 +18,14 @@ type Column = (Schema, Vec<Value>);
 pub(super) struct Expansion {
     pub(super) omits_nulls: bool,
     pub(super) omits_empty_arrays: bool,
-    pub(super) names: Adjustment,
+    pub(super) names: NameAdjustment,
 }
 
 impl Expansion {
     pub(super) fn expand(&self, name: &str, text: &str) -> Result<SchemaAndValue, DataError> {
-        let json =
-            serde_json::from_str(text).ok().filter(|it: &Json| it.is_object() || it.is_array());
+        let json = serde_json::from_str(text)
+            .ok()
+            .filter(|item: &Json| item.is_object() || item.is_array());
         let json = json.ok_or_else(|| DataError::new("it is not a JSON object or array"))?;
         if !numbers(text).all(fits_64_bits) {
             return Err(DataError::new("a number has more digits than a double holds"));
@@ -76,7 +77,7 @@ impl Expansion {
             fields.push(Field { name: field, schema });
             columns.push(values.into_iter());
         }
-        let schema = structs::of_fields(fields)?.name(name).optional().build();
+        let schema = structs::struct_builder(fields)?.name(name).optional().build();
         let values = nodes.iter().map(|node| match node {
             Json::Null => Ok(Value::Null),
             _ => {

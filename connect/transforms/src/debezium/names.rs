@@ -8,22 +8,22 @@ use crate::keys;
 
 /// The treatment of characters that Avro does not allow in names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Adjustment {
+pub(super) enum NameAdjustment {
     None,
     Avro,
 }
 
-impl Adjustment {
+impl NameAdjustment {
     pub(super) fn key(name: &str) -> ConfigKey {
         keys::text_or(name, "none", "With avro, characters that Avro does not allow become _.")
     }
 
-    pub(super) fn of(config: &Parsed, key: &str) -> Result<Adjustment, DataError> {
-        choose(config, key, &[("none", Adjustment::None), ("avro", Adjustment::Avro)])
+    pub(super) fn from_config(config: &Parsed, key: &str) -> Result<NameAdjustment, DataError> {
+        choose(config, key, &[("none", NameAdjustment::None), ("avro", NameAdjustment::Avro)])
     }
 
     pub(super) fn field(self, name: &str) -> String {
-        if self == Adjustment::None {
+        if self == NameAdjustment::None {
             return name.to_owned();
         }
         let prefix = if name.starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };

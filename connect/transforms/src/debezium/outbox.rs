@@ -8,13 +8,13 @@ use connect_api::{
 
 use super::is_change_event;
 use super::outbox_settings::{Additional, Column, ON_UPDATE, OnUpdate, Placement, Settings};
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 use crate::structs;
 
 #[derive(Debug)]
 pub(crate) struct EventRouter(Settings);
 
-impl Configured for EventRouter {
+impl FromConfig for EventRouter {
     fn def() -> ConfigDef {
         Settings::def()
     }
@@ -63,9 +63,9 @@ impl EventRouter {
             OnUpdate::Warn => tracing::warn!(topic, "skipping an update of an outbox row"),
             OnUpdate::Error => tracing::error!(topic, "skipping an update of an outbox row"),
             OnUpdate::Fatal => {
-                let why =
+                let reason =
                     format!("an outbox row was updated; set {ON_UPDATE}=warn to skip updates");
-                return Err(DataError::new(why));
+                return Err(DataError::new(reason));
             }
         }
         Ok(())
@@ -82,21 +82,21 @@ impl EventRouter {
         }
         let partition = self.additional(row, Placement::Partition).last();
         Ok(ConnectRecord {
-            kafka_partition: partition.map_or(Ok(None), |it| int32(&it.column, row))?,
+            kafka_partition: partition.map_or(Ok(None), |item| int32(&item.column, row))?,
             key: settings.key.read(row)?,
             value: self.value(row, &route)?,
             timestamp_ms: settings
                 .timestamp
                 .as_ref()
-                .map_or(Ok(None), |it| timestamp_ms(it, row))?,
+                .map_or(Ok(None), |item| timestamp_ms(item, row))?,
             topic: settings.topics.apply(&route)?.map_or(route, Into::into),
             headers,
         })
     }
 
     fn additional(&self, row: &Struct, placement: Placement) -> impl Iterator<Item = &Additional> {
-        let placed = self.0.additional.iter().filter(move |it| it.placement == placement);
-        placed.filter(|it| !self.0.ignores_missing || row.get(&it.column.name).is_some())
+        let placed = self.0.additional.iter().filter(move |item| item.placement == placement);
+        placed.filter(|item| !self.0.ignores_missing || row.get(&item.column.name).is_some())
     }
 
     fn value(&self, row: &Struct, route: &str) -> Result<SchemaAndValue, DataError> {
@@ -112,7 +112,7 @@ impl EventRouter {
                 Err(error) => tracing::warn!(%error, "an outbox payload remains a string"),
             }
         }
-        match settings.additional.iter().any(|it| it.placement == Placement::Envelope) {
+        match settings.additional.iter().any(|item| item.placement == Placement::Envelope) {
             true => self.envelope(row, route, payload),
             false => Ok(payload),
         }
@@ -135,13 +135,13 @@ impl EventRouter {
         let mut name: Vec<&str> =
             row.schema().name().iter().flat_map(|name| name.split('.')).collect();
         name.insert(name.len().saturating_sub(1), route);
-        let mut schema = structs::of_fields(fields)?.name(name.join("."));
+        let mut schema = structs::struct_builder(fields)?.name(name.join("."));
         if let Some(column) = &self.0.version
             && let Some(version) = int32(column, row)?
         {
             schema = schema.version(version);
         }
-        structs::make(&schema.build(), members.into_iter().map(|(_, it)| it.value).collect())
+        structs::make(&schema.build(), members.into_iter().map(|(_, item)| item.value).collect())
     }
 }
 

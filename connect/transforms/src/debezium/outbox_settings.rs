@@ -6,7 +6,7 @@ use connect_api::{DataError, SchemaAndValue, Struct};
 
 use super::choose;
 use super::json_payload::Expansion;
-use super::names::Adjustment;
+use super::names::NameAdjustment;
 use crate::keys::{self, optional_text, text_or};
 use crate::rename::Rename;
 use crate::structs::Nulls;
@@ -119,7 +119,7 @@ impl Settings {
             flag(EXPAND, false, "Whether a JSON payload becomes a struct."),
             text_or(NULLS, "ignore", "Null fields of that JSON: ignore or optional_bytes."),
             text_or(EMPTY_ARRAYS, "ignore", "Its empty arrays: ignore or optional_string."),
-            Adjustment::key(FIELD_NAMES),
+            NameAdjustment::key(FIELD_NAMES),
             text_or(ROUTE_BY, "aggregatetype", "The column that determines the topic."),
             text_or(REGEX, "(?<routedByValue>.*)", "Matches that column.").check(keys::REGEX),
             text_or(REPLACEMENT, "outbox.event.${routedByValue}", "The topic if it matches."),
@@ -134,14 +134,14 @@ impl Settings {
         let ignores = |key, other| choose(config, key, &[("ignore", true), (other, false)]);
         let additional = config.list(ADDITIONAL).iter().map(|entry| {
             Additional::parse(entry).ok_or_else(|| {
-                let why = format!("{entry:?} is not column:header|envelope|partition[:alias]");
-                keys::invalid(ADDITIONAL, why)
+                let reason = format!("{entry:?} is not column:header|envelope|partition[:alias]");
+                keys::invalid(ADDITIONAL, reason)
             })
         });
         let expansion = Expansion {
             omits_nulls: ignores(NULLS, "optional_bytes")?,
             omits_empty_arrays: ignores(EMPTY_ARRAYS, "optional_string")?,
-            names: Adjustment::of(config, FIELD_NAMES)?,
+            names: NameAdjustment::from_config(config, FIELD_NAMES)?,
         };
         let on_update =
             [("warn", OnUpdate::Warn), ("error", OnUpdate::Error), ("fatal", OnUpdate::Fatal)];

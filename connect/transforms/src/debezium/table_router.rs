@@ -7,9 +7,9 @@ use connect_api::{
 };
 
 use super::is_change_event;
-use super::names::Adjustment;
+use super::names::NameAdjustment;
 use crate::cache::Cache;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 use crate::rename::Rename;
 use crate::{keys, structs};
 
@@ -27,12 +27,12 @@ pub(crate) struct TableRouter {
     /// The key field that identifies the physical table.
     key_field: Option<Field>,
     identifiers: Option<Rename>,
-    names: Adjustment,
+    names: NameAdjustment,
     key_schemas: Cache<(String, Schema), Schema>,
     envelope_schemas: Cache<(String, Schema), Schema>,
 }
 
-impl Configured for TableRouter {
+impl FromConfig for TableRouter {
     fn def() -> ConfigDef {
         let keys = [
             keys::text(TOPIC_REGEX, "Matches the whole name of each topic to reroute.")
@@ -43,7 +43,7 @@ impl Configured for TableRouter {
             keys::optional_text(KEY_REGEX, "Matches the original topic, to derive that field.")
                 .check(keys::REGEX),
             keys::optional_text(KEY_REPLACEMENT, "The value of that field if the topic matches."),
-            Adjustment::key(SCHEMA_NAMES),
+            NameAdjustment::key(SCHEMA_NAMES),
         ];
         keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)
     }
@@ -62,7 +62,7 @@ impl Configured for TableRouter {
                 }
                 _ => Some(Rename::new(config, KEY_REGEX, KEY_REPLACEMENT)?),
             },
-            names: Adjustment::of(config, SCHEMA_NAMES)?,
+            names: NameAdjustment::from_config(config, SCHEMA_NAMES)?,
             key_schemas: Cache::default(),
             envelope_schemas: Cache::default(),
         })
@@ -75,7 +75,7 @@ impl TableRouter {
     }
 
     fn schema(&self, source: &Schema, name: &str, fields: Vec<Field>) -> Result<Schema, DataError> {
-        let builder = structs::described_as(source, structs::of_fields(fields)?);
+        let builder = structs::copy_metadata(source, structs::struct_builder(fields)?);
         Ok(structs::finish(
             builder.name(self.names.schema(name)),
             source.is_optional(),
@@ -91,7 +91,8 @@ impl TableRouter {
         })?;
         let mut values = key.into_values();
         if self.key_field.is_some() {
-            let derived = self.identifiers.as_ref().map_or(Ok(None), |it| it.apply(original))?;
+            let derived =
+                self.identifiers.as_ref().map_or(Ok(None), |item| item.apply(original))?;
             values.push(Value::string(derived.as_deref().unwrap_or(original)));
         }
         structs::make(&schema, values)

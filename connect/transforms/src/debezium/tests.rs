@@ -4,12 +4,12 @@ use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::{EventRouter, TableRouter};
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 use crate::structs;
 
 const EXPAND: &str = "table.expand.json.payload=true";
 
-fn make<T: Configured>(pairs: &str) -> Result<T, DataError> {
+fn make<T: FromConfig>(pairs: &str) -> Result<T, DataError> {
     let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
     T::new(&T::def().parse(&pairs.map(|(key, value)| (key.into(), value.into())).collect()).0)
 }
@@ -17,8 +17,8 @@ fn make<T: Configured>(pairs: &str) -> Result<T, DataError> {
 fn named(name: &str, members: Vec<(&str, Schema, Value)>) -> (Schema, Value) {
     let builder = SchemaBuilder::structure().name(format!("shop.outbox_1.{name}")).optional();
     let schema = members.iter().fold(builder, |all, one| all.field(one.0, one.1.clone())).build();
-    let made = structs::make(&schema, members.into_iter().map(|member| member.2).collect());
-    (schema, made.unwrap().value)
+    let created = structs::make(&schema, members.into_iter().map(|member| member.2).collect());
+    (schema, created.unwrap().value)
 }
 
 fn change(op: &str, payload: &str) -> ConnectRecord {
@@ -145,7 +145,7 @@ fn table_router_renames_schemas_and_keeps_keys_unique() {
     assert_eq!(to_json(&routed.key)["__dbz__physicalTableIdentifier"], "shop.outbox_1");
     assert_eq!(to_json(&routed.value), to_json(&original.value));
     let (key, envelope) = (routed.key.schema.unwrap(), routed.value.schema.unwrap());
-    let names = [&key, &envelope, &envelope.fields()[1].schema].map(|it| it.name().unwrap());
+    let names = [&key, &envelope, &envelope.fields()[1].schema].map(|item| item.name().unwrap());
     assert_eq!(names, ["Key", "Envelope", "Value"].map(|name| format!("shop.outbox_all.{name}")));
 
     let tombstone = ConnectRecord { value: SchemaAndValue::NULL, ..original.clone() };

@@ -6,7 +6,7 @@ use connect_api::{DataError, Schema, SchemaBuilder, Type, Value};
 
 use crate::java::DateFormat;
 use crate::keys;
-use crate::plugin::Configured;
+use crate::plugin::FromConfig;
 use crate::structs::kind;
 use crate::times::{self, MS_PER_DAY};
 
@@ -35,7 +35,7 @@ pub(super) struct Conversion {
     optional: Schema,
 }
 
-impl Configured for Conversion {
+impl FromConfig for Conversion {
     fn def() -> ConfigDef {
         let targets = Validator::OneOf(&["string", "unix", "Date", "Time", "Timestamp"]);
         let units = Validator::OneOf(&["nanoseconds", "microseconds", "milliseconds", "seconds"]);
@@ -88,7 +88,7 @@ impl Conversion {
     ) -> Result<Value, DataError> {
         let ms = match (times::to_ms(schema, value), value) {
             (Some(ms), _) => ms,
-            (None, Value::Null) if schema.is_none_or(holds_times) => return Ok(Value::Null),
+            (None, Value::Null) if schema.is_none_or(is_temporal) => return Ok(Value::Null),
             (None, Value::Int64(units)) => scale(*units, self.unit_ns, NS_PER_MS),
             (None, Value::String(text)) => self.format()?.read(text)?,
             (None, other) => {
@@ -121,7 +121,7 @@ impl Conversion {
     }
 }
 
-fn holds_times(schema: &Schema) -> bool {
+fn is_temporal(schema: &Schema) -> bool {
     matches!(schema.type_(), Type::String | Type::Int64)
         || matches!(schema.name(), Some(DATE | TIME))
 }

@@ -39,20 +39,20 @@ impl Case {
     }
 
     /// `"refused"`, or for each record `"error"`, null, a record, or a predicate's answer.
-    fn ours(&self) -> Json {
+    fn run_local(&self) -> Json {
         let each = |apply: &Apply| {
             let results = self.records.iter().map(|(record, offset)| apply(record, *offset));
             Json::from_iter(results.map(|result| result.unwrap_or_else(|_| json!("error"))))
         };
         let results = match &self.plugin {
-            Plugin::Transformation(_, plugin) => plugin.make(&self.config).map(|made| {
+            Plugin::Transformation(_, plugin) => plugin.make(&self.config).map(|created| {
                 each(&|record, offset| {
-                    Ok(json!(made.apply(record.clone(), offset)?.as_ref().map(json::record)))
+                    Ok(json!(created.apply(record.clone(), offset)?.as_ref().map(json::record)))
                 })
             }),
             Plugin::Predicate(_, plugin) => plugin
                 .make(&self.config)
-                .map(|made| each(&|record, _| made.test(record).map(Json::from))),
+                .map(|created| each(&|record, _| created.test(record).map(Json::from))),
             other => panic!("{other:?}"),
         };
         results.unwrap_or_else(|_| json!("refused"))
@@ -60,7 +60,7 @@ impl Case {
 }
 
 /// Runs the cases through Kafka's classes.
-fn originals(cases: &[Case]) -> Vec<Json> {
+fn run_kafka(cases: &[Case]) -> Vec<Json> {
     let classpath = std::env::var("KAFKA_CLASSPATH")
         .expect("KAFKA_CLASSPATH must name Kafka's jars, with connect-transforms");
     let mut input = tempfile::tempfile().unwrap();
@@ -86,8 +86,8 @@ fn originals(cases: &[Case]) -> Vec<Json> {
         .expect("a JDK must be installed, with `java` on the PATH");
     assert!(output.status.success(), "Originals.java failed");
     let lines = std::str::from_utf8(&output.stdout).unwrap().lines();
-    let answers = lines.filter_map(|line| line.strip_prefix("answer "));
-    answers.map(|line| serde_json::from_str(line).unwrap()).collect()
+    let responses = lines.filter_map(|line| line.strip_prefix("answer "));
+    responses.map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 #[test]
@@ -102,25 +102,27 @@ fn every_class_matches_kafka() {
             cases.push(Case { plugin: plugin.clone(), config, records });
         }
     }
-    let originals = originals(&cases);
-    assert_eq!(originals.len(), cases.len());
+    let run_kafka = run_kafka(&cases);
+    assert_eq!(run_kafka.len(), cases.len());
 
     let mut worked: BTreeMap<&str, usize> = BTreeMap::new();
     let mut differences: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (case, mut kafkas) in cases.iter().zip(originals) {
-        let (class, mut ours) = (case.plugin.class(), case.ours());
-        json::sort_maps(&mut ours);
-        json::sort_maps(&mut kafkas);
-        let results = ours.as_array().into_iter().flatten();
+    for (case, mut java_workers) in cases.iter().zip(run_kafka) {
+        let (class, mut run_local) = (case.plugin.class(), case.run_local());
+        json::sort_maps(&mut run_local);
+        json::sort_maps(&mut java_workers);
+        let results = run_local.as_array().into_iter().flatten();
         *worked.entry(class).or_default() += results.filter(|result| **result != "error").count();
-        if ours != kafkas {
-            let at = (0..RECORDS_PER_CASE).find(|at| ours[at] != kafkas[at]).unwrap_or(0);
-            let of = |all: &Json| all.get(at).unwrap_or(all).to_string();
-            let (config, record) = (&case.config, &case.json()["records"][at]);
+        if run_local != java_workers {
+            let index = (0..RECORDS_PER_CASE)
+                .find(|index| run_local[index] != java_workers[index])
+                .unwrap_or(0);
+            let of = |all: &Json| all.get(index).unwrap_or(all).to_string();
+            let (config, record) = (&case.config, &case.json()["records"][index]);
             let report = format!(
                 "{config:?}\n  in     {record}\n  ours   {}\n  Kafka  {}",
-                of(&ours),
-                of(&kafkas)
+                of(&run_local),
+                of(&java_workers)
             );
             differences.entry(class).or_default().push(report);
         }

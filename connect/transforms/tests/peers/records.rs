@@ -68,7 +68,7 @@ pub(crate) fn record(rng: &mut Rng) -> (ConnectRecord, Option<i64>) {
 }
 
 fn data(rng: &mut Rng) -> SchemaAndValue {
-    let builder = if rng.u8(..4) > 0 { structure(rng, 2) } else { leaf(rng) };
+    let builder = if rng.u8(..4) > 0 { struct_schema(rng, 2) } else { leaf(rng) };
     let schema = if rng.u8(..4) == 0 { builder.optional().build() } else { builder.build() };
     let value = value(rng, &schema);
     if rng.bool() {
@@ -85,14 +85,14 @@ fn plain(value: Value) -> Value {
     Value::Map(names.zip(inner.values().iter().cloned().map(plain)).collect())
 }
 
-fn structure(rng: &mut Rng, depth: u8) -> SchemaBuilder {
+fn struct_schema(rng: &mut Rng, depth: u8) -> SchemaBuilder {
     let mut builder = SchemaBuilder::structure();
     if rng.bool() {
         builder = builder.name("row").version(3).doc("A row.").parameter("of", "shop");
     }
     for name in FIELDS {
         let is_struct = depth > 0 && rng.u8(..5) == 0;
-        let mut field = if is_struct { structure(rng, depth - 1) } else { leaf(rng) };
+        let mut field = if is_struct { struct_schema(rng, depth - 1) } else { leaf(rng) };
         if !is_struct && rng.u8(..3) == 0 {
             let default = value(rng, &field.clone().build());
             field = field.default_value(default);

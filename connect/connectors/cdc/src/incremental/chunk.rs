@@ -8,11 +8,11 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::progress::{Remaining, Request, TableCursor};
 use crate::backend::{Backend, Row, TableScan};
-use crate::error::Failure;
-use crate::position::Place;
+use crate::error::CdcError;
+use crate::position::LogPosition;
 use crate::selection::TableName;
 use crate::settings::subquery;
-use crate::task::{Concern, Shared};
+use crate::task::{Shared, WarningKind};
 
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
@@ -29,7 +29,7 @@ pub(crate) struct Job {
 /// The end of the log after a chunk was read, and the `source` fields of its records.
 #[derive(Debug)]
 pub(crate) struct Watermark {
-    pub(crate) place: Place,
+    pub(crate) log_position: LogPosition,
     pub(crate) sequence: Value,
     pub(crate) details: Vec<Value>,
 }
@@ -60,7 +60,7 @@ pub(crate) async fn serve<B: Backend>(
             let mut reader = ChunkReader { backend, shared, session, request };
             let chunk = reader.read(cursor, &streamed).await?;
             idle = chunk.next.is_some().then_some(reader.session);
-            Ok::<_, Failure>(chunk)
+            Ok::<_, CdcError>(chunk)
         };
         let result = tokio::select! {
             () = reply.closed() => continue,
@@ -68,14 +68,14 @@ pub(crate) async fn serve<B: Backend>(
         };
         match result {
             Ok(chunk) => {
-                shared.set_warning(Concern::Chunk, None);
+                shared.set_warning(WarningKind::Chunk, None);
                 reply.send(chunk).ok();
             }
             Err(error) => {
                 let warning = format!(
                     "the incremental snapshot failed, and is retried until a stop-snapshot signal: {error}"
                 );
-                shared.set_warning(Concern::Chunk, Some(warning));
+                shared.set_warning(WarningKind::Chunk, Some(warning));
                 tokio::time::timeout(RETRY_DELAY, reply.closed()).await.ok();
                 drop(reply);
             }
@@ -97,7 +97,7 @@ impl<B: Backend> ChunkReader<'_, B> {
         &mut self,
         cursor: Option<TableCursor>,
         streamed: &[u32],
-    ) -> Result<Chunk, Failure> {
+    ) -> Result<Chunk, CdcError> {
         B::begin_chunk(&self.shared.settings, &mut self.session, streamed).await?;
         let (rows, next) = match cursor {
             Some(TableCursor { table, remaining })
@@ -115,10 +115,10 @@ impl<B: Backend> ChunkReader<'_, B> {
     async fn next_table(
         &mut self,
         previous: Option<TableName>,
-    ) -> Result<Option<TableCursor>, Failure> {
+    ) -> Result<Option<TableCursor>, CdcError> {
         let (settings, mut tables) = (&self.shared.settings, Vec::new());
         for table in self.backend.tables(settings, &mut self.session).await? {
-            if table.obstacle.is_none() && settings.selection.has_table(&table.name)? {
+            if table.skip_reason.is_none() && settings.selection.has_table(&table.name)? {
                 tables.push(table.name);
             }
         }
@@ -142,7 +142,7 @@ impl<B: Backend> ChunkReader<'_, B> {
         &mut self,
         name: &TableName,
         remaining: Remaining,
-    ) -> Result<(Vec<Row>, Remaining), Failure> {
+    ) -> Result<(Vec<Row>, Remaining), CdcError> {
         let (settings, finished) = (&self.shared.settings, Ok((Vec::new(), Remaining::Nothing)));
         let Some(mut scan) = self.backend.scan(settings, &mut self.session, name).await? else {
             self.warn_skipped(&name.to_string(), "it was dropped, renamed or unpublished");
@@ -183,6 +183,6 @@ impl<B: Backend> ChunkReader<'_, B> {
 
     fn warn_skipped(&self, table: &str, reason: &str) {
         let warning = format!("the incremental snapshot skipped {table}: {reason}");
-        self.shared.set_warning(Concern::Signal, Some(warning));
+        self.shared.set_warning(WarningKind::Signal, Some(warning));
     }
 }

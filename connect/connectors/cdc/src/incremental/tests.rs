@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use super::progress::{Remaining, TableCursor};
 use super::*;
 use crate::output::Change;
-use crate::position::Place;
-use crate::signal::topic::Consumed;
+use crate::position::LogPosition;
+use crate::signal::topic::ConsumedSignal;
 use crate::signal::{InvalidSignal, Signal};
 use crate::table::{Definition, Table};
 use crate::tests::{Fixture, field};
@@ -59,7 +59,8 @@ fn drops_outdated_rows_of_table_without_key() {
     window.observe(&table, [Some(row(1, 0).as_slice()), None], Vec::new());
     window.observe(&table, [None, Some(row(3, 0).as_slice())], Vec::new());
     let rows = (1..=3).map(|id| (Arc::clone(&table), row(id, 0))).collect();
-    let watermark = Watermark { place: Place::Lsn(9), sequence: Value::Null, details: Vec::new() };
+    let watermark =
+        Watermark { log_position: LogPosition::Lsn(9), sequence: Value::Null, details: Vec::new() };
     window.fill(Chunk { rows, watermark, next: None });
     window.observe(&table, [Some(row(2, 0).as_slice()), Some(row(2, 1).as_slice())], Vec::new());
     let sent: Vec<_> = window.close().unwrap().rows.into_iter().map(|(_, values)| values).collect();
@@ -83,7 +84,8 @@ fn completes_rows_whose_updates_lack_large_values() {
         window.observe(&table, [None, Some(&values(update))], unsent);
     }
     let rows = (1..=3).map(|id| (Arc::clone(&table), values([id, 0, 0, 0]))).collect();
-    let watermark = Watermark { place: Place::Lsn(9), sequence: Value::Null, details: Vec::new() };
+    let watermark =
+        Watermark { log_position: LogPosition::Lsn(9), sequence: Value::Null, details: Vec::new() };
     window.fill(Chunk { rows, watermark, next: None });
     window.observe(&table, [Some(&values([3, 0, 0, 0])), None], Vec::new());
     let sent: Vec<_> = window.close().unwrap().rows.into_iter().map(|(_, row)| row).collect();
@@ -120,9 +122,9 @@ impl Model {
 
     /// Reads a chunk, or finishes one. Writes can fall between the two.
     fn query(&mut self) {
-        let (place, table) = (Place::Lsn(self.lsn), &self.fixture.table);
+        let (log_position, table) = (LogPosition::Lsn(self.lsn), &self.fixture.table);
         if let Some((job, mut chunk)) = self.reading.take() {
-            chunk.watermark.place = place;
+            chunk.watermark.log_position = log_position;
             job.reply.send(chunk).ok();
         } else if let Ok(job) = self.fixture.channels.jobs.try_recv() {
             let rows = self.rows.iter().filter(|_| job.cursor.is_some());
@@ -132,7 +134,7 @@ impl Model {
                 .is_none()
                 .then(|| TableCursor { table: table.name().clone(), remaining: Remaining::All });
             let watermark =
-                Watermark { place, sequence: Value::Null, details: vec![Value::Null; 5] };
+                Watermark { log_position, sequence: Value::Null, details: vec![Value::Null; 5] };
             self.reading = Some((job, Chunk { rows, watermark, next }));
         }
     }
@@ -140,7 +142,7 @@ impl Model {
     fn stream(&mut self) {
         if let Some((lsn, change)) = self.log.pop_front() {
             self.fixture.change(change);
-            self.fixture.output.move_to(Place::Lsn(lsn));
+            self.fixture.output.move_to(LogPosition::Lsn(lsn));
         }
         self.fixture.output.advance_snapshots(|_| false).unwrap();
         for record in self.fixture.records().into_iter().map(|record| record.record) {
@@ -162,7 +164,7 @@ proptest! {
     fn snapshot_converges_under_concurrent_writes(steps in prop::collection::vec((0..10, 0..8), 0..60)) {
         let (fixture, rows) = (Fixture::new("", None), (0..8).map(|id| (id, 0)).collect());
         let signal = Some((String::new(), Signal::parse("execute-snapshot", ALL)));
-        fixture.channels.signals.try_send(Consumed { partition: 0, next_offset: 1, signal }).unwrap();
+        fixture.channels.signals.try_send(ConsumedSignal { partition: 0, next_offset: 1, signal }).unwrap();
         let mut model = Model { fixture, rows, lsn: 9, log: VecDeque::new(), reading: None, delivered: BTreeMap::new() };
         for (action, id) in steps {
             match action {

@@ -7,7 +7,7 @@ use ring::digest::{SHA256, digest};
 
 use super::Chunk;
 use super::partial::PartialRow;
-use crate::position::Place;
+use crate::position::LogPosition;
 use crate::selection::TableName;
 use crate::table::Table;
 
@@ -90,8 +90,8 @@ impl Window {
     }
 
     /// Returns the position at which the window closes, once it has its chunk.
-    pub(crate) fn watermark(&self) -> Option<&Place> {
-        self.chunk.as_ref().map(|(chunk, _)| &chunk.watermark.place)
+    pub(crate) fn watermark(&self) -> Option<&LogPosition> {
+        self.chunk.as_ref().map(|(chunk, _)| &chunk.watermark.log_position)
     }
 
     /// Returns the chunk without the rows that were streamed, or `None` if it must be read again.

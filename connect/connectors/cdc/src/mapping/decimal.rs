@@ -73,7 +73,7 @@ impl Decimal {
             Decimal::Variable(schema) => {
                 // Strip trailing fractional zeros.
                 let text = if text.contains('.') { text.trim_end_matches('0') } else { text };
-                let scale = scale_of(text)?;
+                let scale = parse_scale(text)?;
                 let values = vec![Value::Int32(scale), Value::Bytes(unscaled(text, scale)?)];
                 Struct::new(schema.clone(), values).ok().map(Value::Struct)
             }
@@ -81,7 +81,7 @@ impl Decimal {
     }
 }
 
-fn scale_of(text: &str) -> Option<i32> {
+fn parse_scale(text: &str) -> Option<i32> {
     text.split_once('.').map_or(0, |(_, fraction)| fraction.len()).try_into().ok()
 }
 
@@ -91,9 +91,9 @@ fn unscaled(text: &str, scale: i32) -> Option<Bytes> {
         let is_padding = |pair: &&[u8]| matches!(pair, [0, 0..0x80] | [0xff, 0x80..=0xff]);
         Bytes::copy_from_slice(&bytes[bytes.windows(2).take_while(is_padding).count()..])
     };
-    match small(text, scale) {
+    match parse_small(text, scale) {
         Some(number) => Some(shortest(&number.to_be_bytes())),
-        None if scale_of(text)? == scale && text.len() <= MAX_TEXT_BYTES => {
+        None if parse_scale(text)? == scale && text.len() <= MAX_TEXT_BYTES => {
             let number: BigInt = text.replacen('.', "", 1).parse().ok()?;
             Some(number.to_signed_bytes_be().into())
         }
@@ -102,9 +102,9 @@ fn unscaled(text: &str, scale: i32) -> Option<Bytes> {
 }
 
 /// Fast path for numbers that fit an `i64`.
-fn small(text: &str, scale: i32) -> Option<i64> {
+fn parse_small(text: &str, scale: i32) -> Option<i64> {
     let digits = text.strip_prefix('-').unwrap_or(text);
-    if digits.is_empty() || scale_of(text)? != scale {
+    if digits.is_empty() || parse_scale(text)? != scale {
         return None;
     }
     let mut all = digits.chars().filter(|c| *c != '.');
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_scale_is_the_smallest_that_is_not_negative() {
+    fn variable_scale_is_minimal_and_non_negative() {
         let (_, decimal) = DecimalMode::Precise.map(None, None, true);
         for (text, scale, byte) in
             [("1.20", 1, 12), ("100", 0, 100), ("10.00", 0, 10), ("0.0", 0, 0)]
@@ -160,8 +160,8 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn a_number_keeps_its_digits(text in "-?[1-9][0-9]{0,30}(\\.[0-9]{1,12})?") {
-            let scale = scale_of(&text).unwrap();
+        fn preserves_digits(text in "-?[1-9][0-9]{0,30}(\\.[0-9]{1,12})?") {
+            let scale = parse_scale(&text).unwrap();
             prop_assert_eq!(logical::decimal_to_string(&unscaled(&text, scale).unwrap(), scale), Some(text));
         }
     }

@@ -48,7 +48,7 @@ impl Unit {
     }
 }
 
-fn of_kafka(type_: Type, name: &str) -> SchemaBuilder {
+fn kafka_logical(type_: Type, name: &str) -> SchemaBuilder {
     SchemaBuilder::new(type_).name(name).version(1)
 }
 
@@ -56,7 +56,7 @@ fn of_kafka(type_: Type, name: &str) -> SchemaBuilder {
 impl TimeMode {
     pub(crate) fn date(self) -> SchemaBuilder {
         match self {
-            TimeMode::Connect => of_kafka(Type::Int32, logical::DATE),
+            TimeMode::Connect => kafka_logical(Type::Int32, logical::DATE),
             TimeMode::Iso => semantic(Type::String, "time.IsoDate"),
             _ => semantic(Type::Int32, "time.Date"),
         }
@@ -64,7 +64,7 @@ impl TimeMode {
 
     pub(crate) fn time(self, digits: usize) -> (SchemaBuilder, Unit) {
         match self {
-            TimeMode::Connect => (of_kafka(Type::Int32, logical::TIME), Unit::Millis32),
+            TimeMode::Connect => (kafka_logical(Type::Int32, logical::TIME), Unit::Millis32),
             TimeMode::Iso => (semantic(Type::String, "time.IsoTime"), Unit::IsoTime),
             TimeMode::Adaptive if digits <= 3 => {
                 (semantic(Type::Int32, "time.Time"), Unit::Millis32)
@@ -75,7 +75,7 @@ impl TimeMode {
 
     pub(crate) fn timestamp(self, digits: usize) -> (SchemaBuilder, Unit) {
         match self {
-            TimeMode::Connect => (of_kafka(Type::Int64, logical::TIMESTAMP), Unit::Millis),
+            TimeMode::Connect => (kafka_logical(Type::Int64, logical::TIMESTAMP), Unit::Millis),
             TimeMode::Iso => (semantic(Type::String, "time.IsoTimestamp"), Unit::IsoTimestamp),
             TimeMode::Adaptive | TimeMode::MicroTime if digits <= 3 => {
                 (semantic(Type::Int64, "time.Timestamp"), Unit::Millis)
@@ -96,7 +96,7 @@ pub(crate) fn days(year: i64, month: i64, day: i64) -> Option<i64> {
     (day > 0).then_some(year.div_euclid(400) * DAYS_PER_400_YEARS + in_cycle)
 }
 
-fn three_numbers(text: &str, separator: u8) -> Option<[i64; 3]> {
+fn parse_triple(text: &str, separator: u8) -> Option<[i64; 3]> {
     let number = |digits: &[u8]| {
         let add = |number: u32, digit: &u8| {
             number.checked_mul(10)?.checked_add(char::from(*digit).to_digit(10)?)
@@ -118,7 +118,7 @@ fn era(text: &str) -> (&str, bool) {
 }
 
 fn date_in(text: &str, is_bc: bool) -> Option<i64> {
-    let [year, month, day] = three_numbers(text, b'-')?;
+    let [year, month, day] = parse_triple(text, b'-')?;
     days(if is_bc { 1 - year } else { year }, month, day)
 }
 
@@ -126,7 +126,7 @@ fn date_in(text: &str, is_bc: bool) -> Option<i64> {
 pub(crate) fn read_time(text: &str) -> Option<i64> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
-    let [hours, minutes, seconds] = three_numbers(whole, b':')?;
+    let [hours, minutes, seconds] = parse_triple(whole, b':')?;
     let scale = 10i64.pow(6u32.checked_sub(fraction.len().try_into().ok()?)?);
     let us = i64::from(fraction.parse::<u32>().ok()?) * scale;
     Some(sign * ((hours * 60 + minutes) * 60 + seconds).checked_mul(SECOND_US)?.checked_add(us)?)

@@ -3,12 +3,12 @@
 use connect_api::Value;
 use mysql_async::prelude::Queryable;
 
-use super::field::Captured;
+use super::field::CapturedTable;
 use super::session::{Session, quote_table};
 use super::{Options, catalog, commits, start};
 use crate::backend::Backend;
-use crate::coverage::Selected;
-use crate::error::{ANSWER_TIMEOUT, Failure, WORK_TIMEOUT, within};
+use crate::coverage::SelectedTable;
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, RESPONSE_TIMEOUT, with_timeout};
 use crate::incremental::Watermark;
 use crate::output::Output;
 use crate::selection::TableName;
@@ -16,30 +16,30 @@ use crate::settings::Settings;
 
 impl Backend for Options {
     type Session = Session;
-    type Scan = Captured;
+    type Scan = CapturedTable;
 
-    async fn read(&self, settings: &Settings, output: &mut Output) -> Result<(), Failure> {
+    async fn read(&self, settings: &Settings, output: &mut Output) -> Result<(), CdcError> {
         super::read(settings, self, output).await
     }
 
-    async fn connect(&self, settings: &Settings) -> Result<Session, Failure> {
+    async fn connect(&self, settings: &Settings) -> Result<Session, CdcError> {
         Session::open(&settings.server).await
     }
 
-    async fn execute(session: &mut Session, sql: &str) -> Result<(), Failure> {
+    async fn execute(session: &mut Session, sql: &str) -> Result<(), CdcError> {
         session.run("SET sql_mode = DEFAULT, time_zone = DEFAULT").await?;
-        within(ANSWER_TIMEOUT, session.connection.conn()?.query_drop(sql)).await
+        with_timeout(RESPONSE_TIMEOUT, session.connection.conn()?.query_drop(sql)).await
     }
 
     async fn tables(
         &self,
         settings: &Settings,
         session: &mut Session,
-    ) -> Result<Vec<Selected>, Failure> {
+    ) -> Result<Vec<SelectedTable>, CdcError> {
         let mut tables = Vec::new();
         for name in catalog::tables(session, "BASE TABLE").await? {
             if settings.selection.reads_table(&name)? {
-                tables.push(Selected { name, obstacle: None });
+                tables.push(SelectedTable { name, skip_reason: None });
             }
         }
         Ok(tables)
@@ -49,8 +49,8 @@ impl Backend for Options {
         settings: &Settings,
         session: &mut Session,
         _: &[u32],
-    ) -> Result<(), Failure> {
-        within(ANSWER_TIMEOUT, commits::wait_until_visible(settings, session)).await?;
+    ) -> Result<(), CdcError> {
+        with_timeout(RESPONSE_TIMEOUT, commits::wait_until_visible(settings, session)).await?;
         session.run("START TRANSACTION READ ONLY").await
     }
 
@@ -59,24 +59,24 @@ impl Backend for Options {
         settings: &Settings,
         session: &mut Session,
         name: &TableName,
-    ) -> Result<Option<Captured>, Failure> {
+    ) -> Result<Option<CapturedTable>, CdcError> {
         // The lock keeps the columns as they are described.
         let sql = format!("SELECT 1 FROM {} LIMIT 0", quote_table(name));
-        let locked = session.rows_within::<0>(&sql, WORK_TIMEOUT).await;
+        let locked = session.rows_with_timeout::<0>(&sql, LONG_OPERATION_TIMEOUT).await;
         let description = catalog::describe(session, name.clone()).await?;
         if description.fields.is_empty() {
             return Ok(None);
         }
-        locked.and_then(|_| Captured::new(settings, self, description)).map(Some)
+        locked.and_then(|_| CapturedTable::new(settings, self, description)).map(Some)
     }
 
-    async fn end_chunk(session: &mut Session) -> Result<Watermark, Failure> {
+    async fn end_chunk(session: &mut Session) -> Result<Watermark, CdcError> {
         session.run("COMMIT").await?;
-        let place = start::end_of_log(session).await?;
+        let log_position = start::end_of_log(session).await?;
         Ok(Watermark {
-            details: super::details_at(Some(&place)).to_vec(),
+            details: super::details_at(Some(&log_position)).to_vec(),
             sequence: Value::Null,
-            place,
+            log_position,
         })
     }
 }

@@ -12,7 +12,7 @@ use self::transactions::Transactions;
 use super::session::Session;
 use super::table_map::Dialect;
 use super::{Options, charset};
-use crate::error::{ANSWER_TIMEOUT, Failure, no_answer};
+use crate::error::{CdcError, RESPONSE_TIMEOUT, timeout_error};
 use crate::output::Output;
 use crate::settings::Settings;
 
@@ -21,25 +21,25 @@ pub(super) async fn read(
     options: &Options,
     mut session: Session,
     output: &mut Output,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     let dialect = Dialect {
         is_mariadb: session.is_mariadb(),
-        charsets: charset::of_collations(&mut session).await?,
+        charsets: charset::by_collation(&mut session).await?,
     };
     let tables = Tables::new(settings, options, dialect, session.has_lower_case_names());
-    let (file, created, pos) = super::place(output);
+    let (file, created, pos) = super::log_position(output);
     let mut transactions = Transactions::new(tables, session.server_id(), file.clone(), created);
     let mut events = file::open(session, options, &file, pos).await?;
     output.shared().set_note(None);
     let (mut ticks, mut last_read) = (output.ticks(), Instant::now());
     let shared = output.shared();
     loop {
-        output.advance_snapshots(|place| transactions.has_read(place))?;
+        output.advance_snapshots(|log_position| transactions.has_read(log_position))?;
         tokio::select! {
             biased;
             _ = ticks.tick() => {
-                if last_read.elapsed() > ANSWER_TIMEOUT {
-                    return Err(no_answer(ANSWER_TIMEOUT));
+                if last_read.elapsed() > RESPONSE_TIMEOUT {
+                    return Err(timeout_error(RESPONSE_TIMEOUT));
                 }
                 output.heartbeat_if_due(Instant::now().into_std())?;
             }
@@ -47,10 +47,10 @@ pub(super) async fn read(
                 let event = event.ok_or_else(file::ended)??;
                 transactions.take(&event, output).await?;
                 output.count_bytes(event.data().len());
-                output.hand_over_if_full().await;
+                output.send_batch_if_full().await;
                 last_read = Instant::now();
             }
-            () = output.hand_over(), if output.has_records() => {}
+            () = output.send_batch(), if output.has_records() => {}
             () = shared.wake.notified() => {}
         }
     }

@@ -4,10 +4,10 @@ use super::charset::Charset;
 use super::declared::{self, arguments};
 use super::field::{Description, Field, Kind};
 use super::session::{Session, quote_table};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::TableName;
 
-pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<TableName>, Failure> {
+pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<TableName>, CdcError> {
     let sql = format!(
         "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE = '{type_}'"
     );
@@ -31,7 +31,7 @@ pub(super) fn is_table(table: &TableName) -> String {
 pub(super) async fn describe(
     session: &mut Session,
     name: TableName,
-) -> Result<Description, Failure> {
+) -> Result<Description, CdcError> {
     let declared = declared::columns(session, &name).await?;
     let (mut fields, mut key) = (Vec::new(), Vec::new());
     for column in &declared {
@@ -122,7 +122,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn an_enum_keeps_its_labels(labels in prop::collection::vec("[a',\\\\()ž]{0,5}", 1..4)) {
+        fn parses_enum_labels(labels in prop::collection::vec("[a',\\\\()ž]{0,5}", 1..4)) {
             let quoted: Vec<_> = labels.iter().map(|label| format!("'{}'", label.replace('\\', "\\\\").replace('\'', "''"))).collect();
             prop_assert_eq!(kind("enum", &format!("enum({})", quoted.join(",")), Charset::Utf8), Kind::Enum(labels));
         }

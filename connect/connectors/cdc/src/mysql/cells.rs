@@ -6,29 +6,29 @@ use connect_api::Value;
 use connect_databases::time::{DAY_US, SECOND_US};
 
 pub(super) use self::decimals::decimal;
-use super::field::{Captured, Field, Form, Kind};
+use super::field::{CapturedTable, Field, Kind, Representation};
 use super::jsonb;
 use crate::cursor::Cursor;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::mapping::time::days;
 
 pub(super) fn has_bit(bitmap: &[u8], index: usize) -> bool {
     bitmap.get(index / 8).is_some_and(|byte| byte >> (index % 8) & 1 == 1)
 }
 
-pub(super) fn row(captured: &Captured, input: &mut Cursor) -> Result<Vec<Value>, Failure> {
-    let malformed = || Failure::malformed("a row");
+pub(super) fn row(captured: &CapturedTable, input: &mut Cursor) -> Result<Vec<Value>, CdcError> {
+    let malformed = || CdcError::malformed("a row");
     let nulls = input.take(captured.fields.len().div_ceil(8)).ok_or_else(malformed)?;
     let mut row = Vec::with_capacity(captured.fields.len());
     for (index, (field, form)) in captured.fields.iter().enumerate() {
         let cell = if has_bit(&nulls, index) {
             None
         } else {
-            Some(cut(field, input).ok_or_else(malformed)?)
+            Some(split_value(field, input).ok_or_else(malformed)?)
         };
         row.push(match cell.filter(|_| captured.table.needs(index)) {
             Some(cell) => {
-                value(field, form, cell).ok_or_else(|| captured.table.unreadable(index))?
+                value(field, form, cell).ok_or_else(|| captured.table.decode_error(index))?
             }
             None => Value::Null,
         });
@@ -37,7 +37,7 @@ pub(super) fn row(captured: &Captured, input: &mut Cursor) -> Result<Vec<Value>,
 }
 
 /// Takes the bytes of one value.
-pub(super) fn cut(field: &Field, input: &mut Cursor) -> Option<Cursor> {
+pub(super) fn split_value(field: &Field, input: &mut Cursor) -> Option<Cursor> {
     let length = match field.kind {
         Kind::Integer { bytes, .. } => bytes,
         Kind::Float => 4,
@@ -57,7 +57,7 @@ pub(super) fn cut(field: &Field, input: &mut Cursor) -> Option<Cursor> {
     input.take(length).map(Cursor)
 }
 
-pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Value> {
+pub(super) fn value(field: &Field, form: &Representation, mut cell: Cursor) -> Option<Value> {
     let length = cell.0.len();
     match &field.kind {
         Kind::Integer { is_unsigned: true, .. } => form.integer(cell.read_uint_le(length)?.into()),
@@ -68,8 +68,9 @@ pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Valu
         Kind::Float => Some(Value::Float32(f32::from_bits(cell.read_u32_le()?))),
         Kind::Double => Some(Value::Float64(f64::from_bits(cell.read_u64_le()?))),
         Kind::Decimal { precision, scale } => form.decimal(&decimal(&cell.0, *precision, *scale)?),
-        Kind::Year => form
-            .integer(cell.byte().map(|year| if year == 0 { 0 } else { 1900 + i128::from(year) })?),
+        Kind::Year => form.integer(
+            cell.read_u8().map(|year| if year == 0 { 0 } else { 1900 + i128::from(year) })?,
+        ),
         Kind::Date => cell
             .read_uint_le(3)
             .map(|date| date as i64)
@@ -80,11 +81,13 @@ pub(super) fn value(field: &Field, form: &Form, mut cell: Cursor) -> Option<Valu
             field.time(form, Some(signed.signum() * (clock_us(clock) + us)))
         }
         Kind::DateTime(_) => {
-            let (packed, us) = split(cell.read_uint(length)? ^ 1 << (8 * length - 1), length - 5)?;
-            let [year, month, day] = date(packed);
+            let (read_length_encoded_int, us) =
+                split(cell.read_uint(length)? ^ 1 << (8 * length - 1), length - 5)?;
+            let [year, month, day] = date(read_length_encoded_int);
             field.time(
                 form,
-                days(year, month, day).map(|days| days * DAY_US + clock_us(packed & 0x1ffff) + us),
+                days(year, month, day)
+                    .map(|days| days * DAY_US + clock_us(read_length_encoded_int & 0x1ffff) + us),
             )
         }
         Kind::Timestamp(_) => {
@@ -116,12 +119,18 @@ fn split(number: u64, fraction_bytes: usize) -> Option<(i64, i64)> {
 }
 
 /// The year, month and day of a `DATETIME` without its fraction.
-pub(super) fn date(packed: i64) -> [i64; 3] {
-    [(packed >> 22) / 13, (packed >> 22) % 13, packed >> 17 & 31]
+pub(super) fn date(read_length_encoded_int: i64) -> [i64; 3] {
+    [
+        (read_length_encoded_int >> 22) / 13,
+        (read_length_encoded_int >> 22) % 13,
+        read_length_encoded_int >> 17 & 31,
+    ]
 }
 
-fn clock_us(packed: i64) -> i64 {
-    (((packed >> 12) * 60 + (packed >> 6 & 63)) * 60 + (packed & 63)) * SECOND_US
+fn clock_us(read_length_encoded_int: i64) -> i64 {
+    (((read_length_encoded_int >> 12) * 60 + (read_length_encoded_int >> 6 & 63)) * 60
+        + (read_length_encoded_int & 63))
+        * SECOND_US
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use protocol::Str;
 
 use super::session::{Session, quote};
-use crate::error::Failure;
+use crate::error::CdcError;
 
 /// The server's substitute for a character that it cannot convert.
 const UNMAPPED: char = '?';
@@ -82,7 +82,7 @@ struct CodeTable {
 
 impl CodePage {
     /// Has the server convert every well-formed character, unless that was done before.
-    pub(super) async fn load(&self, session: &mut Session) -> Result<(), Failure> {
+    pub(super) async fn load(&self, session: &mut Session) -> Result<(), CdcError> {
         if self.table.get().is_some() {
             return Ok(());
         }
@@ -92,7 +92,7 @@ impl CodePage {
                 match (u32::from_str_radix(&code, 16), text.chars().next()) {
                     (Ok(byte @ ..256), c) => table.single[byte as usize] = c,
                     (Ok(code), Some(c)) => drop(table.multiple.insert(code, c)),
-                    _ => return Err(Failure::malformed("a character set")),
+                    _ => return Err(CdcError::malformed("a character set")),
                 }
             }
         }
@@ -160,9 +160,9 @@ impl CodePage {
 }
 
 /// Returns the character set of each collation id.
-pub(super) async fn of_collations(
+pub(super) async fn by_collation(
     session: &mut Session,
-) -> Result<HashMap<usize, Charset>, Failure> {
+) -> Result<HashMap<usize, Charset>, CdcError> {
     // Newer MariaDB versions give a collation one id per character set.
     let is_split =
         session.is_mariadb() && session.connection.conn()?.server_version() >= (10, 10, 0);

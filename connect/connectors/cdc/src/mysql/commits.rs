@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use super::session::{Session, quote};
 use super::start;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::settings::Settings;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const POLLS_BEFORE_WRITE: usize = 10;
 
 /// Lists them by GTID. The empty string stands for all anonymous ones.
-pub(super) async fn in_progress(session: &mut Session) -> Result<Vec<String>, Failure> {
+pub(super) async fn in_progress(session: &mut Session) -> Result<Vec<String>, CdcError> {
     let [owned] = session.rows("SELECT @@global.gtid_owned").await?.pop().unwrap_or_default();
     let anonymous =
         session.rows("SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'").await?;
@@ -27,10 +27,10 @@ pub(super) async fn in_progress(session: &mut Session) -> Result<Vec<String>, Fa
 pub(super) async fn wait_until_visible(
     settings: &Settings,
     session: &mut Session,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     if session.is_mariadb() {
         let end = start::end_of_log(session).await?;
-        while !start::visible_place(session).await?.has_reached(&end) {
+        while !start::visible_position(session).await?.has_reached(&end) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         return Ok(());
@@ -53,7 +53,7 @@ pub(super) async fn wait_until_visible(
 }
 
 /// Transactions become visible in log order, so this one follows all that are logged.
-async fn write_watermark(session: &mut Session, table: &str) -> Result<(), Failure> {
+async fn write_watermark(session: &mut Session, table: &str) -> Result<(), CdcError> {
     let table = table.splitn(2, '.').map(quote).collect::<Vec<_>>().join(".");
     session.run(&format!("INSERT INTO {table} VALUES (UUID(), 'snapshot-window-open', NULL)")).await
 }

@@ -2,7 +2,7 @@
 
 use super::catalog::{is_table, labels};
 use super::session::Session;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::TableName;
 use crate::table::SourceType;
 
@@ -13,7 +13,7 @@ pub(super) enum ColumnDefault {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Declared {
+pub(super) struct ColumnDeclaration {
     pub(super) name: String,
     pub(super) is_required: bool,
     pub(super) is_in_key: bool,
@@ -27,7 +27,7 @@ pub(super) struct Declared {
     pub(super) is_auto_increment: bool,
 }
 
-impl Declared {
+impl ColumnDeclaration {
     pub(super) fn source_type(&self) -> SourceType {
         let arguments = arguments(&self.declaration);
         let number = |index| arguments.split(',').nth(index)?.parse().ok();
@@ -54,7 +54,7 @@ pub(super) fn arguments(declaration: &str) -> &str {
 pub(super) async fn columns(
     session: &mut Session,
     table: &TableName,
-) -> Result<Vec<Declared>, Failure> {
+) -> Result<Vec<ColumnDeclaration>, CdcError> {
     let sql = format!(
         "SELECT COLUMN_NAME, IS_NULLABLE, COLUMN_KEY, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, CONCAT('=', COLUMN_DEFAULT), EXTRA
          FROM information_schema.COLUMNS WHERE {} ORDER BY ORDINAL_POSITION",
@@ -69,7 +69,7 @@ pub(super) async fn columns(
             Some(sql) if session.is_mariadb() => parse_default(sql),
             text => text.map(|text| ColumnDefault::Literal(text.to_owned())),
         };
-        columns.push(Declared {
+        columns.push(ColumnDeclaration {
             name,
             is_required: nullable == "NO",
             is_in_key: key == "PRI",

@@ -81,7 +81,7 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
         42 => Event::Begin { gtid: None, time_us: None, is_xa: false },
         162 => {
             let (number, domain, flags) =
-                (input.read_u64_le()?, input.read_u32_le()?, input.byte()?);
+                (input.read_u64_le()?, input.read_u32_le()?, input.read_u8()?);
             Event::Begin {
                 gtid: Some(format!("{domain}-{server}-{number}")),
                 time_us: None,
@@ -113,11 +113,11 @@ pub(super) fn parse(type_: u8, server: u32, mut input: Cursor) -> Option<Event> 
 
 fn query(mut input: Cursor, extra: usize) -> Option<Event> {
     let (thread, _seconds, _database_length, _error) =
-        (input.read_u32_le()?, input.read_u32_le()?, input.byte()?, input.read_u16_le()?);
+        (input.read_u32_le()?, input.read_u32_le()?, input.read_u8()?, input.read_u16_le()?);
     let variables = input.read_u16_le()?;
     input.skip(extra)?;
     let mode = sql_mode(Cursor(input.take(variables as usize)?)).unwrap_or(0);
-    let database = input.terminated()?;
+    let database = input.read_cstring()?;
     let sql = String::from_utf8_lossy(&input.0);
     Some(Event::Query {
         thread: thread.into(),
@@ -132,12 +132,12 @@ fn sql_mode(mut variables: Cursor) -> Option<u64> {
     if variables.0.first() == Some(&0) {
         variables.skip(5)?;
     }
-    variables.byte().filter(|code| *code == 1)?;
+    variables.read_u8().filter(|code| *code == 1)?;
     variables.read_u64_le()
 }
 
 fn gtid(is_named: bool, mut input: Cursor) -> Option<Event> {
-    let (_flags, id, number) = (input.byte()?, input.take(16)?, input.read_u64_le()?);
+    let (_flags, id, number) = (input.read_u8()?, input.take(16)?, input.read_u64_le()?);
     let gtid = id
         .first_chunk()
         .filter(|_| is_named)
@@ -156,7 +156,7 @@ fn rows(kind: u8, has_extra: bool, mut input: Cursor) -> Option<Event> {
         let length = input.read_u16_le()?.checked_sub(2)?;
         input.skip(length as usize)?;
     }
-    let (columns, mut is_whole) = (input.packed()?, true);
+    let (columns, mut is_whole) = (input.read_length_encoded_int()?, true);
     for _image in 0..if operation == Operation::Update { 2 } else { 1 } {
         let present = input.take(columns.div_ceil(8))?;
         is_whole &= columns > 0 && (0..columns).all(|index| has_bit(&present, index));
@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotes_are_read_in_the_sql_mode_of_their_statement() {
+    fn parses_quotes_according_to_sql_mode() {
         for (mode, sql, has_query) in [
             (0u64, r#"CREATE TABLE t (x int) COMMENT "a \"table\"""#, false),
             (0, r"CREATE TABLE t (x int) COMMENT 'a \'table\' or ''select'''", false),

@@ -8,8 +8,8 @@ use connect_api::{Schema, SchemaBuilder, Type, logical};
 
 use super::Options;
 use super::charset::Charset;
-use super::declared::{ColumnDefault, Declared};
-use crate::error::Failure;
+use super::declared::{ColumnDeclaration, ColumnDefault};
+use crate::error::CdcError;
 use crate::mapping::time::{TimeMode, Unit};
 use crate::mapping::{Binary, Decimal, Modes, bits, enumeration, in_column, semantic};
 use crate::selection::TableName;
@@ -65,12 +65,12 @@ pub(super) struct Description {
     pub(super) fields: Vec<Field>,
     pub(super) key: Vec<String>,
     /// The current columns, which may be newer than `fields`.
-    pub(super) declared: Vec<Declared>,
+    pub(super) declared: Vec<ColumnDeclaration>,
 }
 
 /// Target representation of a column, where the type alone does not determine it.
 #[derive(Debug)]
-pub(super) enum Form {
+pub(super) enum Representation {
     Plain(Type),
     Decimal(Decimal),
     Time(Unit),
@@ -79,17 +79,17 @@ pub(super) enum Form {
 }
 
 #[derive(Debug)]
-pub(crate) struct Captured {
+pub(crate) struct CapturedTable {
     pub(super) table: Arc<Table>,
-    pub(super) fields: Vec<(Field, Form)>,
+    pub(super) fields: Vec<(Field, Representation)>,
 }
 
-impl Captured {
+impl CapturedTable {
     pub(super) fn new(
         settings: &Settings,
         options: &Options,
         description: Description,
-    ) -> Result<Captured, Failure> {
+    ) -> Result<CapturedTable, CdcError> {
         let (mut columns, mut fields) = (Vec::new(), Vec::new());
         for field in description.fields {
             let (schema, form) = field.map(settings.modes, options);
@@ -104,7 +104,7 @@ impl Captured {
                 schema: (!field.name.starts_with(HIDDEN_HASH)).then_some(schema),
                 is_required: field.is_required,
                 default,
-                source_type: declared.map(Declared::source_type).unwrap_or_default(),
+                source_type: declared.map(ColumnDeclaration::source_type).unwrap_or_default(),
             });
             fields.push((field, form));
         }
@@ -112,23 +112,23 @@ impl Captured {
             settings,
             Definition { name: description.name, columns, key: description.key },
         )?;
-        Ok(Captured { table: Arc::new(table), fields })
+        Ok(CapturedTable { table: Arc::new(table), fields })
     }
 }
 
 impl Field {
-    fn map(&self, modes: Modes, options: &Options) -> (SchemaBuilder, Form) {
-        let plain = |type_| (SchemaBuilder::new(type_), Form::Plain(type_));
-        let named = |type_, name| (semantic(type_, name), Form::Plain(type_));
-        let timed = |(schema, unit)| (schema, Form::Time(unit));
+    fn map(&self, modes: Modes, options: &Options) -> (SchemaBuilder, Representation) {
+        let plain = |type_| (SchemaBuilder::new(type_), Representation::Plain(type_));
+        let named = |type_, name| (semantic(type_, name), Representation::Plain(type_));
+        let timed = |(schema, unit)| (schema, Representation::Time(unit));
         let listed = |name, labels: &[String]| {
             let labels: Vec<String> =
                 labels.iter().map(|label| label.replace(',', "\\,")).collect();
-            (enumeration(name, &labels.join(",")), Form::Plain(Type::String))
+            (enumeration(name, &labels.join(",")), Representation::Plain(Type::String))
         };
         match &self.kind {
             Kind::Integer { bytes: 8, is_unsigned: true } if options.unsigned_as_decimal => {
-                (logical::decimal(0), Form::Decimal(Decimal::Scaled(0)))
+                (logical::decimal(0), Representation::Decimal(Decimal::Scaled(0)))
             }
             Kind::Integer { bytes, is_unsigned } => {
                 plain(match bytes + usize::from(*is_unsigned) {
@@ -145,18 +145,18 @@ impl Field {
                     Some(*scale as i32),
                     self.is_required,
                 );
-                (schema, Form::Decimal(decimal))
+                (schema, Representation::Decimal(decimal))
             }
             Kind::Bit(1) => plain(Type::Boolean),
-            Kind::Bit(length) => (bits(*length as i32), Form::Plain(Type::Bytes)),
+            Kind::Bit(length) => (bits(*length as i32), Representation::Plain(Type::Bytes)),
             Kind::Year => named(Type::Int32, "time.Year"),
             Kind::Date if modes.time == TimeMode::Iso => timed((modes.time.date(), Unit::IsoDate)),
-            Kind::Date => (modes.time.date(), Form::Plain(Type::Int32)),
+            Kind::Date => (modes.time.date(), Representation::Plain(Type::Int32)),
             Kind::Time(digits) => timed(modes.time.time(*digits)),
             Kind::DateTime(digits) => timed(modes.time.timestamp(*digits)),
             Kind::Timestamp(_) => named(Type::String, "time.ZonedTimestamp"),
             Kind::Text => plain(Type::String),
-            Kind::Binary { .. } => (modes.binary.schema(), Form::Binary(modes.binary)),
+            Kind::Binary { .. } => (modes.binary.schema(), Representation::Binary(modes.binary)),
             Kind::Json => named(Type::String, "data.Json"),
             Kind::Enum(labels) => listed("Enum", labels),
             Kind::Set(labels) => listed("EnumSet", labels),
@@ -165,7 +165,7 @@ impl Field {
                     .doc("Geometry")
                     .field("wkb", Schema::bytes())
                     .field("srid", Schema::optional_int32());
-                (schema.clone(), Form::Struct(in_column(schema, self.is_required)))
+                (schema.clone(), Representation::Struct(in_column(schema, self.is_required)))
             }
         }
     }

@@ -25,7 +25,7 @@ struct Writer {
 pub(super) fn text(bytes: Bytes) -> Option<String> {
     let mut writer = Writer { out: String::new(), limit: MAX_GROWTH * bytes.len() };
     let mut input = Cursor(bytes);
-    let Some(kind) = input.byte() else { return Some("null".to_owned()) };
+    let Some(kind) = input.read_u8() else { return Some("null".to_owned()) };
     writer.value(kind, input, 0)?;
     Some(writer.out)
 }
@@ -41,10 +41,10 @@ fn double(number: f64) -> String {
 }
 
 /// Reads bytes with a varint length prefix.
-fn counted(input: &mut Cursor) -> Option<Bytes> {
+fn read_length_prefixed(input: &mut Cursor) -> Option<Bytes> {
     let mut length = 0;
     for shift in [0, 7, 14, 21, 28] {
-        let byte = input.byte()?;
+        let byte = input.read_u8()?;
         length |= usize::from(byte & 0x7f) << shift;
         if byte < 0x80 {
             return input.take(length);
@@ -67,7 +67,7 @@ impl Writer {
             0..=3 if depth < MAX_DEPTH => {
                 self.container(kind < 2, if kind & 1 == 0 { 2 } else { 4 }, &input, depth)
             }
-            4 => self.put(["null", "true", "false"].get(usize::from(input.byte()?))?),
+            4 => self.put(["null", "true", "false"].get(usize::from(input.read_u8()?))?),
             5 => self.put(input.read_u16_le()? as i16),
             6 => self.put(input.read_u16_le()?),
             7 => self.put(input.read_u32_le()? as i32),
@@ -75,8 +75,8 @@ impl Writer {
             9 => self.put(input.read_u64_le()? as i64),
             10 => self.put(input.read_u64_le()?),
             11 => self.put(double(f64::from_bits(input.read_u64_le()?))),
-            12 => self.string(&counted(&mut input)?),
-            15 => self.opaque(input.byte()?, Cursor(counted(&mut input)?)),
+            12 => self.string(&read_length_prefixed(&mut input)?),
+            15 => self.opaque(input.read_u8()?, Cursor(read_length_prefixed(&mut input)?)),
             _ => None,
         }
     }
@@ -104,7 +104,7 @@ impl Writer {
                 self.string(&at(keys.read_uint_le(width)?)?.take(keys.read_u16_le()? as usize)?)?;
                 self.put(": ")?;
             }
-            let (kind, mut entry) = (entries.byte()?, Cursor(entries.take(width)?));
+            let (kind, mut entry) = (entries.read_u8()?, Cursor(entries.take(width)?));
             let is_inline = matches!((kind, width), (4..=6, _) | (7 | 8, 4));
             self.value(
                 kind,
@@ -118,7 +118,7 @@ impl Writer {
     /// A value of an SQL type.
     fn opaque(&mut self, column_type: u8, mut data: Cursor) -> Option<()> {
         if column_type == 246 {
-            let (precision, scale) = (data.byte()?, data.byte()?);
+            let (precision, scale) = (data.read_u8()?, data.read_u8()?);
             return self.put(cells::decimal(&data.0, precision.into(), scale.into())?);
         }
         if !matches!(column_type, 7 | 10..=12) {
@@ -127,19 +127,25 @@ impl Writer {
                 .string(format!("base64:type{column_type}:{}", lines.join("\n")).as_bytes());
         }
         let signed = data.read_u64_le()? as i64;
-        let (packed, us) = (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
-        let [year, month, day] = cells::date(packed);
+        let (read_length_encoded_int, us) =
+            (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
+        let [year, month, day] = cells::date(read_length_encoded_int);
         let date = format!("{year:04}-{month:02}-{day:02}");
-        let time =
-            |hours: i64| format!("{hours:02}:{:02}:{:02}.{us:06}", packed >> 6 & 63, packed & 63);
+        let time = |hours: i64| {
+            format!(
+                "{hours:02}:{:02}:{:02}.{us:06}",
+                read_length_encoded_int >> 6 & 63,
+                read_length_encoded_int & 63
+            )
+        };
         match column_type {
             10 => self.put(format_args!("\"{date}\"")),
             11 => self.put(format_args!(
                 "\"{}{}\"",
                 if signed < 0 { "-" } else { "" },
-                time(packed >> 12)
+                time(read_length_encoded_int >> 12)
             )),
-            _ => self.put(format_args!("\"{date} {}\"", time(packed >> 12 & 31))),
+            _ => self.put(format_args!("\"{date} {}\"", time(read_length_encoded_int >> 12 & 31))),
         }
     }
 }

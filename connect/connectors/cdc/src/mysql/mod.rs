@@ -38,9 +38,9 @@ use connect_databases::tls::TlsMode;
 
 use self::session::Session;
 use crate::coverage;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::Output;
-use crate::position::Place;
+use crate::position::LogPosition;
 use crate::settings::{Settings, SnapshotMode};
 
 const SERVER_ID: &str = "database.server.id";
@@ -119,31 +119,31 @@ impl Options {
 
 pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, ConfigProblem> {
     use TlsMode::{Disable, Prefer, Require, VerifyAuthority, VerifyHost};
-    let of_mysql = [
+    let mysql_options = [
         ("disabled", Disable),
         ("preferred", Prefer),
         ("required", Require),
         ("verify_ca", VerifyAuthority),
         ("verify_identity", VerifyHost),
     ];
-    let of_mariadb = [
+    let mariadb_options = [
         ("disable", Disable),
         ("trust", Require),
         ("verify-ca", VerifyAuthority),
         ("verify-full", VerifyHost),
     ];
-    values.choice(TLS, &[&of_mysql[..], &of_mariadb].concat())
+    values.choice(TLS, &[&mysql_options[..], &mariadb_options].concat())
 }
 
-pub(crate) async fn check(settings: &Settings, options: &Options) -> Result<(), Failure> {
+pub(crate) async fn check(settings: &Settings, options: &Options) -> Result<(), CdcError> {
     open_checked(settings, options).await.map(drop)
 }
 
 /// Connects and, unless only a snapshot is taken, checks that the binlog is usable.
-async fn open_checked(settings: &Settings, options: &Options) -> Result<Session, Failure> {
+async fn open_checked(settings: &Settings, options: &Options) -> Result<Session, CdcError> {
     let mut session = Session::open(&settings.server).await?;
     if options.includes_query && session.is_mariadb() {
-        return Err(Failure::Fatal(format!(
+        return Err(CdcError::Fatal(format!(
             "{INCLUDE_QUERY} is not supported with MariaDB; find statements with mariadb-binlog"
         )));
     }
@@ -155,14 +155,14 @@ async fn open_checked(settings: &Settings, options: &Options) -> Result<Session,
     Ok(session)
 }
 
-async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Result<(), Failure> {
+async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Result<(), CdcError> {
     let mut session = open_checked(settings, options).await?;
     coverage::check(options, &mut session, &output.shared()).await?;
-    if let Some(Place::Binlog { server: Some(server), .. }) =
-        output.position().map(|position| &position.place)
+    if let Some(LogPosition::Binlog { server: Some(server), .. }) =
+        output.position().map(|position| &position.log_position)
         && Some(*server) != session.server_id()
     {
-        return Err(Failure::Gap(format!(
+        return Err(CdcError::LogGap(format!(
             "the offset is in the log of the server with the id {server}, and this is another one"
         )));
     }
@@ -190,9 +190,9 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
 }
 
 /// Returns the current file, its creation time and the position in it.
-fn place(output: &Output) -> (String, Option<u64>, u64) {
-    match output.position().map(|position| &position.place) {
-        Some(Place::Binlog { file, created, pos, .. }) => (file.clone(), *created, *pos),
+fn log_position(output: &Output) -> (String, Option<u64>, u64) {
+    match output.position().map(|position| &position.log_position) {
+        Some(LogPosition::Binlog { file, created, pos, .. }) => (file.clone(), *created, *pos),
         _ => Default::default(),
     }
 }
@@ -215,16 +215,16 @@ const ROW: usize = 4;
 const QUERY: usize = 6;
 
 fn snapshot_details(output: &Output) -> [Value; 7] {
-    details_at(output.position().map(|position| &position.place))
+    details_at(output.position().map(|position| &position.log_position))
 }
 
 /// Returns the [`source_details`] of rows that a query has read.
-fn details_at(place: Option<&Place>) -> [Value; 7] {
-    let place = match place {
-        Some(Place::Binlog { file, pos, .. }) => (&**file, *pos),
+fn details_at(log_position: Option<&LogPosition>) -> [Value; 7] {
+    let log_position = match log_position {
+        Some(LogPosition::Binlog { file, pos, .. }) => (&**file, *pos),
         _ => ("", 0),
     };
-    source_details(0, Value::Null, place, Value::Null)
+    source_details(0, Value::Null, log_position, Value::Null)
 }
 
 /// The values of the fields that follow `table`.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use connect_api::Value;
 use mysql_async::prelude::Queryable;
 
-use super::field::{Captured, Field, Kind};
+use super::field::{CapturedTable, Field, Kind};
 use super::session::{Session, quote, quote_table};
 use crate::backend::{Row, TableScan};
-use crate::error::{Failure, WORK_TIMEOUT, within};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, with_timeout};
 use crate::incremental::Keyset;
 use crate::settings::Settings;
 use crate::table::Table;
@@ -26,7 +26,7 @@ fn expression(field: &Field) -> String {
 }
 
 /// Builds the query. `clauses` is the part that follows `FROM`.
-pub(super) fn select(captured: &Captured, clauses: &str) -> String {
+pub(super) fn select(captured: &CapturedTable, clauses: &str) -> String {
     let selected = captured.fields.iter().enumerate().map(|(index, (field, _))| {
         if captured.table.needs(index) { expression(field) } else { "NULL".to_owned() }
     });
@@ -35,9 +35,9 @@ pub(super) fn select(captured: &Captured, clauses: &str) -> String {
 
 /// Converts a row of the query, and returns it with its size in the response.
 pub(super) fn row(
-    captured: &Captured,
+    captured: &CapturedTable,
     cells: mysql_async::Row,
-) -> Result<(Vec<Value>, usize), Failure> {
+) -> Result<(Vec<Value>, usize), CdcError> {
     let (mut bytes, mut row) = (0, Vec::with_capacity(captured.fields.len()));
     for (index, (cell, (field, form))) in
         cells.unwrap_raw().into_iter().zip(&captured.fields).enumerate()
@@ -47,7 +47,7 @@ pub(super) fn row(
                 bytes += text.len();
                 field
                     .read_text(form, text.into())
-                    .ok_or_else(|| captured.table.unreadable(index))?
+                    .ok_or_else(|| captured.table.decode_error(index))?
             }
             _ => Value::Null,
         });
@@ -55,18 +55,18 @@ pub(super) fn row(
     Ok((row, bytes))
 }
 
-/// A bound becomes part of the next query, and a signal's query can return any text for it. A second
-/// statement could end the read-only transaction. The literals of a key have no semicolons.
-fn check_bound(bound: String) -> Result<String, Failure> {
+/// A bound becomes part of the next query, and a signal's query can return any text for it. A
+/// second statement could end the read-only transaction. The literals of a key have no semicolons.
+fn check_bound(bound: String) -> Result<String, CdcError> {
     if bound.contains(';') {
-        return Err(Failure::Fatal(
+        return Err(CdcError::Fatal(
             "the signal's filter returned a key of another type than the table's".to_owned(),
         ));
     }
     Ok(bound)
 }
 
-impl TableScan for Captured {
+impl TableScan for CapturedTable {
     type Session = Session;
 
     fn table(&self) -> &Table {
@@ -106,9 +106,9 @@ impl TableScan for Captured {
         Keyset { columns, literals, compares_rows: false }
     }
 
-    async fn value(session: &mut Session, sql: &str) -> Result<Option<String>, Failure> {
+    async fn value(session: &mut Session, sql: &str) -> Result<Option<String>, CdcError> {
         session
-            .rows_within::<1>(sql, WORK_TIMEOUT)
+            .rows_with_timeout::<1>(sql, LONG_OPERATION_TIMEOUT)
             .await?
             .pop()
             .map(|[bound]| check_bound(bound))
@@ -120,9 +120,12 @@ impl TableScan for Captured {
         _: &Settings,
         session: &mut Session,
         clauses: &str,
-    ) -> Result<Vec<Row>, Failure> {
-        let rows =
-            within(WORK_TIMEOUT, session.connection.conn()?.query(select(self, clauses))).await?;
+    ) -> Result<Vec<Row>, CdcError> {
+        let rows = with_timeout(
+            LONG_OPERATION_TIMEOUT,
+            session.connection.conn()?.query(select(self, clauses)),
+        )
+        .await?;
         rows.into_iter().map(|cells| Ok((Arc::clone(&self.table), row(self, cells)?.0))).collect()
     }
 }

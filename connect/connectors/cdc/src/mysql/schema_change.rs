@@ -6,12 +6,12 @@ use std::sync::LazyLock;
 
 use connect_api::{ConnectRecord, DataError, Schema, SchemaBuilder, Value};
 
-use super::declared::{ColumnDefault, Declared, arguments};
+use super::declared::{ColumnDeclaration, ColumnDefault, arguments};
 use super::session::{Session, quote_table};
 use super::statement::ddl::Ddl;
 use super::{Options, catalog};
-use crate::envelope::{Origin, Source, named_struct, now_us, structure};
-use crate::error::Failure;
+use crate::envelope::{Origin, Source, build_struct, named_struct, now_us};
+use crate::error::CdcError;
 use crate::output::Output;
 use crate::selection::TableName;
 use crate::settings::Settings;
@@ -59,7 +59,7 @@ pub(super) fn is_reported(
     settings: &Settings,
     options: &Options,
     target: &TableName,
-) -> Result<bool, Failure> {
+) -> Result<bool, CdcError> {
     if !options.reports_schema_changes {
         Ok(false)
     } else if options.reports_only_captured && !target.name.is_empty() {
@@ -75,7 +75,7 @@ pub(super) async fn snapshot(
     options: &Options,
     session: &mut Session,
     output: &mut Output,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     if !options.reports_schema_changes {
         return Ok(());
     }
@@ -90,13 +90,13 @@ pub(super) async fn snapshot(
                 targets: Vec::new(),
             };
             output.push(record(settings, session, &ddl, &name, &origin).await?);
-            output.hand_over_if_full().await;
+            output.send_batch_if_full().await;
         }
     }
     Ok(())
 }
 
-async fn show_create(session: &mut Session, name: &TableName) -> Result<String, Failure> {
+async fn show_create(session: &mut Session, name: &TableName) -> Result<String, CdcError> {
     let sql = format!("SHOW CREATE TABLE {}", quote_table(name));
     Ok(session.rows(&sql).await?.pop().map(|[_, sql]| sql).unwrap_or_default())
 }
@@ -107,18 +107,19 @@ pub(super) async fn record(
     ddl: &Ddl,
     target: &TableName,
     origin: &Origin<'_>,
-) -> Result<ConnectRecord, Failure> {
+) -> Result<ConnectRecord, CdcError> {
     let mut changes = Vec::new();
     if let Some(type_) = ddl.table_change {
         let table = if type_ == "DROP" { Value::Null } else { table(session, target).await? };
         let id = format!("\"{}\".\"{}\"", target.namespace, target.name);
-        changes
-            .push(structure(&CHANGE, vec![Value::string(type_), Value::string(&id), table])?.value);
+        changes.push(
+            build_struct(&CHANGE, vec![Value::string(type_), Value::string(&id), table])?.value,
+        );
     }
     let named = |part| {
         named_struct(format!(
             "io.debezium.connector.{}.SchemaChange{part}",
-            settings.product.name()
+            settings.database_kind.name()
         ))
     };
     let (source, database) = (Source::new(settings, target), Value::string(&target.namespace));
@@ -140,18 +141,19 @@ pub(super) async fn record(
     Ok(ConnectRecord {
         topic: (&settings.prefix).into(),
         kafka_partition: Some(0),
-        key: structure(
+        key: build_struct(
             &named("Key").field("databaseName", Schema::string()).build(),
             vec![database],
         )?,
-        value: structure(&schema.build(), values)?,
+        value: build_struct(&schema.build(), values)?,
         ..ConnectRecord::default()
     })
 }
 
 /// Describes a table, or returns null if it no longer exists.
-async fn table(session: &mut Session, name: &TableName) -> Result<Value, Failure> {
-    // A statement is logged before it is visible. This waits for its lock, or fails without a table.
+async fn table(session: &mut Session, name: &TableName) -> Result<Value, CdcError> {
+    // A statement is logged before it is visible. This waits for its lock, or fails without a
+    // table.
     show_create(session, name).await.ok();
     let sql = format!(
         "SELECT SUBSTRING_INDEX(TABLE_COLLATION, '_', 1) FROM information_schema.TABLES WHERE {}",
@@ -161,14 +163,14 @@ async fn table(session: &mut Session, name: &TableName) -> Result<Value, Failure
     let table = catalog::describe(session, name.clone()).await?;
     let key = table.key.iter().map(|name| Value::string(name)).collect();
     let columns = table.declared.iter().zip(1..).map(column).collect::<Result<_, _>>()?;
-    Ok(structure(
+    Ok(build_struct(
         &TABLE,
         vec![Value::string(&charset), Value::Array(key), Value::Array(columns), Value::Null],
     )?
     .value)
 }
 
-fn column((column, position): (&Declared, i32)) -> Result<Value, DataError> {
+fn column((column, position): (&ColumnDeclaration, i32)) -> Result<Value, DataError> {
     let type_ = column.source_type();
     let default = match (&column.default, &*column.type_) {
         (Some(ColumnDefault::Literal(bits)), "bit") => {
@@ -200,7 +202,7 @@ fn column((column, position): (&Declared, i32)) -> Result<Value, DataError> {
         default,
         if labels.is_empty() { Value::Null } else { Value::Array(labels) },
     ];
-    Ok(structure(&COLUMN, values)?.value)
+    Ok(build_struct(&COLUMN, values)?.value)
 }
 
 /// Returns the constant of `java.sql.Types` that Debezium uses.

@@ -7,7 +7,7 @@ use connect_databases::mysql::Connection;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Error, OptsBuilder, Row, Value};
 
-use crate::error::{ANSWER_TIMEOUT, Failure, within};
+use crate::error::{CdcError, RESPONSE_TIMEOUT, with_timeout};
 use crate::selection::TableName;
 use crate::settings::Server;
 
@@ -41,27 +41,27 @@ pub(crate) struct Session {
     variables: HashMap<String, String>,
 }
 
-impl From<Error> for Failure {
-    fn from(error: Error) -> Failure {
+impl From<Error> for CdcError {
+    fn from(error: Error) -> CdcError {
         match error {
             // The position is unreadable. The same code is used when another replica replaces this
             // one.
             Error::Server(server)
                 if server.code == 1236 && !server.message.contains("same server_") =>
             {
-                Failure::Gap(format!(
+                CdcError::LogGap(format!(
                     "the server does not have its binary log at the connector's offset ({})",
                     server.message
                 ))
             }
-            Error::Server(server) => Failure::server(&server.state, server.message),
-            other => Failure::Passing(other.to_string()),
+            Error::Server(server) => CdcError::server(&server.state, server.message),
+            other => CdcError::Retriable(other.to_string()),
         }
     }
 }
 
 impl Session {
-    pub(super) async fn open(server: &Server) -> Result<Session, Failure> {
+    pub(super) async fn open(server: &Server) -> Result<Session, CdcError> {
         let options = OptsBuilder::default()
             .ip_or_hostname(&server.host)
             .tcp_port(server.port)
@@ -70,7 +70,8 @@ impl Session {
             .user(Some(&server.user))
             .pass(server.password.as_ref().map(|password| &password.0))
             .init(server.initial_statements.iter().map(String::as_str).chain(SETUP).collect());
-        let connection = within(CONNECT_TIMEOUT, Connection::open(options, &server.tls)).await?;
+        let connection =
+            with_timeout(CONNECT_TIMEOUT, Connection::open(options, &server.tls)).await?;
         let mut session = Session { connection, variables: HashMap::new() };
         let names = REQUIRED.map(|(name, ..)| name).join("', '");
         let sql = format!(
@@ -81,7 +82,7 @@ impl Session {
         Ok(session)
     }
 
-    pub(super) fn check_settings(&self) -> Result<(), Failure> {
+    pub(super) fn check_settings(&self) -> Result<(), CdcError> {
         for (name, needed, is_everywhere) in REQUIRED {
             let has = match self.variables.get(name) {
                 Some(value) if !value.eq_ignore_ascii_case(needed) => {
@@ -92,7 +93,7 @@ impl Session {
                 ),
                 _ => continue,
             };
-            return Err(Failure::Fatal(format!(
+            return Err(CdcError::Fatal(format!(
                 "{has}; change data capture needs {name}='{needed}'"
             )));
         }
@@ -120,16 +121,16 @@ impl Session {
     pub(super) async fn rows<const N: usize>(
         &mut self,
         sql: &str,
-    ) -> Result<Vec<[String; N]>, Failure> {
-        self.rows_within(sql, ANSWER_TIMEOUT).await
+    ) -> Result<Vec<[String; N]>, CdcError> {
+        self.rows_with_timeout(sql, RESPONSE_TIMEOUT).await
     }
 
-    pub(super) async fn rows_within<const N: usize>(
+    pub(super) async fn rows_with_timeout<const N: usize>(
         &mut self,
         sql: &str,
         timeout: Duration,
-    ) -> Result<Vec<[String; N]>, Failure> {
-        let rows: Vec<Row> = within(timeout, self.connection.conn()?.query(sql)).await?;
+    ) -> Result<Vec<[String; N]>, CdcError> {
+        let rows: Vec<Row> = with_timeout(timeout, self.connection.conn()?.query(sql)).await?;
         let text = |row: &Row, index| match row.as_ref(index) {
             Some(Value::Bytes(bytes)) => String::from_utf8_lossy(bytes).into_owned(),
             _ => String::new(),
@@ -137,7 +138,7 @@ impl Session {
         Ok(rows.iter().map(|row| std::array::from_fn(|index| text(row, index))).collect())
     }
 
-    pub(super) async fn run(&mut self, sql: &str) -> Result<(), Failure> {
+    pub(super) async fn run(&mut self, sql: &str) -> Result<(), CdcError> {
         self.rows::<0>(sql).await.map(drop)
     }
 }

@@ -3,9 +3,9 @@
 use super::binlog::file;
 use super::session::Session;
 use super::{Options, commits, xa};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::Output;
-use crate::position::Place;
+use crate::position::LogPosition;
 use crate::settings::{Settings, SnapshotMode};
 
 const BEGIN: &str = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
@@ -25,48 +25,49 @@ pub(super) async fn prepare(
     options: &Options,
     session: &mut Session,
     output: &mut Output,
-) -> Result<(), Failure> {
-    match output.position().map(|position| position.place.clone()) {
+) -> Result<(), CdcError> {
+    match output.position().map(|position| position.log_position.clone()) {
         Some(_) if !output.needs_snapshot() => {}
-        Some(place) => {
-            file::check(settings, options, place).await?;
+        Some(log_position) => {
+            file::check(settings, options, log_position).await?;
             session.run(BEGIN).await?;
         }
         None if settings.snapshot == SnapshotMode::Never => {
             let oldest = session.rows("SHOW BINARY LOGS").await?.into_iter().next();
-            let place = place(session, oldest.map(|[file]| [file, FIRST_EVENT.to_owned()]))?;
-            output.start_at(file::check(settings, options, place).await?);
+            let log_position =
+                log_position(session, oldest.map(|[file]| [file, FIRST_EVENT.to_owned()]))?;
+            output.start_at(file::check(settings, options, log_position).await?);
         }
         None if settings.snapshot == SnapshotMode::InitialOnly
             && !has_usable_log(session).await =>
         {
             session.run(BEGIN).await?;
-            output.start_at(Place::Binlog {
+            output.start_at(LogPosition::Binlog {
                 server: None,
                 file: NO_FILE.to_owned(),
                 created: None,
                 pos: 0,
             });
         }
-        None => find_first_place(settings, options, session, output).await?,
+        None => find_initial_position(settings, options, session, output).await?,
     }
     Ok(())
 }
 
-async fn find_first_place(
+async fn find_initial_position(
     settings: &Settings,
     options: &Options,
     session: &mut Session,
     output: &mut Output,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     let (xa, has_snapshot) = (xa::Transactions::read(session).await?, output.needs_snapshot());
-    let place =
+    let log_position =
         if has_snapshot { begin_snapshot(session).await? } else { end_of_log(session).await? };
     if xa.wait_for_prepared(session, &output.shared()).await? && has_snapshot {
         // Only a later snapshot has their rows.
         session.run(BEGIN).await?;
     }
-    output.start_at(file::check(settings, options, place).await?);
+    output.start_at(file::check(settings, options, log_position).await?);
     output.set_xa_unknown(xa.are_unknown());
     Ok(())
 }
@@ -76,36 +77,36 @@ async fn has_usable_log(session: &mut Session) -> bool {
     session.check_settings().is_ok() && end_of_log(session).await.is_ok()
 }
 
-fn place(session: &Session, found: Option<[String; 2]>) -> Result<Place, Failure> {
-    let place = found.and_then(|[file, pos]| {
-        Some(Place::Binlog {
+fn log_position(session: &Session, found: Option<[String; 2]>) -> Result<LogPosition, CdcError> {
+    let log_position = found.and_then(|[file, pos]| {
+        Some(LogPosition::Binlog {
             server: session.server_id(),
             file,
             created: None,
             pos: pos.parse().ok()?,
         })
     });
-    place.ok_or_else(|| Failure::malformed("a log position"))
+    log_position.ok_or_else(|| CdcError::malformed("a log position"))
 }
 
 /// The last file, its end, `binlog_do_db` and `binlog_ignore_db`.
-pub(super) async fn log_status(session: &mut Session) -> Result<Option<[String; 4]>, Failure> {
+pub(super) async fn log_status(session: &mut Session) -> Result<Option<[String; 4]>, CdcError> {
     let is_new = !session.is_mariadb() && session.connection.conn()?.server_version() >= (8, 2, 0);
     let sql = if is_new { "SHOW BINARY LOG STATUS" } else { "SHOW MASTER STATUS" };
     Ok(session.rows(sql).await?.pop())
 }
 
-pub(super) async fn end_of_log(session: &mut Session) -> Result<Place, Failure> {
+pub(super) async fn end_of_log(session: &mut Session) -> Result<LogPosition, CdcError> {
     let status = log_status(session).await?;
-    place(session, status.map(|[file, pos, ..]| [file, pos]))
+    log_position(session, status.map(|[file, pos, ..]| [file, pos]))
 }
 
 /// Starts a snapshot with all transactions before the returned position. It includes later ones
 /// only if MySQL commits continuously.
-async fn begin_snapshot(session: &mut Session) -> Result<Place, Failure> {
+async fn begin_snapshot(session: &mut Session) -> Result<LogPosition, CdcError> {
     if session.is_mariadb() {
         session.run(BEGIN).await?;
-        return visible_place(session).await;
+        return visible_position(session).await;
     }
     for _ in 0..ATTEMPTS {
         let before = end_of_log(session).await?;
@@ -126,9 +127,9 @@ async fn begin_snapshot(session: &mut Session) -> Result<Place, Failure> {
 }
 
 /// Returns the end of the transactions that a MariaDB session sees.
-pub(super) async fn visible_place(session: &mut Session) -> Result<Place, Failure> {
+pub(super) async fn visible_position(session: &mut Session) -> Result<LogPosition, CdcError> {
     let mut status = session.rows("SHOW STATUS LIKE 'binlog_snapshot_%'").await?;
     status.sort();
     let values: Vec<String> = status.into_iter().map(|[_name, value]| value).collect();
-    place(session, values.try_into().ok())
+    log_position(session, values.try_into().ok())
 }

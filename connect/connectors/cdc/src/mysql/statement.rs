@@ -1,9 +1,9 @@
 //! Classifies binlog statements by their leading keywords.
 
 pub(super) mod ddl;
-mod words;
+mod tokenizer;
 
-use self::words::Words;
+use self::tokenizer::Tokenizer;
 use crate::selection::TableName;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(super) enum Statement {
 
 /// Classifies `sql`. `database` is the default database.
 pub(super) fn read(sql: &str, database: &str, sql_mode: u64) -> Statement {
-    let mut words = Words(sql, sql_mode);
+    let mut words = Tokenizer(sql, sql_mode);
     let mut verb = words.keyword();
     if verb == "SET" && words.keyword() == "STATEMENT" {
         words.find_outer(&["FOR"]);
@@ -40,8 +40,8 @@ pub(super) fn read(sql: &str, database: &str, sql_mode: u64) -> Statement {
     }
     match &*verb {
         "COMMIT" => Statement::Commit,
-        "SAVEPOINT" => words.last_in_lower_case().map_or(Statement::Other, Statement::Savepoint),
-        "ROLLBACK" => Statement::Rollback(words.last_in_lower_case()),
+        "SAVEPOINT" => words.last_word_lowercase().map_or(Statement::Other, Statement::Savepoint),
+        "ROLLBACK" => Statement::Rollback(words.last_word_lowercase()),
         "XA" => match &*words.keyword() {
             "START" => Statement::XaStart(hash(words.0)),
             "COMMIT" => Statement::XaCommit(hash(words.0)),
@@ -50,7 +50,7 @@ pub(super) fn read(sql: &str, database: &str, sql_mode: u64) -> Statement {
         },
         "TRUNCATE" => words.table(database).map_or(Statement::Other, Statement::Truncate),
         "CREATE" => words
-            .filled_table(database)
+            .create_select_table(database)
             .map_or(Statement::Other, |table| Statement::Write(vec![table])),
         "INSERT" | "REPLACE" => Statement::Write(words.table(database).into_iter().collect()),
         "UPDATE" | "DELETE" => Statement::Write(words.joined_tables(database)),

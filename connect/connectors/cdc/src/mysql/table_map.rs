@@ -11,7 +11,7 @@ use self::part::Parts;
 use super::charset::Charset;
 use super::field::{Description, Field, Kind};
 use crate::cursor::Cursor;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::TableName;
 
 /// Server properties needed to interpret the event.
@@ -24,9 +24,9 @@ pub(super) struct Dialect {
 /// Reads the table name, which follows the table id.
 pub(super) fn name(input: &mut Cursor) -> Option<TableName> {
     input.skip(3)?;
-    let namespace = input.terminated()?;
+    let namespace = input.read_cstring()?;
     input.skip(1)?;
-    Some(TableName { namespace, name: input.terminated()? })
+    Some(TableName { namespace, name: input.read_cstring()? })
 }
 
 /// Reads the column definitions, which follow the table name.
@@ -34,15 +34,15 @@ pub(super) fn describe(
     name: TableName,
     input: Cursor,
     dialect: &Dialect,
-) -> Result<Description, Failure> {
+) -> Result<Description, CdcError> {
     let unknown = || {
-        Failure::Fatal(format!(
+        CdcError::Fatal(format!(
             "the log has a column of {name} in a form that is not supported, such as a compressed one or a time from before MySQL 5.6"
         ))
     };
     let (mut fields, parts) = fields_and_parts(input, dialect).ok_or_else(unknown)?;
     if !parts.0.contains_key(&part::NAMES) {
-        return Err(Failure::Fatal(format!(
+        return Err(CdcError::Fatal(format!(
             "the log has a change of {name} that was written without binlog_row_metadata=FULL; reset the connector's offsets to take a new snapshot"
         )));
     }
@@ -58,7 +58,8 @@ pub(super) fn charsets(input: Cursor, dialect: &Dialect) -> Vec<Charset> {
 
 fn fields_and_parts(mut input: Cursor, dialect: &Dialect) -> Option<(Vec<Field>, Parts)> {
     let mut fields = fields(&mut input)?;
-    let parts = Parts(std::iter::from_fn(|| input.byte().zip(input.counted())).collect());
+    let parts =
+        Parts(std::iter::from_fn(|| input.read_u8().zip(input.read_length_prefixed())).collect());
     let is_string = |field: &&mut Field| {
         matches!(field.kind, Kind::Binary { .. })
             || (dialect.is_mariadb && field.kind == Kind::Geometry)
@@ -70,8 +71,10 @@ fn fields_and_parts(mut input: Cursor, dialect: &Dialect) -> Option<(Vec<Field>,
 }
 
 fn fields(input: &mut Cursor) -> Option<Vec<Field>> {
-    let (types, mut details) =
-        (input.counted().filter(|types| !types.is_empty())?, Cursor(input.counted()?));
+    let (types, mut details) = (
+        input.read_length_prefixed().filter(|types| !types.is_empty())?,
+        Cursor(input.read_length_prefixed()?),
+    );
     let nullable = input.take(types.len().div_ceil(8))?;
     let field = |(index, type_): (usize, &u8)| {
         let (kind, width) = kind(*type_, &mut details)?;
@@ -88,7 +91,7 @@ fn fields(input: &mut Cursor) -> Option<Vec<Field>> {
 
 /// Each kind of string is `Binary` until its character set is known.
 fn kind(type_: u8, details: &mut Cursor) -> Option<(Kind, usize)> {
-    let mut next = || details.byte().map(usize::from);
+    let mut next = || details.read_u8().map(usize::from);
     let integer = |bytes| (Kind::Integer { bytes, is_unsigned: false }, 0);
     let string =
         |padded_to, longest: usize| (Kind::Binary { padded_to }, if longest > 255 { 2 } else { 1 });
@@ -128,11 +131,11 @@ fn complete(fields: &mut [Field], parts: &Parts) -> Option<Vec<String>> {
     let mut signs =
         signs.0.iter().flat_map(|byte| (0..8).rev().map(move |bit| byte >> bit & 1 == 1));
     for field in fields.iter_mut() {
-        field.name = String::from_utf8_lossy(&names.counted()?).into_owned();
+        field.name = String::from_utf8_lossy(&names.read_length_prefixed()?).into_owned();
         let charset = &field.charset;
         let read = |list: &mut Cursor| {
-            (0..list.packed()?)
-                .map(|_| charset.decode(list.counted()?).map(String::from))
+            (0..list.read_length_encoded_int()?)
+                .map(|_| charset.decode(list.read_length_prefixed()?).map(String::from))
                 .collect::<Option<_>>()
         };
         match &mut field.kind {

@@ -3,12 +3,12 @@
 
 use super::session::Session;
 use super::{catalog, start};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::settings::Settings;
 
-pub(super) async fn check(settings: &Settings, session: &mut Session) -> Result<(), Failure> {
+pub(super) async fn check(settings: &Settings, session: &mut Session) -> Result<(), CdcError> {
     if !session.logs_replicated_changes() && is_replica(session).await? {
-        return Err(Failure::Fatal(
+        return Err(CdcError::Fatal(
             "the server is a replica that does not log the changes of its source; start it with log_slave_updates=ON, or connect to the source".to_owned(),
         ));
     }
@@ -22,7 +22,7 @@ pub(super) async fn check(settings: &Settings, session: &mut Session) -> Result<
         if !is_logged(&table.namespace, &only, &ignored)
             && settings.selection.reads_table(&table)?
         {
-            return Err(Failure::Fatal(format!(
+            return Err(CdcError::Fatal(format!(
                 "the server does not log the changes of {table}; change its binlog_do_db or binlog_ignore_db, or leave the database out with database.include.list"
             )));
         }
@@ -30,7 +30,7 @@ pub(super) async fn check(settings: &Settings, session: &mut Session) -> Result<
     Ok(())
 }
 
-async fn is_replica(session: &mut Session) -> Result<bool, Failure> {
+async fn is_replica(session: &mut Session) -> Result<bool, CdcError> {
     if session.is_mariadb() {
         let running = session.rows("SHOW GLOBAL STATUS LIKE 'Slaves_running'").await?;
         return Ok(running.iter().any(|[_, count]| count != "0"));

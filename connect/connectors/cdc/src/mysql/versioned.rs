@@ -4,7 +4,7 @@
 use super::catalog;
 use super::field::{Description, Field, Kind};
 use super::session::Session;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::TableName;
 use crate::settings::Settings;
 
@@ -12,18 +12,18 @@ use crate::settings::Settings;
 /// it.
 const HIDDEN_END: &str = "row_end";
 
-fn refusal(name: &TableName) -> Failure {
-    Failure::Fatal(format!(
+fn unsupported_error(name: &TableName) -> CdcError {
+    CdcError::Fatal(format!(
         "{name} is a table WITH SYSTEM VERSIONING, which is not supported; leave it out with table.exclude.list or table.include.list"
     ))
 }
 
 /// Checks all captured tables before a snapshot.
-pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Result<(), Failure> {
+pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Result<(), CdcError> {
     if session.is_mariadb() {
         for name in catalog::tables(session, "SYSTEM VERSIONED").await? {
             if settings.selection.has_table(&name)? {
-                return Err(refusal(&name));
+                return Err(unsupported_error(&name));
             }
         }
     }
@@ -35,7 +35,7 @@ pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Res
 pub(super) async fn check_logged(
     session: &mut Session,
     table: &Description,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     let may_be_bound = |field: &&Field| {
         matches!(field.kind, Kind::Timestamp(6) | Kind::Integer { bytes: 8, is_unsigned: true })
     };
@@ -54,7 +54,7 @@ pub(super) async fn check_logged(
     );
     if has_hidden_end || session.rows(&sql).await?.iter().any(|[type_]| type_ == "SYSTEM VERSIONED")
     {
-        return Err(refusal(&table.name));
+        return Err(unsupported_error(&table.name));
     }
     Ok(())
 }

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use super::session::Session;
-use crate::error::{Failure, WORK_TIMEOUT, within};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, with_timeout};
 use crate::task::Shared;
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The four columns of `XA RECOVER`.
 type Id = [String; 4];
@@ -21,7 +21,7 @@ pub(super) struct Transactions {
 }
 
 impl Transactions {
-    pub(super) async fn read(session: &mut Session) -> Result<Transactions, Failure> {
+    pub(super) async fn read(session: &mut Session) -> Result<Transactions, CdcError> {
         let commits = count_commits(session).await?;
         Ok(Transactions { prepared: prepared(session).await?, commits })
     }
@@ -36,36 +36,36 @@ impl Transactions {
         &self,
         session: &mut Session,
         task: &Shared,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, CdcError> {
         let mut waiting = prepared(session).await?.unwrap_or_default();
         let were_none = self.prepared.as_ref().is_none_or(Vec::is_empty)
             && waiting.is_empty()
             && count_commits(session).await? == self.commits;
-        within(WORK_TIMEOUT, async {
+        with_timeout(LONG_OPERATION_TIMEOUT, async {
             while !waiting.is_empty() {
                 let note = "waits for the prepared transactions that XA RECOVER lists to end";
                 task.set_note(Some(note.to_owned()));
-                tokio::time::sleep(LOOK_INTERVAL).await;
+                tokio::time::sleep(CHECK_INTERVAL).await;
                 let now = prepared(session).await?.unwrap_or_default();
                 waiting.retain(|id| now.contains(id));
             }
             task.set_note(None);
-            Ok::<_, Failure>(!were_none)
+            Ok::<_, CdcError>(!were_none)
         })
         .await
     }
 }
 
-async fn count_commits(session: &mut Session) -> Result<Vec<[String; 2]>, Failure> {
+async fn count_commits(session: &mut Session) -> Result<Vec<[String; 2]>, CdcError> {
     session.rows("SHOW GLOBAL STATUS LIKE 'Com_xa_commit'").await
 }
 
 /// Lists prepared transactions, or returns `None` without the privilege. Both that privilege and XA
 /// are rare on MySQL. One prepared before a server restart is not counted, so its commit appears
 /// without its start.
-async fn prepared(session: &mut Session) -> Result<Option<Vec<Id>>, Failure> {
+async fn prepared(session: &mut Session) -> Result<Option<Vec<Id>>, CdcError> {
     match session.rows("XA RECOVER").await {
-        Err(Failure::Passing(message))
+        Err(CdcError::Retriable(message))
             if message.contains("XAER_RMERR") || message.contains("XA_RECOVER_ADMIN") => {}
         prepared => return prepared.map(Some),
     }
@@ -73,7 +73,7 @@ async fn prepared(session: &mut Session) -> Result<Option<Vec<Id>>, Failure> {
     if begun.iter().all(|[_, count]| count == "0") {
         return Ok(None);
     }
-    Err(Failure::Fatal(
+    Err(CdcError::Fatal(
         "the server has XA transactions, and the first start has to see which are prepared; grant the user XA_RECOVER_ADMIN".to_owned(),
     ))
 }

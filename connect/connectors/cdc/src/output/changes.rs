@@ -4,7 +4,7 @@ use connect_api::{ConnectRecord, Header, SchemaAndValue, Value};
 
 use super::{Output, Transaction};
 use crate::envelope::{Operation, Origin};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::table::Table;
 
 /// A delete, its tombstone, and the row as it is afterwards.
@@ -26,7 +26,7 @@ pub(crate) enum Change {
 
 impl Output {
     /// Counts changes to uncaptured tables, so that positions do not depend on the filters.
-    pub(crate) fn pass_changes(&mut self, count: usize) {
+    pub(crate) fn skip_changes(&mut self, count: usize) {
         self.changes += count as u64;
     }
 
@@ -36,7 +36,7 @@ impl Output {
     }
 
     /// Sends the `END` record. The position must already be after the transaction.
-    pub(crate) fn end_transaction(&mut self) -> Result<(), Failure> {
+    pub(crate) fn end_transaction(&mut self) -> Result<(), CdcError> {
         if let Some(transaction) = self.transaction.take().filter(|open| !open.is_empty()) {
             self.push(transaction.end()?);
         }
@@ -58,7 +58,7 @@ impl Output {
         table: &Table,
         change: Change,
         origin: &Origin<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         self.changes += 1;
         let mut unsent = Vec::new();
         let (operation, before, after) = match change {
@@ -118,7 +118,7 @@ impl Output {
         operation: Operation,
         rows: [Option<Vec<Value>>; 2],
         origin: &Origin<'_>,
-    ) -> Result<ConnectRecord, Failure> {
+    ) -> Result<ConnectRecord, CdcError> {
         if let Some(transaction) = self.transaction.as_ref().filter(|open| open.is_empty())
             && self.is_new(if operation == Operation::Delete { 1 } else { STEPS })
         {

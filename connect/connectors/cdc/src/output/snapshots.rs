@@ -8,13 +8,13 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::Output;
 use crate::envelope::{Operation, Origin, now_us};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::incremental::{Chunk, Job, Progress, Window};
-use crate::position::{Place, Position};
-use crate::signal::topic::Consumed;
+use crate::position::{LogPosition, Position};
+use crate::signal::topic::ConsumedSignal;
 use crate::signal::{InvalidSignal, Signal};
 use crate::table::Table;
-use crate::task::Concern;
+use crate::task::WarningKind;
 
 /// Exceeds the number of sessions that can be committing concurrently.
 const MAX_STREAMED: usize = 16_384;
@@ -23,7 +23,7 @@ const MAX_STREAMED: usize = 16_384;
 #[derive(Debug)]
 pub(crate) struct Channels {
     pub(crate) jobs: mpsc::Receiver<Job>,
-    pub(crate) signals: mpsc::Sender<Consumed>,
+    pub(crate) signals: mpsc::Sender<ConsumedSignal>,
 }
 
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub(super) struct Snapshots {
     /// The ids of the latest PostgreSQL transactions.
     streamed: VecDeque<u32>,
     jobs: mpsc::Sender<Job>,
-    signals: mpsc::Receiver<Consumed>,
+    signals: mpsc::Receiver<ConsumedSignal>,
 }
 
 impl Snapshots {
@@ -59,7 +59,7 @@ impl Snapshots {
     }
 
     /// Returns the chunk if its window has closed.
-    fn take_chunk(&mut self, has_reached: impl Fn(&Place) -> bool) -> Option<Chunk> {
+    fn take_chunk(&mut self, has_reached: impl Fn(&LogPosition) -> bool) -> Option<Chunk> {
         let (window, reply) = self.open.as_mut()?;
         if window.watermark().is_none() {
             match reply.try_recv() {
@@ -97,19 +97,21 @@ impl Output {
     /// Closes the window without sending its chunk, which is then read again.
     pub(crate) fn discard_chunk(&mut self) {
         self.snapshots.open = None;
-        self.shared.set_warning(Concern::Chunk, None);
+        self.shared.set_warning(WarningKind::Chunk, None);
     }
 
     /// Takes signals from Kafka, sends a finished chunk and requests the next. `has_read` tells
     /// whether the stream has passed a place that lies beyond the position.
     pub(crate) fn advance_snapshots(
         &mut self,
-        has_read: impl Fn(&Place) -> bool,
-    ) -> Result<(), Failure> {
+        has_read: impl Fn(&LogPosition) -> bool,
+    ) -> Result<(), CdcError> {
         if self.is_full() {
             return Ok(());
         }
-        if let Ok(Consumed { partition, next_offset, signal }) = self.snapshots.signals.try_recv() {
+        if let Ok(ConsumedSignal { partition, next_offset, signal }) =
+            self.snapshots.signals.try_recv()
+        {
             self.snapshots.progress.signal_offsets.insert(partition, next_offset);
             if let Some((id, signal)) = signal {
                 self.signal(&id, signal);
@@ -117,8 +119,9 @@ impl Output {
             self.store_progress();
         }
         let position = self.position.as_ref();
-        let has_reached = |place: &Place| {
-            position.is_some_and(|own| own.place.has_reached(place)) || has_read(place)
+        let has_reached = |log_position: &LogPosition| {
+            position.is_some_and(|own| own.log_position.has_reached(log_position))
+                || has_read(log_position)
         };
         if let Some(Chunk { rows, watermark, next }) = self.snapshots.take_chunk(has_reached) {
             let origin = Origin {
@@ -165,7 +168,7 @@ impl Output {
         }
         let error = signal.and_then(|signal| self.snapshots.progress.apply(signal)).err();
         let warning = error.map(|error| format!("the signal \"{id:.64}\" was ignored: {error}"));
-        self.shared.set_warning(Concern::Signal, warning);
+        self.shared.set_warning(WarningKind::Signal, warning);
     }
 
     pub(super) fn encode_progress(&mut self) {

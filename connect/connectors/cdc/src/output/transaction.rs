@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use connect_api::{ConnectRecord, DataError, Schema, SchemaBuilder, Value};
 
-use crate::envelope::{TRANSACTION_BLOCK, named_struct, structure};
+use crate::envelope::{TRANSACTION_BLOCK, build_struct, named_struct};
 use crate::selection::TableName;
 
 static KEY: LazyLock<Schema> = LazyLock::new(|| {
@@ -61,7 +61,7 @@ impl Transaction {
         self.tables[index].1 += 1;
         let values =
             vec![self.id.clone(), Value::Int64(self.total), Value::Int64(self.tables[index].1)];
-        Ok(structure(&TRANSACTION_BLOCK, values)?.value)
+        Ok(build_struct(&TRANSACTION_BLOCK, values)?.value)
     }
 
     pub(super) fn begin(&self) -> Result<ConnectRecord, DataError> {
@@ -71,7 +71,7 @@ impl Transaction {
     pub(super) fn end(&self) -> Result<ConnectRecord, DataError> {
         let tables = self.tables.iter().map(|(name, count)| {
             let values = vec![Value::string(&name.to_string()), Value::Int64(*count)];
-            Ok(structure(&COLLECTION, values)?.value)
+            Ok(build_struct(&COLLECTION, values)?.value)
         });
         self.record(
             "END",
@@ -89,8 +89,8 @@ impl Transaction {
         let time = Value::Int64(self.time_us.div_euclid(1000));
         Ok(ConnectRecord {
             topic: (&self.topic).into(),
-            key: structure(&KEY, vec![self.id.clone()])?,
-            value: structure(
+            key: build_struct(&KEY, vec![self.id.clone()])?,
+            value: build_struct(
                 &VALUE,
                 vec![Value::string(status), self.id.clone(), count, tables, time],
             )?,

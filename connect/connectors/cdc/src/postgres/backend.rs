@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use connect_api::Value;
 
-use super::login::{self, Purpose, USER_SEARCH_PATH};
+use super::connect::{self, Purpose, USER_SEARCH_PATH};
 use super::scan::Scan;
 use super::wire::Connection;
 use super::{Options, publication, slot};
 use crate::backend::Backend;
-use crate::coverage::Selected;
-use crate::error::{ANSWER_TIMEOUT, Failure, WORK_TIMEOUT, within};
+use crate::coverage::SelectedTable;
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, RESPONSE_TIMEOUT, with_timeout};
 use crate::incremental::Watermark;
 use crate::output::Output;
-use crate::position::Place;
+use crate::position::LogPosition;
 use crate::selection::TableName;
 use crate::settings::Settings;
 
@@ -23,17 +23,17 @@ impl Backend for Options {
     type Session = Connection;
     type Scan = Scan;
 
-    async fn read(&self, settings: &Settings, output: &mut Output) -> Result<(), Failure> {
+    async fn read(&self, settings: &Settings, output: &mut Output) -> Result<(), CdcError> {
         super::read(settings, self, output).await
     }
 
-    async fn connect(&self, settings: &Settings) -> Result<Connection, Failure> {
-        login::connect(&settings.server, self, Purpose::Queries).await
+    async fn connect(&self, settings: &Settings) -> Result<Connection, CdcError> {
+        connect::connect(&settings.server, self, Purpose::Queries).await
     }
 
-    async fn execute(session: &mut Connection, sql: &str) -> Result<(), Failure> {
+    async fn execute(session: &mut Connection, sql: &str) -> Result<(), CdcError> {
         // The server would otherwise keep waiting for a lock after the client has timed out.
-        let timeout_ms = ANSWER_TIMEOUT.as_millis() / 2;
+        let timeout_ms = RESPONSE_TIMEOUT.as_millis() / 2;
         session
             .run(&format!(
                 "{USER_SEARCH_PATH}; RESET row_security; SET statement_timeout = {timeout_ms}"
@@ -46,7 +46,7 @@ impl Backend for Options {
         &self,
         settings: &Settings,
         session: &mut Connection,
-    ) -> Result<Vec<Selected>, Failure> {
+    ) -> Result<Vec<SelectedTable>, CdcError> {
         publication::selected(settings, self, session).await
     }
 
@@ -54,11 +54,11 @@ impl Backend for Options {
         _: &Settings,
         session: &mut Connection,
         streamed: &[u32],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         // A transaction locks its id until it is visible, also while it waits for a standby.
         let sql = "SELECT transactionid FROM pg_locks WHERE locktype = 'transactionid' AND mode = 'ExclusiveLock'";
         let is_streamed = |[id]: &[String; 1]| id.parse().is_ok_and(|id| streamed.contains(&id));
-        within(ANSWER_TIMEOUT, async {
+        with_timeout(RESPONSE_TIMEOUT, async {
             while session.rows(sql).await?.iter().any(is_streamed) {
                 tokio::time::sleep(COMMIT_POLL_INTERVAL).await;
             }
@@ -73,24 +73,27 @@ impl Backend for Options {
         settings: &Settings,
         session: &mut Connection,
         name: &TableName,
-    ) -> Result<Option<Scan>, Failure> {
+    ) -> Result<Option<Scan>, CdcError> {
         let published = publication::published(settings, self, session).await?;
         let Some(listed) = published.into_iter().find(|table| table.name == *name) else {
             return Ok(None);
         };
         // The lock keeps the columns as they are described.
         session
-            .rows_within::<0>(&format!("SELECT FROM {} LIMIT 0", listed.alone()), WORK_TIMEOUT)
+            .rows_with_timeout::<0>(
+                &format!("SELECT FROM {} LIMIT 0", listed.only_clause()),
+                LONG_OPERATION_TIMEOUT,
+            )
             .await?;
         Scan::new(settings, self, session, listed, None).await.map(Some)
     }
 
-    async fn end_chunk(session: &mut Connection) -> Result<Watermark, Failure> {
+    async fn end_chunk(session: &mut Connection) -> Result<Watermark, CdcError> {
         // The server streams only flushed WAL.
         let sql = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END; COMMIT";
         let lsn = slot::read_lsn(&session.value(sql).await?)?;
         Ok(Watermark {
-            place: Place::Lsn(lsn),
+            log_position: LogPosition::Lsn(lsn),
             sequence: Value::String(format!("[\"{lsn}\",\"{lsn}\"]").into()),
             details: super::source_details(Value::Null, lsn, Default::default()).to_vec(),
         })

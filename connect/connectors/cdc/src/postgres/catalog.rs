@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use postgres_protocol::escape::escape_literal;
 
 use super::pgoutput::{Attribute, Relation};
-use super::publication::Listed;
+use super::publication::ListedTable;
 use super::wire::Connection;
-use crate::error::Failure;
+use crate::error::CdcError;
 
 /// Metadata that a relation message lacks.
 #[derive(Debug, Default)]
-pub(super) struct Details {
+pub(super) struct TableDetails {
     /// Keyed by column name.
     pub(super) constraints: HashMap<String, Constraints>,
     pub(super) primary_key: Vec<String>,
@@ -42,15 +42,15 @@ pub(super) enum TypeEntry {
     Other,
 }
 
-pub(super) fn number<T: std::str::FromStr>(text: &str) -> Result<T, Failure> {
-    text.parse().map_err(|_| Failure::malformed("a number"))
+pub(super) fn number<T: std::str::FromStr>(text: &str) -> Result<T, CdcError> {
+    text.parse().map_err(|_| CdcError::malformed("a number"))
 }
 
 /// Builds a relation message from the current catalog.
 pub(super) async fn relation(
     session: &mut Connection,
-    table: &Listed,
-) -> Result<Relation, Failure> {
+    table: &ListedTable,
+) -> Result<Relation, CdcError> {
     // Some older versions list generated columns in a publication, but none sends them.
     let sends_generated = table.columns.is_some() && session.version().await? >= 18;
     let sql = format!(
@@ -85,7 +85,7 @@ pub(super) async fn details(
     session: &mut Connection,
     relation: &Relation,
     publication: &str,
-) -> Result<Details, Failure> {
+) -> Result<TableDetails, CdcError> {
     let sql = format!(
         "SELECT attname, attnum, atttypid, attnotnull, pg_get_expr(adbin, adrelid), array_position((indkey::int2[])[0:indnkeyatts - 1], attnum) AS place
          FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
@@ -95,13 +95,13 @@ pub(super) async fn details(
     );
     let mut details = types(session, relation).await?;
     let rows = session.rows::<6>(&sql).await?;
-    let columns = rows
-        .iter()
-        .map(|[name, place, type_id, ..]| Ok((name.clone(), number(place)?, number(type_id)?)));
-    let columns: Vec<Column> = columns.collect::<Result<_, Failure>>()?;
+    let columns = rows.iter().map(|[name, log_position, type_id, ..]| {
+        Ok((name.clone(), number(log_position)?, number(type_id)?))
+    });
+    let columns: Vec<Column> = columns.collect::<Result<_, CdcError>>()?;
     for ([name, _, _, is_required, default, place_in_key], column) in rows.into_iter().zip(&columns)
     {
-        let name = earlier_name(relation, &columns, column).unwrap_or(name);
+        let name = logged_name(relation, &columns, column).unwrap_or(name);
         details.primary_key.extend((!place_in_key.is_empty()).then(|| name.clone()));
         details.constraints.insert(name, Constraints { is_required: is_required == "t", default });
     }
@@ -117,7 +117,7 @@ async fn unsent_key_column(
     session: &mut Connection,
     relation: &Relation,
     publication: &str,
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<String>, CdcError> {
     let sql = format!(
         "SELECT attname FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
          JOIN pg_index ON indrelid = attrelid AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
@@ -136,21 +136,21 @@ type Column = (String, usize, u32);
 
 /// Returns a renamed column's name in the log. Matches by position, unless an earlier column was
 /// dropped.
-fn earlier_name(
+fn logged_name(
     relation: &Relation,
     all: &[Column],
-    (name, place, type_id): &Column,
+    (name, log_position, type_id): &Column,
 ) -> Option<String> {
-    let logged = relation.columns.get(place.checked_sub(1)?)?;
+    let logged = relation.columns.get(log_position.checked_sub(1)?)?;
     let is_renamed = logged.type_id == *type_id
         && all.iter().all(|(name, ..)| *name != logged.name)
         && !relation.has_column(name)
-        && all.iter().filter(|(_, other, _)| other <= place).count() == *place;
+        && all.iter().filter(|(_, other, _)| other <= log_position).count() == *log_position;
     is_renamed.then(|| logged.name.clone())
 }
 
 /// Loads the column types and their component types.
-async fn types(session: &mut Connection, relation: &Relation) -> Result<Details, Failure> {
+async fn types(session: &mut Connection, relation: &Relation) -> Result<TableDetails, CdcError> {
     let ids: Vec<String> =
         relation.columns.iter().map(|column| column.type_id.to_string()).collect();
     let sql = format!(
@@ -162,7 +162,7 @@ async fn types(session: &mut Connection, relation: &Relation) -> Result<Details,
          FROM pg_type t JOIN used ON t.oid = id",
         ids.join(",")
     );
-    let mut details = Details::default();
+    let mut details = TableDetails::default();
     for [id, name, kind, category, base, modifier, element, labels] in session.rows(&sql).await? {
         details.type_names.insert(number(&id)?, name.clone());
         let entry = match (&*kind, &*category) {

@@ -61,7 +61,8 @@ fn read<T>(
     expected: &str,
     parse: impl FnOnce(&[u8]) -> Option<T>,
 ) -> io::Result<T> {
-    let failed = |why| io::Error::other(format!("failed to read {key} {}: {why}", file.display()));
+    let failed =
+        |reason| io::Error::other(format!("failed to read {key} {}: {reason}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| failed(error.to_string()))?;
     parse(&bytes).ok_or_else(|| failed(format!("expected {expected}")))
 }

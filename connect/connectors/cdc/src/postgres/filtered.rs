@@ -8,7 +8,7 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 use super::wire::Connection;
 use super::{Options, identity, publication};
-use crate::error::{Failure, WORK_TIMEOUT, within};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, with_timeout};
 use crate::output::Output;
 use crate::settings::Settings;
 
@@ -20,20 +20,20 @@ const LOCKS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The captured tables that the publication has.
 #[derive(Debug)]
-pub(super) struct Published {
+pub(super) struct PublishedTables {
     ids: HashSet<u32>,
     via_root: bool,
-    next_look: Instant,
+    next_check: Instant,
 }
 
-impl Published {
+impl PublishedTables {
     /// Adds missing tables. Never removes any, since another connector may share the publication.
     pub(super) async fn add_missing(
         settings: &Settings,
         options: &Options,
         session: &mut Connection,
         output: &mut Output,
-    ) -> Result<Published, Failure> {
+    ) -> Result<PublishedTables, CdcError> {
         let published = publication::published(settings, options, session).await?;
         let mut ids: HashSet<u32> = published.iter().map(|table| table.id).collect();
         // Use the publication's setting, regardless of the configuration.
@@ -57,21 +57,21 @@ impl Published {
             identity::run_unless_blocking(options, session, &sql).await?;
             ids.extend(missing.iter().map(|table| table.id));
         }
-        Ok(Published { ids, via_root, next_look: Instant::now() + TABLES_INTERVAL })
+        Ok(PublishedTables { ids, via_root, next_check: Instant::now() + TABLES_INTERVAL })
     }
 
     /// Checks periodically for an unpublished table, less often if the check is slow.
-    pub(super) async fn lacks_table(
+    pub(super) async fn has_unpublished_table(
         &mut self,
         settings: &Settings,
         session: &mut Connection,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, CdcError> {
         let now = Instant::now();
-        if now < self.next_look {
+        if now < self.next_check {
             return Ok(false);
         }
         let tables = publication::all(settings, self.via_root, session).await?;
-        self.next_look = now + (100 * now.elapsed()).clamp(TABLES_INTERVAL, 12 * TABLES_INTERVAL);
+        self.next_check = now + (100 * now.elapsed()).clamp(TABLES_INTERVAL, 12 * TABLES_INTERVAL);
         Ok(tables.iter().any(|table| !self.ids.contains(&table.id)))
     }
 
@@ -82,7 +82,7 @@ impl Published {
         options: &Options,
         session: &mut Connection,
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         let added =
             output.position().map(|position| &position.tables).filter(|ids| !ids.is_empty());
         let ids: Vec<String> = match added {
@@ -98,14 +98,14 @@ impl Published {
         );
         let mut waiting = session.rows::<1>(&sql).await?;
         waiting.push([String::new()]);
-        within(WORK_TIMEOUT, async {
+        with_timeout(LONG_OPERATION_TIMEOUT, async {
             while session.rows(&sql).await?.iter().any(|writer| waiting.contains(writer)) {
                 let note =
                     "waits for the open transactions that write to the tables of its snapshot";
                 output.shared().set_note(Some(note.to_owned()));
                 tokio::time::sleep(LOCKS_INTERVAL).await;
             }
-            Ok::<_, Failure>(())
+            Ok::<_, CdcError>(())
         })
         .await?;
         publication::touch(options, session).await

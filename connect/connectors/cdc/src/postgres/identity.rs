@@ -6,7 +6,7 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 use super::wire::Connection;
 use super::{Options, publication};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::Patterns;
 use crate::settings::Settings;
 
@@ -52,7 +52,7 @@ pub(super) async fn autoset(
     settings: &Settings,
     options: &Options,
     session: &mut Connection,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     if options.identities.is_empty() {
         return Ok(());
     }
@@ -81,7 +81,7 @@ pub(super) async fn run_unless_blocking(
     options: &Options,
     session: &mut Connection,
     sql: &str,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     let before = blocked_by_generated_column(options, session).await?;
     session.run(&format!("BEGIN; {sql}")).await?;
     let after = blocked_by_generated_column(options, session).await?;
@@ -89,16 +89,16 @@ pub(super) async fn run_unless_blocking(
         return session.run("COMMIT").await;
     };
     session.run("ROLLBACK").await?;
-    Err(Failure::Fatal(format!(
+    Err(CdcError::Fatal(format!(
         "publishing {table} would make the server reject its updates and deletes, because its replica identity has an unpublished generated column; {GENERATED_REMEDY}"
     )))
 }
 
 /// Logs the published tables whose updates and deletes the server rejects.
-pub(super) async fn warn_of_blocked_writes(
+pub(super) async fn warn_blocked_writes(
     options: &Options,
     session: &mut Connection,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     let generated = blocked_by_generated_column(options, session).await?;
     let missing =
         published_where(options, session, "relreplident <> 'f' AND indrelid IS NULL").await?;
@@ -120,7 +120,7 @@ pub(super) async fn warn_of_blocked_writes(
 async fn blocked_by_generated_column(
     options: &Options,
     session: &mut Connection,
-) -> Result<Vec<[String; 1]>, Failure> {
+) -> Result<Vec<[String; 1]>, CdcError> {
     if session.version().await? < 18 {
         return Ok(Vec::new());
     }
@@ -134,7 +134,7 @@ async fn published_where(
     options: &Options,
     session: &mut Connection,
     condition: &str,
-) -> Result<Vec<[String; 1]>, Failure> {
+) -> Result<Vec<[String; 1]>, CdcError> {
     let sql = format!(
         "SELECT c.oid::regclass FROM pg_publication JOIN pg_publication_tables t USING (pubname)
          JOIN pg_namespace n ON nspname = schemaname

@@ -7,18 +7,18 @@ mod tests;
 use connect_api::OffsetMap;
 use serde_json::json;
 
-use super::catalog::{Constraints, Details};
+use super::catalog::{Constraints, TableDetails};
 use super::pgoutput::Relation;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::Output;
 use crate::settings::Settings;
 
 const KEY: &str = "key";
 
 /// The name and the default of each column.
-type Stored = Vec<(String, String)>;
+type StoredKey = Vec<(String, String)>;
 
-pub(crate) fn read(offset: &OffsetMap) -> Option<Stored> {
+pub(crate) fn read(offset: &OffsetMap) -> Option<StoredKey> {
     serde_json::from_str(offset.get(KEY)?.as_str()?).ok()
 }
 
@@ -26,16 +26,16 @@ pub(crate) fn read(offset: &OffsetMap) -> Option<Stored> {
 /// schema.
 pub(super) fn choose_and_store(
     relation: &Relation,
-    details: &mut Details,
+    details: &mut TableDetails,
     output: &mut Output,
-) -> Result<Vec<String>, Failure> {
+) -> Result<Vec<String>, CdcError> {
     let stored = output.table_offset(&relation.name).as_ref().and_then(read).unwrap_or_default();
     let key = choose_checked(&output.shared().settings, relation, details, &stored)?;
     let with_default = |name: &String| {
         let default = details.constraints.get(name).map(|column| column.default.clone());
         (name.clone(), default.unwrap_or_default())
     };
-    let chosen: Stored = key.iter().map(with_default).collect();
+    let chosen: StoredKey = key.iter().map(with_default).collect();
     if chosen != stored {
         let offset = OffsetMap::from_iter([(KEY.to_owned(), json!(chosen).to_string().into())]);
         output.set_table_offset(&relation.name, offset);
@@ -47,16 +47,16 @@ pub(super) fn choose_and_store(
 pub(super) fn choose_checked(
     settings: &Settings,
     relation: &Relation,
-    details: &mut Details,
-    stored: &Stored,
-) -> Result<Vec<String>, Failure> {
+    details: &mut TableDetails,
+    stored: &StoredKey,
+) -> Result<Vec<String>, CdcError> {
     let key = choose(relation, details, stored);
     // Rows would share a key, and a compacted topic would keep only one of them.
     if let Some(column) = &details.unsent_key_column
         && (key.is_empty() || key != details.primary_key)
         && settings.selection.key(&relation.name)?.is_none()
     {
-        return Err(Failure::Fatal(format!(
+        return Err(CdcError::Fatal(format!(
             "the key of {} has the column {column}, which is generated or not published, so the server does not send it; \
              name other columns in message.key.columns and give the table REPLICA IDENTITY FULL, or leave the table out",
             relation.name
@@ -66,7 +66,7 @@ pub(super) fn choose_checked(
 }
 
 /// Chooses the primary key if old rows include it, else the stored key, else the replica identity.
-fn choose(relation: &Relation, details: &mut Details, stored: &Stored) -> Vec<String> {
+fn choose(relation: &Relation, details: &mut TableDetails, stored: &StoredKey) -> Vec<String> {
     let identity = relation.columns.iter().filter(|column| column.is_identity);
     let identity: Vec<String> = identity.map(|column| column.name.clone()).collect();
     let is_logged = |name: &String| {
@@ -78,10 +78,10 @@ fn choose(relation: &Relation, details: &mut Details, stored: &Stored) -> Vec<St
         return details.primary_key.clone();
     }
     let earlier: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
-    let is_given_up = details.primary_key.is_empty()
+    let is_key_dropped = details.primary_key.is_empty()
         && earlier.iter().all(|name| details.constraints.contains_key(name));
     let fits_identity = relation.has_full_identity || earlier.len() == identity.len();
-    if is_whole(&earlier) && fits_identity && !is_given_up {
+    if is_whole(&earlier) && fits_identity && !is_key_dropped {
         for (name, default) in stored.iter().cloned() {
             details.constraints.entry(name).or_insert(Constraints { is_required: true, default });
         }

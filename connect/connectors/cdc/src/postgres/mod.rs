@@ -1,6 +1,6 @@
 //! PostgreSQL: a replication slot with the plugin `pgoutput`.
 //!
-//! * `login`, `certificate`, `wire`: connections. One replicates, another runs queries. Both get
+//! * `connect`, `certificate`, `wire`: connections. One replicates, another runs queries. Both get
 //!   values as text.
 //! * `publication`, `filtered`, `slot`: the connector's server-side objects.
 //! * `identity`, `timeline`: checks of replica identities and of the server's history.
@@ -10,12 +10,12 @@
 mod backend;
 mod catalog;
 pub(crate) mod certificate;
+mod connect;
 mod filtered;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 mod identity;
 pub(crate) mod key;
-mod login;
 mod options;
 mod pgoutput;
 mod publication;
@@ -31,54 +31,55 @@ mod wire;
 
 use connect_api::{Schema, SchemaBuilder, Value};
 
-use self::filtered::Published;
-use self::login::Purpose;
+use self::connect::Purpose;
+use self::filtered::PublishedTables;
 pub(crate) use self::options::{Options, keys, tls_mode};
 use self::wire::Connection;
 use crate::coverage;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::Output;
-use crate::position::Place;
+use crate::position::LogPosition;
 use crate::settings::{Settings, SnapshotMode};
 
 /// PostgreSQL's epoch (2000-01-01) in Unix microseconds.
 const EPOCH_US: i64 = 946_684_800_000_000;
 
-pub(crate) async fn check(settings: &Settings, options: &Options) -> Result<(), Failure> {
-    let mut session = login::connect(&settings.server, options, Purpose::Queries).await?;
+pub(crate) async fn check(settings: &Settings, options: &Options) -> Result<(), CdcError> {
+    let mut session = connect::connect(&settings.server, options, Purpose::Queries).await?;
     if settings.snapshot != SnapshotMode::InitialOnly {
         check_wal_level(&mut session).await?;
-        login::connect(&settings.server, options, Purpose::Replication).await?;
+        connect::connect(&settings.server, options, Purpose::Replication).await?;
     }
     Ok(())
 }
 
-async fn check_wal_level(session: &mut Connection) -> Result<(), Failure> {
+async fn check_wal_level(session: &mut Connection) -> Result<(), CdcError> {
     match &*session.value("SHOW wal_level").await? {
         "logical" => Ok(()),
-        level => Err(Failure::Fatal(format!(
+        level => Err(CdcError::Fatal(format!(
             "the server has wal_level={level}; set it to logical, and restart the server"
         ))),
     }
 }
 
-async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Result<(), Failure> {
-    let mut session = login::connect(&settings.server, options, Purpose::Queries).await?;
+async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Result<(), CdcError> {
+    let mut session = connect::connect(&settings.server, options, Purpose::Queries).await?;
     if settings.snapshot == SnapshotMode::InitialOnly {
         coverage::check(options, &mut session, &output.shared()).await?;
         // An unconsumed slot would fill the server's disk.
-        output.start_at(Place::Lsn(slot::end_of_log(&mut session).await?));
+        output.start_at(LogPosition::Lsn(slot::end_of_log(&mut session).await?));
         return snapshot::read(settings, options, &mut session, None, output).await;
     }
     check_wal_level(&mut session).await?;
     identity::autoset(settings, options, &mut session).await?;
     let mut published = None;
     if publication::ensure(settings, options, &mut session).await? {
-        published = Some(Published::add_missing(settings, options, &mut session, output).await?);
+        published =
+            Some(PublishedTables::add_missing(settings, options, &mut session, output).await?);
     }
-    identity::warn_of_blocked_writes(options, &mut session).await?;
+    identity::warn_blocked_writes(options, &mut session).await?;
     coverage::check(options, &mut session, &output.shared()).await?;
-    let mut replication = login::connect(&settings.server, options, Purpose::Replication).await?;
+    let mut replication = connect::connect(&settings.server, options, Purpose::Replication).await?;
     // A standby can change its timeline while it streams, so its timeline is not stored.
     let is_primary = !session.is_standby().await?;
     let timeline = timeline::check(&mut replication, output.position()).await?;
@@ -86,7 +87,7 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     if is_first_start {
         let start =
             slot::find_or_create(options, &mut session, &mut replication, &output.shared()).await?;
-        output.start_at(Place::Lsn(start.lsn));
+        output.start_at(LogPosition::Lsn(start.lsn));
         exported = start.snapshot;
     }
     output.set_timeline(is_primary.then_some(timeline));
@@ -105,8 +106,8 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
 
 /// Returns the current LSN.
 fn lsn(output: &Output) -> u64 {
-    match output.position().map(|position| &position.place) {
-        Some(Place::Lsn(lsn)) => *lsn,
+    match output.position().map(|position| &position.log_position) {
+        Some(LogPosition::Lsn(lsn)) => *lsn,
         _ => 0,
     }
 }

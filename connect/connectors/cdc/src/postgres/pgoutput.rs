@@ -62,23 +62,23 @@ pub(super) enum Message {
 
 pub(super) fn parse(mut input: Cursor) -> Option<Message> {
     let input = &mut input;
-    Some(match input.byte()? {
+    Some(match input.read_u8()? {
         b'B' => Message::Begin {
             commit_lsn: input.read_u64()?,
             time_us: (input.read_u64()? as i64).checked_add(super::EPOCH_US)?,
             id: input.read_u32()?,
         },
         b'C' => Message::Commit { end_lsn: input.skip(9).and_then(|()| input.read_u64())? },
-        b'O' => Message::Origin { lsn: input.read_u64()?, name: input.terminated()? },
+        b'O' => Message::Origin { lsn: input.read_u64()?, name: input.read_cstring()? },
         b'R' => Message::Relation(relation(input)?),
         b'Y' => Message::Type,
         b'T' => {
-            let (count, _options) = (input.read_u32()?, input.byte()?);
+            let (count, _options) = (input.read_u32()?, input.read_u8()?);
             Message::Truncate((0..count).map(|_| input.read_u32()).collect::<Option<_>>()?)
         }
         tag => {
             let relation = input.read_u32()?;
-            let (old, new) = match (tag, input.byte()?) {
+            let (old, new) = match (tag, input.read_u8()?) {
                 (b'I' | b'U', b'N') => (None, Some(tuple(input)?)),
                 (b'D', b'K' | b'O') => (Some(tuple(input)?), None),
                 (b'U', b'K' | b'O') => {
@@ -101,14 +101,14 @@ impl Relation {
 fn relation(input: &mut Cursor) -> Option<Relation> {
     let (relation, name) = (
         input.read_u32()?,
-        TableName { namespace: input.terminated()?, name: input.terminated()? },
+        TableName { namespace: input.read_cstring()?, name: input.read_cstring()? },
     );
-    let has_full_identity = input.byte()? == b'f';
+    let has_full_identity = input.read_u8()? == b'f';
     let columns = (0..input.read_u16()?).map(|_| {
-        let is_identity = input.byte()? & 1 == 1;
+        let is_identity = input.read_u8()? & 1 == 1;
         Some(Attribute {
             is_identity,
-            name: input.terminated()?,
+            name: input.read_cstring()?,
             type_id: input.read_u32()?,
             modifier: input.read_u32()? as i32,
         })
@@ -125,7 +125,7 @@ fn tuple(input: &mut Cursor) -> Option<Vec<Datum>> {
     let count = input.read_u16()? as usize;
     let mut tuple = Vec::with_capacity(count);
     for _ in 0..count {
-        tuple.push(match input.byte()? {
+        tuple.push(match input.read_u8()? {
             b'n' => Datum::Null,
             b'u' => Datum::Unchanged,
             b't' => Datum::Text(input.read_u32().and_then(|length| input.take(length as usize))?),
@@ -146,7 +146,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn an_insert_is_read_whole_or_not_at_all(cells in vec(any::<Option<Vec<u8>>>(), 0..6), cut: prop::sample::Index) {
+        fn rejects_truncated_insert(cells in vec(any::<Option<Vec<u8>>>(), 0..6), cut: prop::sample::Index) {
             let mut bytes = vec![b'I', 0, 0, 0, 7, b'N', 0, cells.len() as u8];
             for cell in &cells {
                 match cell {
@@ -161,7 +161,7 @@ mod tests {
         }
 
         #[test]
-        fn only_known_tags_give_a_message(tag in b'A'..=b'Z', rest in vec(prop::sample::select(&b"\0\0\0\x01\xffNKntu"[..]), 0..40)) {
+        fn rejects_unknown_tags(tag in b'A'..=b'Z', rest in vec(prop::sample::select(&b"\0\0\0\x01\xffNKntu"[..]), 0..40)) {
             let message = parse(Cursor([&[tag][..], &rest].concat().into()));
             prop_assert!(message.is_none() || b"BCORYTIUD".contains(&tag));
         }

@@ -8,13 +8,13 @@ use super::catalog::number;
 use super::options::Autocreate;
 use super::wire::Connection;
 use super::{Options, identity};
-use crate::coverage::Selected;
-use crate::error::Failure;
+use crate::coverage::SelectedTable;
+use crate::error::CdcError;
 use crate::selection::TableName;
 use crate::settings::{Settings, SnapshotMode};
 
 #[derive(Debug)]
-pub(super) struct Listed {
+pub(super) struct ListedTable {
     pub(super) id: u32,
     pub(super) name: TableName,
     pub(super) is_partitioned: bool,
@@ -24,7 +24,7 @@ pub(super) struct Listed {
     pub(super) columns: Option<Vec<String>>,
 }
 
-impl Listed {
+impl ListedTable {
     pub(super) fn quoted(&self) -> String {
         format!(
             "{}.{}",
@@ -34,7 +34,7 @@ impl Listed {
     }
 
     /// Returns a `FROM` item that excludes child tables, which have separate topics.
-    pub(super) fn alone(&self) -> String {
+    pub(super) fn only_clause(&self) -> String {
         format!("{}{}", if self.is_partitioned { "" } else { "ONLY " }, self.quoted())
     }
 }
@@ -48,7 +48,7 @@ pub(super) async fn published(
     settings: &Settings,
     options: &Options,
     session: &mut Connection,
-) -> Result<Vec<Listed>, Failure> {
+) -> Result<Vec<ListedTable>, CdcError> {
     let sql = format!(
         "{TABLES} JOIN pg_publication_tables t ON (t.schemaname, t.tablename) = (n.nspname, c.relname), to_jsonb(t) p WHERE t.pubname = {}",
         escape_literal(&options.publication)
@@ -62,7 +62,7 @@ pub(super) async fn all(
     settings: &Settings,
     via_root: bool,
     session: &mut Connection,
-) -> Result<Vec<Listed>, Failure> {
+) -> Result<Vec<ListedTable>, CdcError> {
     let kinds = if via_root {
         "c.relkind IN ('r', 'p') AND NOT c.relispartition"
     } else {
@@ -81,7 +81,7 @@ pub(super) async fn readable(
     settings: &Settings,
     options: &Options,
     session: &mut Connection,
-) -> Result<Vec<Listed>, Failure> {
+) -> Result<Vec<ListedTable>, CdcError> {
     match settings.snapshot {
         SnapshotMode::InitialOnly => all(settings, options.via_root, session).await,
         _ => published(settings, options, session).await,
@@ -94,7 +94,7 @@ pub(super) async fn selected(
     settings: &Settings,
     options: &Options,
     session: &mut Connection,
-) -> Result<Vec<Selected>, Failure> {
+) -> Result<Vec<SelectedTable>, CdcError> {
     let readable = readable(settings, options, session).await?;
     let readable: HashSet<String> = readable.iter().map(|table| table.id.to_string()).collect();
     let sql = "SELECT c.oid, nspname, relname, relkind, relpersistence, (SELECT string_agg(relid::oid::text, ' ') FROM pg_partition_ancestors(c.oid))
@@ -105,7 +105,7 @@ pub(super) async fn selected(
     let (publication, mut tables) = (&options.publication, Vec::new());
     for [id, namespace, name, kind, persistence, ancestors] in &rows {
         let name = TableName { namespace: namespace.clone(), name: name.clone() };
-        let obstacle = match (&**kind, &**persistence) {
+        let skip_reason = match (&**kind, &**persistence) {
             _ if readable.contains(id) => None,
             _ if parents.contains(&**id)
                 || ancestors.split(' ').any(|id| readable.contains(id))
@@ -121,7 +121,7 @@ pub(super) async fn selected(
                 Some(format!("it is not published (use ALTER PUBLICATION {publication} ADD TABLE)"))
             }
         };
-        tables.push(Selected { name, obstacle });
+        tables.push(SelectedTable { name, skip_reason });
     }
     tables.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(tables)
@@ -131,12 +131,12 @@ async fn captured(
     settings: &Settings,
     session: &mut Connection,
     sql: String,
-) -> Result<Vec<Listed>, Failure> {
+) -> Result<Vec<ListedTable>, CdcError> {
     let mut tables = Vec::new();
     for [id, namespace, name, is_partitioned, condition, columns] in session.rows(&sql).await? {
         let (name, columns) = (TableName { namespace, name }, serde_json::from_str(&columns).ok());
         if settings.selection.reads_table(&name)? {
-            tables.push(Listed {
+            tables.push(ListedTable {
                 id: number(&id)?,
                 name,
                 is_partitioned: is_partitioned == "t",
@@ -155,7 +155,7 @@ pub(super) async fn ensure(
     settings: &Settings,
     options: &Options,
     session: &mut Connection,
-) -> Result<bool, Failure> {
+) -> Result<bool, CdcError> {
     let (name, quoted) = (&options.publication, escape_identifier(&options.publication));
     let sql =
         format!("SELECT puballtables FROM pg_publication WHERE pubname = {}", escape_literal(name));
@@ -164,7 +164,7 @@ pub(super) async fn ensure(
     let contents = match (options.autocreate, &*is_for_all) {
         (_, "t" | "f") => return Ok(is_filtered),
         (Autocreate::Disabled, _) => {
-            return Err(Failure::Fatal(format!(
+            return Err(CdcError::Fatal(format!(
                 "the publication {name} does not exist, and publication.autocreate.mode is disabled"
             )));
         }
@@ -172,7 +172,7 @@ pub(super) async fn ensure(
         (Autocreate::NoTables, _) => String::new(),
         (Autocreate::Filtered, _) => match &all(settings, options.via_root, session).await?[..] {
             [] => {
-                return Err(Failure::Passing(
+                return Err(CdcError::Retriable(
                     "no table matches table.include.list and the other filters; names have the form schema.table, and a partitioned table needs publish.via.partition.root=true".to_owned(),
                 ));
             }
@@ -196,7 +196,7 @@ pub(super) async fn ensure(
 
 /// Makes a no-op change to the publication. Until then, older servers treat a table as unpublished
 /// if it was added during an open transaction.
-pub(super) async fn touch(options: &Options, session: &mut Connection) -> Result<(), Failure> {
+pub(super) async fn touch(options: &Options, session: &mut Connection) -> Result<(), CdcError> {
     let sql = format!(
         "SELECT format('ALTER PUBLICATION %I SET (publish = %L)', pubname, concat_ws(',', CASE WHEN pubinsert THEN 'insert' END,
              CASE WHEN pubupdate THEN 'update' END, CASE WHEN pubdelete THEN 'delete' END, CASE WHEN pubtruncate THEN 'truncate' END))
@@ -209,6 +209,6 @@ pub(super) async fn touch(options: &Options, session: &mut Connection) -> Result
     Ok(())
 }
 
-pub(super) fn list(tables: &[Listed]) -> String {
-    tables.iter().map(Listed::alone).collect::<Vec<_>>().join(", ")
+pub(super) fn list(tables: &[ListedTable]) -> String {
+    tables.iter().map(ListedTable::only_clause).collect::<Vec<_>>().join(", ")
 }

@@ -7,17 +7,17 @@ use connect_api::{Type, Value};
 use connect_databases::placeholder::Placeholder;
 
 use super::Options;
-use super::catalog::Details;
+use super::catalog::TableDetails;
 use super::pgoutput::{Datum, Relation};
 use super::types::{Decoder, Mapper, source_type};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::mapping::zero;
 use crate::output::Change;
 use crate::settings::Settings;
 use crate::table::{Column, Definition, Table};
 
 #[derive(Debug)]
-pub(super) struct Captured {
+pub(super) struct CapturedTable {
     pub(super) table: Arc<Table>,
     /// `None` for excluded columns.
     readers: Vec<Option<Reader>>,
@@ -33,14 +33,14 @@ struct Reader {
     unreported: Option<String>,
 }
 
-impl Captured {
+impl CapturedTable {
     pub(super) fn new(
         settings: &Settings,
         options: &Options,
         relation: &Relation,
-        details: &Details,
+        details: &TableDetails,
         key: Vec<String>,
-    ) -> Result<Captured, Failure> {
+    ) -> Result<CapturedTable, CdcError> {
         let mapper = Mapper { modes: settings.modes, options, types: &details.types };
         let (mut columns, mut readers) = (Vec::new(), Vec::new());
         let forms = Placeholder::new(&options.placeholder);
@@ -95,12 +95,12 @@ impl Captured {
             .enumerate()
             .map(|(index, reader)| reader.filter(|_| table.needs(index)))
             .collect();
-        Ok(Captured { table: Arc::new(table), readers })
+        Ok(CapturedTable { table: Arc::new(table), readers })
     }
 
-    pub(super) fn value(&self, column: usize, text: Bytes) -> Result<Value, Failure> {
+    pub(super) fn value(&self, column: usize, text: Bytes) -> Result<Value, CdcError> {
         let Some(reader) = &self.readers[column] else { return Ok(Value::Null) };
-        reader.decoder.value(text).ok_or_else(|| self.table.unreadable(column))
+        reader.decoder.value(text).ok_or_else(|| self.table.decode_error(column))
     }
 
     pub(super) fn change(
@@ -108,7 +108,7 @@ impl Captured {
         settings: &Settings,
         old: Option<Vec<Datum>>,
         new: Option<Vec<Datum>>,
-    ) -> Result<Change, Failure> {
+    ) -> Result<Change, CdcError> {
         let is_insert = old.is_none();
         let mut before =
             old.filter(|old| !old.is_empty()).map(|old| self.row(old, None)).transpose()?;
@@ -116,7 +116,7 @@ impl Captured {
         self.report_nulls(&unsent);
         let mut after = new.map(|new| self.row(new, before.as_deref())).transpose()?;
         if let Some(before) = &mut before {
-            self.fill_blanks(before, after.as_deref())?;
+            self.fill_missing_columns(before, after.as_deref())?;
         }
         let mut rows = [&mut before, &mut after].map(|row| row.as_deref_mut().unwrap_or_default());
         Table::allow_nulls(&mut self.table, settings, &mut rows)?;
@@ -124,7 +124,7 @@ impl Captured {
             (_, Some(after)) if is_insert => Ok(Change::Insert(after)),
             (before, Some(after)) => Ok(Change::Update { before, after, unsent }),
             (before, None) => {
-                before.map(Change::Delete).ok_or_else(|| Failure::malformed("a delete"))
+                before.map(Change::Delete).ok_or_else(|| CdcError::malformed("a delete"))
             }
         }
     }
@@ -139,16 +139,18 @@ impl Captured {
     }
 
     fn report_nulls(&mut self, unsent: &[usize]) {
-        for column in unsent.iter().filter_map(|at| self.readers[*at].as_mut()?.unreported.take()) {
+        for column in
+            unsent.iter().filter_map(|index| self.readers[*index].as_mut()?.unreported.take())
+        {
             tracing::warn!(table = %self.table.name(), column,
                 "an unchanged large value is written as null, because its type has no placeholder; \
                  set REPLICA IDENTITY FULL on the table");
         }
     }
 
-    fn row(&self, tuple: Vec<Datum>, old: Option<&[Value]>) -> Result<Vec<Value>, Failure> {
+    fn row(&self, tuple: Vec<Datum>, old: Option<&[Value]>) -> Result<Vec<Value>, CdcError> {
         if tuple.len() != self.readers.len() {
-            return Err(Failure::malformed("a row"));
+            return Err(CdcError::malformed("a row"));
         }
         let mut row = Vec::with_capacity(tuple.len());
         for (index, datum) in tuple.into_iter().enumerate() {
@@ -165,14 +167,18 @@ impl Captured {
     }
 
     /// An old row has only the columns of the replica identity.
-    fn fill_blanks(&self, before: &mut [Value], after: Option<&[Value]>) -> Result<(), Failure> {
+    fn fill_missing_columns(
+        &self,
+        before: &mut [Value],
+        after: Option<&[Value]>,
+    ) -> Result<(), CdcError> {
         for (index, reader) in self.readers.iter().enumerate() {
             let Some(Reader { blank: Some(blank), .. }) = reader else { continue };
             before[index] = match after {
                 _ if !self.table.key().contains(&index) => blank.clone(),
                 Some(after) => after[index].clone(),
                 None => {
-                    return Err(Failure::Fatal(format!(
+                    return Err(CdcError::Fatal(format!(
                         "a delete from {} lacks a column of its key; columns of message.key.columns must be in the table's REPLICA IDENTITY",
                         self.table.name()
                     )));

@@ -5,23 +5,23 @@ use std::sync::Arc;
 use connect_api::Value;
 use postgres_protocol::escape::escape_identifier;
 
-use super::login::USER_SEARCH_PATH;
-use super::publication::Listed;
-use super::relation::Captured;
+use super::connect::USER_SEARCH_PATH;
+use super::publication::ListedTable;
+use super::relation::CapturedTable;
 use super::wire::{self, Connection};
 use super::{Options, catalog, key};
 use crate::backend::{Row, TableScan};
-use crate::error::{Failure, WORK_TIMEOUT};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT};
 use crate::incremental::Keyset;
 use crate::output::Output;
 use crate::settings::Settings;
 use crate::table::Table;
 
 pub(crate) struct Scan {
-    listed: Listed,
+    listed: ListedTable,
     /// Quoted names.
     columns: Vec<String>,
-    pub(super) captured: Captured,
+    pub(super) captured: CapturedTable,
 }
 
 impl Scan {
@@ -30,9 +30,9 @@ impl Scan {
         settings: &Settings,
         options: &Options,
         session: &mut Connection,
-        listed: Listed,
+        listed: ListedTable,
         output: Option<&mut Output>,
-    ) -> Result<Scan, Failure> {
+    ) -> Result<Scan, CdcError> {
         let relation = catalog::relation(session, &listed).await?;
         let mut details = catalog::details(session, &relation, &options.publication).await?;
         let key = match output {
@@ -44,7 +44,7 @@ impl Scan {
         Ok(Scan {
             listed,
             columns,
-            captured: Captured::new(settings, options, &relation, &details, key)?,
+            captured: CapturedTable::new(settings, options, &relation, &details, key)?,
         })
     }
 
@@ -53,7 +53,7 @@ impl Scan {
         &self,
         session: &mut Connection,
         clauses: &str,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         // The user may lack permission on the other columns.
         let selected = self.columns.iter().enumerate();
         let selected: Vec<&str> = selected
@@ -69,8 +69,10 @@ impl Scan {
         &mut self,
         settings: &Settings,
         session: &mut Connection,
-    ) -> Result<Option<(Vec<Value>, usize)>, Failure> {
-        let Some(mut cells) = session.next_row(WORK_TIMEOUT).await? else { return Ok(None) };
+    ) -> Result<Option<(Vec<Value>, usize)>, CdcError> {
+        let Some(mut cells) = session.next_row(LONG_OPERATION_TIMEOUT).await? else {
+            return Ok(None);
+        };
         let (bytes, mut row) = (cells.0.len(), Vec::with_capacity(self.columns.len()));
         for index in 0..self.columns.len() {
             row.push(match wire::cell(&mut cells)? {
@@ -91,7 +93,7 @@ impl TableScan for Scan {
     }
 
     fn source(&self) -> String {
-        let (table, alias) = (self.listed.alone(), escape_identifier(&self.listed.name.name));
+        let (table, alias) = (self.listed.only_clause(), escape_identifier(&self.listed.name.name));
         match &*self.listed.condition {
             "" => table,
             condition => {
@@ -110,9 +112,9 @@ impl TableScan for Scan {
         Keyset { columns, literals, compares_rows: true }
     }
 
-    async fn value(session: &mut Connection, sql: &str) -> Result<Option<String>, Failure> {
+    async fn value(session: &mut Connection, sql: &str) -> Result<Option<String>, CdcError> {
         Ok(session
-            .rows_within(&with_user_path(sql), WORK_TIMEOUT)
+            .rows_with_timeout(&with_user_path(sql), LONG_OPERATION_TIMEOUT)
             .await?
             .pop()
             .map(|[value]| value))
@@ -123,7 +125,7 @@ impl TableScan for Scan {
         settings: &Settings,
         session: &mut Connection,
         clauses: &str,
-    ) -> Result<Vec<Row>, Failure> {
+    ) -> Result<Vec<Row>, CdcError> {
         self.start(session, clauses).await?;
         let mut rows = Vec::new();
         while let Some((row, _)) = self.next(settings, session).await? {

@@ -2,7 +2,7 @@
 
 use super::Options;
 use super::wire::Connection;
-use crate::error::{Failure, WORK_TIMEOUT};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT};
 use crate::task::Shared;
 
 #[derive(Debug)]
@@ -25,18 +25,18 @@ pub(super) fn write_lsn(lsn: u64) -> String {
     format!("{:X}/{:X}", lsn >> 32, lsn as u32)
 }
 
-pub(super) fn read_lsn(text: &str) -> Result<u64, Failure> {
+pub(super) fn read_lsn(text: &str) -> Result<u64, CdcError> {
     let half = |text| u32::from_str_radix(text, 16).ok().map(u64::from);
     let lsn = text.split_once('/').and_then(|(high, low)| Some(half(high)? << 32 | half(low)?));
-    lsn.ok_or_else(|| Failure::malformed("a log position"))
+    lsn.ok_or_else(|| CdcError::malformed("a log position"))
 }
 
-pub(super) async fn end_of_log(session: &mut Connection) -> Result<u64, Failure> {
+pub(super) async fn end_of_log(session: &mut Connection) -> Result<u64, CdcError> {
     let sql = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END";
     read_lsn(&session.value(sql).await?)
 }
 
-async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot>, Failure> {
+async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot>, CdcError> {
     let name = &options.slot;
     // Query through JSON because the columns vary between releases.
     let sql = format!(
@@ -47,12 +47,12 @@ async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot
         return Ok(None);
     };
     if fits != "t" {
-        return Err(Failure::Fatal(format!(
+        return Err(CdcError::Fatal(format!(
             "the slot {name} is for another database or plugin; choose another slot.name"
         )));
     }
     if confirmed.is_empty() {
-        return Err(Failure::Passing(format!("the slot {name} is being created")));
+        return Err(CdcError::Retriable(format!("the slot {name} is being created")));
     }
     Ok(Some(Slot {
         confirmed: read_lsn(&confirmed)?,
@@ -68,11 +68,11 @@ pub(super) async fn find_or_create(
     session: &mut Connection,
     replication: &mut Connection,
     task: &Shared,
-) -> Result<Start, Failure> {
+) -> Result<Start, CdcError> {
     let name = &options.slot;
     match find(options, session).await? {
         Some(Slot { is_active: true, .. }) => {
-            return Err(Failure::Passing(format!(
+            return Err(CdcError::Retriable(format!(
                 "the slot {name} is in use; each connector needs its own slot.name"
             )));
         }
@@ -97,8 +97,8 @@ pub(super) async fn find_or_create(
         }
     }
     let sql = format!("CREATE_REPLICATION_SLOT \"{name}\" LOGICAL pgoutput {arguments}");
-    let created = replication.rows_within(&sql, WORK_TIMEOUT).await?.pop();
-    let [_, lsn, snapshot] = created.ok_or_else(|| Failure::malformed("a slot"))?;
+    let created = replication.rows_with_timeout(&sql, LONG_OPERATION_TIMEOUT).await?.pop();
+    let [_, lsn, snapshot] = created.ok_or_else(|| CdcError::malformed("a slot"))?;
     Ok(Start { lsn: read_lsn(&lsn)?, snapshot: Some(snapshot) })
 }
 
@@ -108,7 +108,7 @@ pub(super) async fn check(
     options: &Options,
     session: &mut Connection,
     lsn: u64,
-) -> Result<u64, Failure> {
+) -> Result<u64, CdcError> {
     let (name, offset) = (&options.slot, write_lsn(lsn));
     let cause = match find(options, session).await? {
         None => format!("the slot {name} is gone"),
@@ -126,5 +126,5 @@ pub(super) async fn check(
         }
         Some(slot) => return Ok(slot.confirmed),
     };
-    Err(Failure::Gap(cause))
+    Err(CdcError::LogGap(cause))
 }

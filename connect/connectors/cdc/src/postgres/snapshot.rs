@@ -5,11 +5,11 @@ use connect_api::Value;
 use postgres_protocol::escape::escape_literal;
 
 use super::Options;
-use super::publication::{self, Listed};
+use super::publication::{self, ListedTable};
 use super::scan::Scan;
 use super::wire::Connection;
 use crate::backend::TableScan;
-use crate::error::{Failure, WORK_TIMEOUT};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT};
 use crate::output::Output;
 use crate::settings::Settings;
 use crate::snapshot::Snapshot;
@@ -22,7 +22,7 @@ pub(super) async fn read(
     session: &mut Connection,
     exported: Option<&str>,
     output: &mut Output,
-) -> Result<(), Failure> {
+) -> Result<(), CdcError> {
     session.run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY").await?;
     if let Some(name) = exported {
         session.run(&format!("SET TRANSACTION SNAPSHOT {}", escape_literal(name))).await?;
@@ -45,7 +45,7 @@ pub(super) async fn read(
         let source = settings.snapshot_override(&table.name);
         let mut scan =
             Scan::new(settings, options, session, table, Some(snapshot.output())).await?;
-        snapshot.output().hand_over_if_full().await;
+        snapshot.output().send_batch_if_full().await;
         scan.start(session, &source.unwrap_or_else(|| scan.source())).await?;
         while let Some((row, bytes)) = scan.next(settings, session).await? {
             snapshot.add(&scan.captured.table, row, bytes).await?;
@@ -56,18 +56,18 @@ pub(super) async fn read(
 }
 
 /// A table that was rewritten between the snapshot and the lock would look empty.
-async fn lock(session: &mut Connection, tables: &[Listed]) -> Result<(), Failure> {
+async fn lock(session: &mut Connection, tables: &[ListedTable]) -> Result<(), CdcError> {
     if tables.is_empty() {
         return Ok(());
     }
     let sql = format!("LOCK TABLE {} IN ACCESS SHARE MODE", publication::list(tables));
-    session.rows_within::<0>(&sql, WORK_TIMEOUT).await?;
+    session.rows_with_timeout::<0>(&sql, LONG_OPERATION_TIMEOUT).await?;
     let sql = "SELECT relname FROM pg_class WHERE relkind = 'r' AND relfilenode NOT IN (0, pg_relation_filenode(oid))
         AND oid IN (SELECT relation FROM pg_locks WHERE pid = pg_backend_pid())";
     match &*session.value(sql).await? {
         "" => Ok(()),
-        name => {
-            Err(Failure::Passing(format!("the table {name} was rewritten as the snapshot began")))
-        }
+        name => Err(CdcError::Retriable(format!(
+            "the table {name} was rewritten as the snapshot began"
+        ))),
     }
 }

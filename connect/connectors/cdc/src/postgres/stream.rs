@@ -10,14 +10,14 @@ use postgres_protocol::message::frontend::CopyData;
 use tokio::time::{Instant, sleep_until};
 
 use self::transactions::Transactions;
-use super::filtered::Published;
+use super::filtered::PublishedTables;
 use super::wire::Connection;
 use super::{EPOCH_US, Options, pgoutput, slot};
 use crate::cursor::Cursor;
 use crate::envelope::now_us;
-use crate::error::{ANSWER_TIMEOUT, Failure, WORK_TIMEOUT, no_answer};
+use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, RESPONSE_TIMEOUT, timeout_error};
 use crate::output::Output;
-use crate::position::Place;
+use crate::position::LogPosition;
 use crate::postgres;
 use crate::settings::Settings;
 
@@ -44,10 +44,10 @@ pub(super) async fn read(
     options: &Options,
     mut session: Connection,
     mut replication: Connection,
-    published: Option<Published>,
+    published: Option<PublishedTables>,
     output: &mut Output,
-) -> Result<(), Failure> {
-    let longest_silence = longest_silence(&mut session).await?;
+) -> Result<(), CdcError> {
+    let idle_timeout = idle_timeout(&mut session).await?;
     let (start, publication) =
         (super::lsn(output), escape_identifier(&options.publication).replace('\'', "''"));
     let (name, from) = (&options.slot, slot::write_lsn(start));
@@ -63,24 +63,24 @@ pub(super) async fn read(
         confirmed,
         advances_slot: options.advances_slot,
     }
-    .run(longest_silence, output)
+    .run(idle_timeout, output)
     .await
 }
 
 /// Returns the idle timeout. While skipping a large transaction, the server responds only as its
 /// timeout requires.
-async fn longest_silence(session: &mut Connection) -> Result<Duration, Failure> {
+async fn idle_timeout(session: &mut Connection) -> Result<Duration, CdcError> {
     let ms =
         session.value("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").await?;
     Ok(ms
         .parse()
         .ok()
         .filter(|ms| *ms > 0)
-        .map_or(WORK_TIMEOUT, |ms| ANSWER_TIMEOUT.max(Duration::from_millis(ms))))
+        .map_or(LONG_OPERATION_TIMEOUT, |ms| RESPONSE_TIMEOUT.max(Duration::from_millis(ms))))
 }
 
 impl Stream<'_> {
-    async fn run(mut self, longest_silence: Duration, output: &mut Output) -> Result<(), Failure> {
+    async fn run(mut self, idle_timeout: Duration, output: &mut Output) -> Result<(), CdcError> {
         let (mut ticks, mut last_read, mut lingers) = (output.ticks(), Instant::now(), false);
         let shared = output.shared();
         loop {
@@ -104,8 +104,8 @@ impl Stream<'_> {
                 _ = ticks.tick() => {
                     if is_full {
                         last_read = Instant::now();
-                    } else if last_read.elapsed() > longest_silence {
-                        return Err(no_answer(longest_silence));
+                    } else if last_read.elapsed() > idle_timeout {
+                        return Err(timeout_error(idle_timeout));
                     }
                     output.heartbeat_if_due(Instant::now().into_std())?;
                     self.confirm(output, last_read.elapsed() > PING).await?;
@@ -114,7 +114,7 @@ impl Stream<'_> {
                     }
                 }
                 length = reading, if !is_full => (last_read, lingers) = (Instant::now(), length? < SMALL_READ),
-                () = output.hand_over(), if output.has_records() => {}
+                () = output.send_batch(), if output.has_records() => {}
                 () = shared.wake.notified() => {}
             }
         }
@@ -125,24 +125,24 @@ impl Stream<'_> {
         tag: u8,
         mut body: Cursor,
         output: &mut Output,
-    ) -> Result<(), Failure> {
-        let malformed = || Failure::malformed("a change");
+    ) -> Result<(), CdcError> {
+        let malformed = || CdcError::malformed("a change");
         match tag {
             b'd' => {}
             b'c' | b'C' => {
-                return Err(Failure::Passing("the server has ended the replication".to_owned()));
+                return Err(CdcError::Retriable("the server has ended the replication".to_owned()));
             }
             _ => return Ok(()),
         }
         let (kind, lsn, length) =
-            (body.byte(), body.read_u64().ok_or_else(malformed)?, body.0.len());
+            (body.read_u8(), body.read_u64().ok_or_else(malformed)?, body.0.len());
         self.received = self.received.max(lsn);
         if kind == Some(b'w') {
             let message =
                 body.skip(16).and_then(|()| pgoutput::parse(body)).ok_or_else(malformed)?;
             self.transactions.take(message, lsn, output).await?;
         } else {
-            self.transactions.all_sent_before(lsn, output);
+            self.transactions.advance_to(lsn, output);
             if body.0.last() == Some(&1) {
                 // At shutdown the server waits until all sent data is confirmed, or just received
                 // if the reply confirms nothing.
@@ -154,24 +154,25 @@ impl Stream<'_> {
     }
 
     /// Confirms the committed LSN. Also serves as a keepalive for a paused or slow task.
-    async fn confirm(&mut self, output: &Output, asks_for_answer: bool) -> Result<(), Failure> {
-        if let Some(Place::Lsn(lsn)) = output.shared().committed().map(|position| position.place)
+    async fn confirm(&mut self, output: &Output, reply_requested: bool) -> Result<(), CdcError> {
+        if let Some(LogPosition::Lsn(lsn)) =
+            output.shared().committed().map(|position| position.log_position)
             && self.advances_slot
             && lsn <= postgres::lsn(output)
         {
             self.confirmed = self.confirmed.max(lsn);
         }
-        self.send_status(self.confirmed, asks_for_answer).await
+        self.send_status(self.confirmed, reply_requested).await
     }
 
-    async fn send_status(&mut self, confirmed: u64, asks_for_answer: bool) -> Result<(), Failure> {
+    async fn send_status(&mut self, confirmed: u64, reply_requested: bool) -> Result<(), CdcError> {
         let mut status = vec![b'r'];
         for number in
             [self.received.max(confirmed), confirmed, confirmed, (now_us() - EPOCH_US) as u64]
         {
             status.put_u64(number);
         }
-        status.push(asks_for_answer.into());
+        status.push(reply_requested.into());
         self.replication.send(|out| CopyData::new(&status[..]).map(|data| data.write(out))).await
     }
 }

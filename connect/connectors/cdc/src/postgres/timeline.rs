@@ -6,17 +6,19 @@
 use super::catalog::number;
 use super::slot::{read_lsn, write_lsn};
 use super::wire::Connection;
-use crate::error::Failure;
-use crate::position::{Place, Position};
+use crate::error::CdcError;
+use crate::position::{LogPosition, Position};
 
 /// Checks that `position` is in the server's history, and returns the server's timeline.
 pub(super) async fn check(
     replication: &mut Connection,
     position: Option<&Position>,
-) -> Result<u64, Failure> {
+) -> Result<u64, CdcError> {
     let [_system, current] = replication.rows("IDENTIFY_SYSTEM").await?.pop().unwrap_or_default();
     let current = number(&current)?;
-    if let Some(&Position { place: Place::Lsn(lsn), timeline: Some(stored), step, .. }) = position
+    if let Some(&Position {
+        log_position: LogPosition::Lsn(lsn), timeline: Some(stored), step, ..
+    }) = position
         && stored != current
     {
         let mut history = String::new();
@@ -26,7 +28,7 @@ pub(super) async fn check(
         }
         // A partly delivered transaction has its commit record at `lsn`.
         if fork(&history, stored).is_none_or(|fork| fork < lsn || (fork == lsn && step > 0)) {
-            return Err(Failure::Gap(format!(
+            return Err(CdcError::LogGap(format!(
                 "after a failover or restore, the server's timeline {current} does not include the connector's offset {} on timeline {stored}",
                 write_lsn(lsn)
             )));

@@ -14,7 +14,7 @@ use crate::mapping::time::TimeMode;
 use crate::mapping::{Modes, bits, enumeration, in_column, semantic};
 use crate::table::SourceType;
 
-type Mapped = (SchemaBuilder, Decoder);
+type MappedType = (SchemaBuilder, Decoder);
 
 pub(super) struct Mapper<'a> {
     pub(super) modes: Modes,
@@ -22,19 +22,19 @@ pub(super) struct Mapper<'a> {
     pub(super) types: &'a HashMap<u32, TypeEntry>,
 }
 
-fn plain(type_: Type, decoder: Decoder) -> Mapped {
+fn plain(type_: Type, decoder: Decoder) -> MappedType {
     (SchemaBuilder::new(type_), decoder)
 }
 
 impl Mapper<'_> {
     /// Maps a type. Returns `None` if it is omitted.
-    pub(super) fn map(&self, id: u32, modifier: i32, is_required: bool) -> Option<Mapped> {
+    pub(super) fn map(&self, id: u32, modifier: i32, is_required: bool) -> Option<MappedType> {
         let unknown = || (self.modes.binary.schema(), Decoder::Unknown(self.modes.binary));
         self.known(id, modifier, is_required)
             .or_else(|| self.options.includes_unknown.then(unknown))
     }
 
-    fn known(&self, id: u32, modifier: i32, is_required: bool) -> Option<Mapped> {
+    fn known(&self, id: u32, modifier: i32, is_required: bool) -> Option<MappedType> {
         match self.types.get(&id) {
             Some(TypeEntry::Base(name)) => self.base(name, modifier, is_required),
             Some(TypeEntry::Domain { base, modifier }) => self.known(*base, *modifier, is_required),
@@ -52,7 +52,7 @@ impl Mapper<'_> {
         }
     }
 
-    fn base(&self, name: &str, modifier: i32, is_required: bool) -> Option<Mapped> {
+    fn base(&self, name: &str, modifier: i32, is_required: bool) -> Option<MappedType> {
         let text = |name| (semantic(Type::String, name), Decoder::Text);
         let decimal = |precision, scale| self.modes.decimal.map(precision, scale, is_required);
         Some(match name {
@@ -95,7 +95,7 @@ impl Mapper<'_> {
         })
     }
 
-    fn temporal(&self, name: &str, digits: usize) -> Option<Mapped> {
+    fn temporal(&self, name: &str, digits: usize) -> Option<MappedType> {
         let (time, timestamp) = (self.modes.time.time(digits), self.modes.time.timestamp(digits));
         Some(match name {
             "date" if self.modes.time == TimeMode::Iso => {

@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 
 use super::{InvalidSignal, Signal};
 use crate::keys::PREFIX;
-use crate::task::{Concern, Shared};
+use crate::task::{Shared, WarningKind};
 
 const TOPIC: &str = "signal.kafka.topic";
 const BOOTSTRAP: &str = "signal.kafka.bootstrap.servers";
@@ -102,25 +102,26 @@ fn security(config: &Config) -> Result<ClientSecurity, ConfigProblem> {
 
 /// A new position in the topic.
 #[derive(Debug)]
-pub(crate) struct Consumed {
+pub(crate) struct ConsumedSignal {
     pub(crate) partition: i32,
     pub(crate) next_offset: i64,
     /// The id and content of the signal before it, if that is for this connector.
     pub(crate) signal: Option<(String, Result<Signal, InvalidSignal>)>,
 }
 
-/// Reads the topic from `offsets`. Without any, continues after Debezium or starts at the beginning.
+/// Reads the topic from `offsets`. Without any, continues after Debezium or starts at the
+/// beginning.
 pub(crate) async fn consume(
     shared: &Shared,
     offsets: BTreeMap<i32, i64>,
-    sender: mpsc::Sender<Consumed>,
+    sender: mpsc::Sender<ConsumedSignal>,
 ) -> Infallible {
     let Some(options) = &shared.settings.signals.topic else { return std::future::pending().await };
     let mut reader = TopicReader { shared, options, offsets, sender };
     loop {
         if let Err(error) = reader.read().await {
             let warning = format!("cannot read the signal topic {}: {error}", options.topic);
-            shared.set_warning(Concern::SignalTopic, Some(warning));
+            shared.set_warning(WarningKind::SignalTopic, Some(warning));
         }
         tokio::time::sleep(RETRY_DELAY).await;
     }
@@ -130,7 +131,7 @@ struct TopicReader<'a> {
     shared: &'a Shared,
     options: &'a Options,
     offsets: BTreeMap<i32, i64>,
-    sender: mpsc::Sender<Consumed>,
+    sender: mpsc::Sender<ConsumedSignal>,
 }
 
 impl TopicReader<'_> {
@@ -157,14 +158,14 @@ impl TopicReader<'_> {
                 let applies = record.key.as_deref() == Some(self.shared.settings.prefix.as_bytes());
                 let id = format!("{topic}-{}@{}", record.partition, record.offset);
                 let signal = record.value.filter(|_| applies).map(|value| (id, parse(&value)));
-                self.send(Consumed {
+                self.send(ConsumedSignal {
                     partition: record.partition,
                     next_offset: record.offset + 1,
                     signal,
                 })
                 .await;
             }
-            self.shared.set_warning(Concern::SignalTopic, None);
+            self.shared.set_warning(WarningKind::SignalTopic, None);
         }
         Ok(())
     }
@@ -184,13 +185,13 @@ impl TopicReader<'_> {
         };
         for (TopicPartition { topic, partition }, next_offset) in offsets {
             if topic == self.options.topic {
-                self.send(Consumed { partition, next_offset, signal: None }).await;
+                self.send(ConsumedSignal { partition, next_offset, signal: None }).await;
             }
         }
         Ok(())
     }
 
-    async fn send(&mut self, consumed: Consumed) {
+    async fn send(&mut self, consumed: ConsumedSignal) {
         self.offsets.insert(consumed.partition, consumed.next_offset);
         self.sender.send(consumed).await.ok();
         self.shared.wake.notify_one();

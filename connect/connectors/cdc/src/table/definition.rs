@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use connect_api::{Schema, SchemaBuilder, Value};
 
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::keys::KEY_COLUMNS;
 use crate::selection::{Patterns, TableName};
 use crate::settings::Settings;
@@ -64,7 +64,7 @@ impl Column {
     }
 }
 
-pub(super) fn key_columns(settings: &Settings, table: &Definition) -> Result<Vec<usize>, Failure> {
+pub(super) fn key_columns(settings: &Settings, table: &Definition) -> Result<Vec<usize>, CdcError> {
     let (configured, mut key) = (settings.selection.key(&table.name)?, Vec::new());
     for name in configured.unwrap_or(&table.key) {
         let mut found = Vec::from_iter(table.column(name));
@@ -82,7 +82,7 @@ pub(super) fn key_columns(settings: &Settings, table: &Definition) -> Result<Vec
             }
         }
         if found.is_empty() {
-            return Err(Failure::Fatal(format!(
+            return Err(CdcError::Fatal(format!(
                 "the key of {} has the column {name}, which is missing or has a type that is not known",
                 table.name
             )));
@@ -93,10 +93,10 @@ pub(super) fn key_columns(settings: &Settings, table: &Definition) -> Result<Vec
 }
 
 /// A converter would write only one of two fields with the same name.
-pub(super) fn check_names(table: &TableName, row: &Schema) -> Result<(), Failure> {
+pub(super) fn check_names(table: &TableName, row: &Schema) -> Result<(), CdcError> {
     let mut names = HashSet::new();
     match row.fields().iter().find(|field| !names.insert(&field.name)) {
-        Some(field) => Err(Failure::Fatal(format!(
+        Some(field) => Err(CdcError::Fatal(format!(
             "field.name.adjustment.mode gives two columns of {table} the name {}; leave one out with column.exclude.list",
             field.name
         ))),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use connect_api::{Struct, Value};
 
 use super::Table;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::settings::Settings;
 
 impl Table {
@@ -15,7 +15,7 @@ impl Table {
         table: &mut Arc<Table>,
         settings: &Settings,
         rows: &mut [&mut [Value]],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         let nulls =
             rows.iter().flat_map(|row| row.iter().enumerate()).filter(|(_, value)| value.is_null());
         let is_required =

@@ -8,7 +8,7 @@ use connect_databases::placeholder::Placeholder;
 use ring::digest;
 
 use super::Column;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::selection::{Patterns, TableName};
 use crate::settings::{Database, Settings};
 
@@ -91,7 +91,7 @@ impl Rules {
         })
     }
 
-    fn mask(&self, column: &str) -> Result<Option<&Mask>, Failure> {
+    fn mask(&self, column: &str) -> Result<Option<&Mask>, CdcError> {
         for (columns, mask) in &self.masks {
             if columns.matches(column)? {
                 return Ok(Some(mask));
@@ -106,7 +106,7 @@ pub(super) fn apply(
     settings: &Settings,
     table: &TableName,
     column: &mut Column,
-) -> Result<Option<Rewrite>, Failure> {
+) -> Result<Option<Rewrite>, CdcError> {
     let (rules, source, name) = (&settings.rules, column.source_type.clone(), column.name.clone());
     let (Some(original), path) = (column.field_schema(), format!("{table}.{name}")) else {
         return Ok(None);
@@ -150,7 +150,7 @@ pub(super) fn apply(
             mask
         }
         Some(_) => {
-            return Err(Failure::Fatal(format!(
+            return Err(CdcError::Fatal(format!(
                 "{path} cannot be masked because it is not text; use column.exclude.list or MaskField"
             )));
         }

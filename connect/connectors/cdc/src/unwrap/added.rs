@@ -3,16 +3,16 @@
 use connect_api::{DataError, Schema, SchemaBuilder, Struct, Value};
 
 #[derive(Debug)]
-pub(super) struct Added {
+pub(super) struct AddedField {
     pub(super) name: String,
     /// The struct of the envelope that has the field; none for the envelope itself.
     within: Option<String>,
     field: String,
 }
 
-impl Added {
+impl AddedField {
     /// Reads `op`, `table`, `source.ts_ms` or `lsn:position`.
-    pub(super) fn new(prefix: &str, entry: &str) -> Added {
+    pub(super) fn new(prefix: &str, entry: &str) -> AddedField {
         let (path, name) = entry.split_once(':').unwrap_or((entry, entry));
         let (within, field) = match path.trim() {
             field @ ("op" | "ts_ms" | "ts_us" | "ts_ns") => (None, field),
@@ -25,7 +25,7 @@ impl Added {
         };
         let name =
             if entry.contains(':') { name.trim().to_owned() } else { name.replace('.', "_") };
-        Added {
+        AddedField {
             name: format!("{prefix}{name}"),
             within: within.map(str::to_owned),
             field: field.to_owned(),

@@ -3,7 +3,7 @@
 use connect_api::config::{Config, ConfigDef, ConfigProblem, ConfigType};
 use connect_databases::keys::{Values, flag, optional, text};
 
-use super::{Added, Deletes, Unwrap};
+use super::{AddedField, DeleteMode, Unwrap};
 
 const MODE: &str = "delete.tombstone.handling.mode";
 const OLD_MODE: &str = "delete.handling.mode";
@@ -54,25 +54,28 @@ pub(super) fn read(config: &Config) -> Result<Unwrap, ConfigProblem> {
         ));
     }
     let modes = [
-        ("drop", (Deletes::Drop, false)),
-        ("tombstone", (Deletes::Tombstone, false)),
-        ("delete-to-tombstone", (Deletes::Tombstone, false)),
-        ("rewrite", (Deletes::Rewrite, false)),
-        ("rewrite-with-tombstone", (Deletes::Rewrite, true)),
+        ("drop", (DeleteMode::Drop, false)),
+        ("tombstone", (DeleteMode::Tombstone, false)),
+        ("delete-to-tombstone", (DeleteMode::Tombstone, false)),
+        ("rewrite", (DeleteMode::Rewrite, false)),
+        ("rewrite-with-tombstone", (DeleteMode::Rewrite, true)),
     ];
-    let old_modes =
-        [("drop", Deletes::Drop), ("none", Deletes::Tombstone), ("rewrite", Deletes::Rewrite)];
+    let old_modes = [
+        ("drop", DeleteMode::Drop),
+        ("none", DeleteMode::Tombstone),
+        ("rewrite", DeleteMode::Rewrite),
+    ];
     let keeps_tombstones = is_given(DROP_TOMBSTONES) && !values.is_true(DROP_TOMBSTONES);
     let (deletes, keeps_tombstones) =
         match (is_given(MODE), is_given(OLD_MODE), is_given(DROP_TOMBSTONES)) {
             (true, ..) => values.choice(MODE, &modes)?,
             (_, true, _) => (values.choice(OLD_MODE, &old_modes)?, keeps_tombstones),
-            (.., true) => (Deletes::Drop, keeps_tombstones),
-            _ => (Deletes::Tombstone, false),
+            (.., true) => (DeleteMode::Drop, keeps_tombstones),
+            _ => (DeleteMode::Tombstone, false),
         };
     let added = |key: &str| {
         let prefix = values.text(&format!("{key}.prefix")).unwrap_or_default();
-        values.list(key).iter().map(|entry| Added::new(prefix, entry)).collect()
+        values.list(key).iter().map(|entry| AddedField::new(prefix, entry)).collect()
     };
     Ok(Unwrap {
         deletes,

@@ -14,8 +14,8 @@ use connect_api::{
 };
 use parking_lot::Mutex;
 
-use self::added::Added;
-use crate::envelope::structure;
+use self::added::AddedField;
+use crate::envelope::build_struct;
 
 const MAX_SCHEMAS: usize = 10_000;
 
@@ -47,7 +47,7 @@ impl TransformationPlugin for LegacyUnwrapPlugin {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Deletes {
+enum DeleteMode {
     Drop,
     Tombstone,
     /// The old row, with the field `__deleted`.
@@ -56,10 +56,10 @@ enum Deletes {
 
 #[derive(Debug)]
 struct Unwrap {
-    deletes: Deletes,
+    deletes: DeleteMode,
     keeps_tombstones: bool,
-    fields: Vec<Added>,
-    headers: Vec<Added>,
+    fields: Vec<AddedField>,
+    headers: Vec<AddedField>,
     topic_field: Option<String>,
     replaces_null: bool,
     /// Cache of envelope and output schemas, by envelope schema name.
@@ -94,7 +94,7 @@ impl Transformation for Unwrap {
             };
         let (row, is_delete) = match (envelope.get("before"), envelope.get("after")) {
             (_, Some(Value::Struct(row))) => (row, false),
-            (Some(Value::Struct(row)), _) if self.deletes != Deletes::Drop => (row, true),
+            (Some(Value::Struct(row)), _) if self.deletes != DeleteMode::Drop => (row, true),
             // This includes truncates.
             _ => return Ok(None),
         };
@@ -113,7 +113,7 @@ impl Transformation for Unwrap {
                 }
             };
         }
-        record.value = if is_delete && self.deletes == Deletes::Tombstone {
+        record.value = if is_delete && self.deletes == DeleteMode::Tombstone {
             SchemaAndValue::NULL
         } else {
             self.flatten(&envelope, row, is_delete)?
@@ -145,13 +145,13 @@ impl Unwrap {
                     .clone(),
             );
         }
-        if self.deletes == Deletes::Rewrite {
+        if self.deletes == DeleteMode::Rewrite {
             values.push(Value::String(if is_delete { "true" } else { "false" }.into()));
         }
         for field in &self.fields {
             values.push(field.find(envelope)?.1);
         }
-        structure(&schema, values)
+        build_struct(&schema, values)
     }
 
     fn schema(&self, envelope: &Struct, row: &Schema) -> Result<Schema, DataError> {
@@ -165,7 +165,7 @@ impl Unwrap {
             .fields()
             .iter()
             .fold(flat, |flat, field| flat.field(&field.name, field.schema.clone()));
-        if self.deletes == Deletes::Rewrite {
+        if self.deletes == DeleteMode::Rewrite {
             flat = flat.field("__deleted", Schema::optional_string());
         }
         for field in &self.fields {

@@ -40,7 +40,7 @@ fn handles_deletes_according_to_mode() {
 }
 
 #[test]
-fn fields_of_the_envelope_are_added_and_a_field_names_the_topic() {
+fn adds_envelope_fields_and_routes_by_field() {
     let records = unwrapped(
         "add.fields=op, source.table, db:from, id;add.headers=op;add.headers.prefix=;route.by.field=item",
     );

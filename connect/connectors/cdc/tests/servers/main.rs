@@ -28,7 +28,7 @@ mod cdc {
     mod incremental;
     mod large;
     mod mysql;
-    mod mysql_places;
+    mod mysql_positions;
     mod mysql_types;
     mod options;
     mod postgres;

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::answer::Operation;
+use super::response::Operation;
 use crate::rejected::Origin;
 
 #[derive(Debug)]

@@ -69,40 +69,40 @@ impl Conflicts {
         }
     }
 
-    pub(crate) fn lacking_ends(&self) -> Vec<TopicPartition> {
-        let lacking =
+    pub(crate) fn missing_end_offsets(&self) -> Vec<TopicPartition> {
+        let missing =
             self.held.iter().filter(|(_, held)| held.values().any(|one| one.end.is_none()));
-        lacking.map(|(partition, _)| partition.clone()).collect()
+        missing.map(|(partition, _)| partition.clone()).collect()
     }
 
     /// Sets the end offsets, which must have been read after the last conflict.
-    pub(crate) fn set_ends(&mut self, ends: &SinkOffsets) {
+    pub(crate) fn set_end_offsets(&mut self, ends: &SinkOffsets) {
         for (partition, held) in &mut self.held {
             let end = ends.get(partition).copied();
             held.values_mut().for_each(|conflict| conflict.end = conflict.end.or(end));
         }
     }
 
-    /// Takes the conflicts that are not redeliveries. All writes before `answered` must be
+    /// Takes the conflicts that are not redeliveries. All writes before `completed` must be
     /// complete.
-    pub(super) fn take_lost(&mut self, answered: &SinkOffsets) -> Vec<Rejected> {
+    pub(super) fn take_lost(&mut self, completed: &SinkOffsets) -> Vec<Rejected> {
         let mut lost = self.take(|conflict| {
-            let answered = answered.get(&conflict.origin.partition);
-            conflict.end.is_some_and(|end| conflict.version >= end || answered >= Some(&end))
+            let completed = completed.get(&conflict.origin.partition);
+            conflict.end.is_some_and(|end| conflict.version >= end || completed >= Some(&end))
         });
         lost.sort_by_key(|conflict| conflict.origin.offset);
         let rejected = |Conflict { origin, version, .. }| {
-            let why = format!(
+            let reason = format!(
                 "its document has the higher version {version}, which is not from a later record of its partition"
             );
-            Rejected { origin, kind: Kind::LowerOffset, why, detail: None }
+            Rejected { origin, kind: Kind::LowerOffset, reason, detail: None }
         };
         lost.into_iter().map(rejected).collect()
     }
 
     /// Holds back unchecked records while any conflict is pending. If that conflict fails the task,
     /// they are probably lost too and must be redelivered.
-    pub(crate) fn hold_back_unchecked(&mut self, offsets: &mut SinkOffsets) {
+    pub(crate) fn cap_at_unchecked(&mut self, offsets: &mut SinkOffsets) {
         if self.held.is_empty() {
             self.unchecked.clear();
         }

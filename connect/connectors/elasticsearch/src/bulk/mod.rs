@@ -1,16 +1,16 @@
 //! Pending writes, sharded into lanes by document, with one request in flight per lane.
 
-mod answer;
 mod batch;
 mod conflicts;
+mod item;
 mod lane;
-mod repeats;
+mod redelivery;
+mod response;
 mod retry;
+mod retry_state;
 #[cfg(test)]
 mod tests;
-mod trouble;
 mod unwritten;
-mod verdict;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,23 +19,23 @@ use std::time::{Duration, Instant};
 use connect_api::{ConnectError, SinkOffsets, TopicPartition};
 use tokio::task::{JoinError, JoinSet};
 
-use answer::Outcome;
-pub(crate) use answer::{Answer, Operation};
 pub(crate) use batch::{Item, Request};
 use lane::Lane;
+use response::Outcome;
+pub(crate) use response::{Operation, Response};
 use unwritten::Unwritten;
 
-use crate::http::Servers;
+use crate::http::SearchClient;
 
 /// Interval at which an idle task polls for responses.
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     pub(crate) lanes: usize,
     pub(crate) request_records: usize,
     pub(crate) request_bytes: usize,
-    pub(crate) held_records: usize,
+    pub(crate) buffered_records: usize,
     /// Memory limit for conflicts that may be redeliveries.
     pub(crate) conflict_bytes: usize,
     pub(crate) linger: Duration,
@@ -43,28 +43,28 @@ pub(crate) struct Limits {
 }
 
 pub(crate) struct Bulk {
-    servers: Arc<Servers>,
+    servers: Arc<SearchClient>,
     limits: Limits,
     lanes: Vec<Lane>,
     /// Current lane for unordered writes.
-    turn: usize,
+    current_lane: usize,
     in_flight: JoinSet<(usize, Outcome)>,
     /// Time of the last poll for responses.
-    looked_at: Instant,
+    polled_at: Instant,
     pub(crate) unwritten: Unwritten,
 }
 
 impl Bulk {
-    pub(crate) fn new(servers: Arc<Servers>, limits: Limits) -> Bulk {
+    pub(crate) fn new(servers: Arc<SearchClient>, limits: Limits) -> Bulk {
         let lanes = (0..limits.lanes).map(|server| Lane::new(limits, server)).collect();
-        let (in_flight, looked_at) = (JoinSet::new(), Instant::now());
+        let (in_flight, polled_at) = (JoinSet::new(), Instant::now());
         let unwritten = Unwritten::new(limits.conflict_bytes);
-        Bulk { servers, limits, lanes, turn: 0, in_flight, looked_at, unwritten }
+        Bulk { servers, limits, lanes, current_lane: 0, in_flight, polled_at, unwritten }
     }
 
     /// Switches unordered writes to the next lane.
-    pub(crate) fn next_turn(&mut self) {
-        self.turn = (self.turn + 1) % self.lanes.len();
+    pub(crate) fn advance_lane(&mut self) {
+        self.current_lane = (self.current_lane + 1) % self.lanes.len();
     }
 
     pub(crate) fn add<E>(
@@ -73,7 +73,7 @@ impl Bulk {
         now: Instant,
         write: impl FnOnce(&mut Vec<u8>) -> Result<(), E>,
     ) -> Result<(), E> {
-        let lane = item.document.map_or(self.turn, |hash| hash as usize % self.lanes.len());
+        let lane = item.document.map_or(self.current_lane, |hash| hash as usize % self.lanes.len());
         self.lanes[lane].add(item, now, write)
     }
 
@@ -82,15 +82,16 @@ impl Bulk {
         for (number, lane) in self.lanes.iter_mut().enumerate() {
             let Some(request) = lane.next_request(now, may_linger) else { continue };
             let servers = Arc::clone(&self.servers);
-            self.in_flight.spawn(async move { (number, repeats::send(&servers, request).await) });
+            self.in_flight
+                .spawn(async move { (number, redelivery::send(&servers, request).await) });
         }
     }
 
     /// Handles the responses that have arrived.
     pub(crate) fn collect(&mut self) -> Result<(), ConnectError> {
-        self.looked_at = Instant::now();
+        self.polled_at = Instant::now();
         while let Some(ended) = self.in_flight.try_join_next() {
-            self.answered(ended)?;
+            self.handle_response(ended)?;
         }
         Ok(())
     }
@@ -101,22 +102,25 @@ impl Bulk {
         let until =
             self.lanes.iter().filter_map(|lane| lane.due(now, false)).fold(deadline, Instant::min);
         tokio::select! {
-            Some(ended) = self.in_flight.join_next() => self.answered(ended),
+            Some(ended) = self.in_flight.join_next() => self.handle_response(ended),
             () = tokio::time::sleep_until(until.into()) => Ok(()),
         }
     }
 
-    fn answered(&mut self, ended: Result<(usize, Outcome), JoinError>) -> Result<(), ConnectError> {
+    fn handle_response(
+        &mut self,
+        ended: Result<(usize, Outcome), JoinError>,
+    ) -> Result<(), ConnectError> {
         let (lane, outcome) = ended
             .map_err(|error| ConnectError::fatal(format!("a request was aborted: {error}")))?;
-        self.lanes[lane].answered(outcome, Instant::now(), &mut self.unwritten);
+        self.lanes[lane].handle_response(outcome, Instant::now(), &mut self.unwritten);
         Ok(())
     }
 
     pub(crate) fn wakes_at(&self) -> Option<Instant> {
         let now = Instant::now();
-        let look = (!self.in_flight.is_empty()).then(|| self.looked_at + LOOK_INTERVAL);
-        self.lanes.iter().filter_map(|lane| lane.due(now, true)).chain(look).min()
+        let next_poll = (!self.in_flight.is_empty()).then(|| self.polled_at + POLL_INTERVAL);
+        self.lanes.iter().filter_map(|lane| lane.due(now, true)).chain(next_poll).min()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -127,20 +131,22 @@ impl Bulk {
     pub(crate) fn has_capacity(&self, more: usize) -> bool {
         let held = self.lanes.iter().map(Lane::held);
         let (records, bytes) = held.fold((0, 0), |sum, lane| (sum.0 + lane.0, sum.1 + lane.1));
-        let Limits { lanes, request_bytes, held_records, .. } = self.limits;
+        let Limits { lanes, request_bytes, buffered_records, .. } = self.limits;
         more == 0
             || records == 0
-            || (records + more <= held_records && bytes < 2 * lanes * request_bytes)
+            || (records + more <= buffered_records && bytes < 2 * lanes * request_bytes)
     }
 
     /// Returns the error of a lane that has been failing for at least `lasting`.
-    pub(crate) fn trouble(&self, lasting: Duration) -> Option<&str> {
-        let mut troubles = self.lanes.iter().filter_map(|lane| lane.trouble.as_ref());
-        troubles.find(|trouble| trouble.since.elapsed() >= lasting).map(|trouble| &*trouble.why)
+    pub(crate) fn persistent_error(&self, lasting: Duration) -> Option<&str> {
+        let mut failures = self.lanes.iter().filter_map(|lane| lane.retry_state.as_ref());
+        failures
+            .find(|retry_state| retry_state.since.elapsed() >= lasting)
+            .map(|retry_state| &*retry_state.reason)
     }
 
     /// Caps each offset in `put` at the partition's first pending record.
-    pub(crate) fn answered_offsets(&self, put: &SinkOffsets) -> SinkOffsets {
+    pub(crate) fn completed_offsets(&self, put: &SinkOffsets) -> SinkOffsets {
         unwritten::before(put, self.lanes.iter().flat_map(Lane::unwritten))
     }
 

@@ -3,7 +3,7 @@
 use connect_api::{SinkOffsets, TopicPartition};
 
 use super::conflicts::Conflicts;
-use super::verdict::ItemAnswer;
+use super::item::ItemResponse;
 use crate::rejected::{Kind, Origin, Rejected};
 
 #[derive(Debug)]
@@ -18,24 +18,24 @@ impl Unwritten {
         Unwritten { rejected: Vec::new(), conflicts: Conflicts::new(conflict_bytes) }
     }
 
-    pub(crate) fn reject(&mut self, origin: Origin, kind: Kind, why: String) {
-        self.rejected.push(Rejected { origin, kind, why, detail: None });
+    pub(crate) fn reject(&mut self, origin: Origin, kind: Kind, reason: String) {
+        self.rejected.push(Rejected { origin, kind, reason, detail: None });
     }
 
-    pub(super) fn reject_answered(&mut self, origin: Origin, kind: Kind, answer: &ItemAnswer) {
-        let (why, detail) = answer.without_record_data();
-        self.rejected.push(Rejected { origin, kind, why, detail });
+    pub(super) fn reject_item(&mut self, origin: Origin, kind: Kind, response: &ItemResponse) {
+        let (reason, detail) = response.without_record_data();
+        self.rejected.push(Rejected { origin, kind, reason, detail });
     }
 
-    /// Rejects conflicts that are not redeliveries. All writes before `answered` must be complete.
-    pub(crate) fn reject_lost(&mut self, answered: &SinkOffsets) {
-        self.rejected.extend(self.conflicts.take_lost(answered));
+    /// Rejects conflicts that are not redeliveries. All writes before `completed` must be complete.
+    pub(crate) fn reject_lost(&mut self, completed: &SinkOffsets) {
+        self.rejected.extend(self.conflicts.take_lost(completed));
     }
 
     /// Returns the offsets that are safe to commit.
-    pub(crate) fn hold_back(&self, answered: &SinkOffsets) -> SinkOffsets {
+    pub(crate) fn safe_offsets(&self, completed: &SinkOffsets) -> SinkOffsets {
         let rejected = self.rejected.iter().map(|rejected| &rejected.origin);
-        before(answered, rejected.chain(self.conflicts.origins()))
+        before(completed, rejected.chain(self.conflicts.origins()))
     }
 
     pub(super) fn drop_partitions(&mut self, is_dropped: impl Fn(&TopicPartition) -> bool) {

@@ -51,28 +51,28 @@ impl Document<'_> {
         }
         let time = record.timestamp_ms.map_or(Value::Null, Value::Int64);
         match value {
-            Value::Struct(inner) => self.top(fields(inner), timestamp, &time),
+            Value::Struct(inner) => self.write_root(fields(inner), timestamp, &time),
             Value::Map(pairs) if self.is_object(pairs, schema) => {
-                self.top(entries(pairs, schema), timestamp, &time)
+                self.write_root(entries(pairs, schema), timestamp, &time)
             }
             _ => Err(DocumentError::WrongType(value.type_().map_or("null", Type::name))),
         }
     }
 
-    fn top<'a>(
+    fn write_root<'a>(
         &mut self,
         members: impl Iterator<Item = Member<'a>> + Clone,
         timestamp: Option<&Timestamp>,
-        of_record: &'a Value,
+        record_timestamp: &'a Value,
     ) -> Result<(), DocumentError> {
-        let find = |wanted: &str| {
-            members.clone().find(|(name, value, _)| *name == wanted && !value.is_null())
+        let find = |field: &str| {
+            members.clone().find(|(name, value, _)| *name == field && !value.is_null())
         };
         let time = match timestamp {
             None => None,
             Some(Timestamp::RecordIfAbsent) if find(TIMESTAMP).is_some() => None,
             Some(Timestamp::Record | Timestamp::RecordIfAbsent) => {
-                Some((TIMESTAMP, of_record, None))
+                Some((TIMESTAMP, record_timestamp, None))
             }
             Some(Timestamp::Fields(names)) => names.iter().find_map(|name| find(name)),
         };
@@ -103,8 +103,8 @@ impl Document<'_> {
         write: impl Fn(&mut Self, T) -> Result<(), DocumentError>,
     ) -> Result<(), DocumentError> {
         self.body.push(open);
-        for (place, item) in items.into_iter().enumerate() {
-            if place > 0 {
+        for (index, item) in items.into_iter().enumerate() {
+            if index > 0 {
                 self.body.push(b',');
             }
             write(self, item)?;

@@ -5,7 +5,7 @@ use std::io;
 use connect_api::ConnectError;
 
 use super::exchange::cause;
-use crate::bulk::Answer;
+use crate::bulk::Response;
 
 /// A failed request. All of these errors are retriable.
 #[derive(Debug, thiserror::Error)]
@@ -17,7 +17,7 @@ pub(crate) enum RequestError {
     #[error("the response from {server} is longer than {max_bytes} bytes")]
     TooLong { server: String, max_bytes: usize },
     #[error("{0}")]
-    Status(Answer),
+    Status(Response),
     #[error("the response is not a mapping")]
     NotMapping,
     #[error("{name} does not exist, and the connector is not configured to create it")]
@@ -27,7 +27,7 @@ pub(crate) enum RequestError {
     #[error("failed to give {name} a mapping: {error}")]
     PutMapping { name: String, error: Box<RequestError> },
     #[error("failed to query {name}: {response}")]
-    Search { name: String, response: Answer },
+    Search { name: String, response: Response },
 }
 
 impl From<RequestError> for ConnectError {

@@ -9,7 +9,7 @@ use reqwest::RequestBuilder;
 use url::Url;
 
 use super::RequestError;
-use crate::bulk::Answer;
+use crate::bulk::Response;
 
 pub(super) async fn gzip(body: Bytes) -> Result<Vec<u8>, RequestError> {
     let compressed = tokio::task::spawn_blocking(move || {
@@ -24,19 +24,19 @@ pub(super) async fn gzip(body: Bytes) -> Result<Vec<u8>, RequestError> {
 pub(super) async fn exchange(
     request: RequestBuilder,
     url: &Url,
-    most: usize,
-) -> Result<Answer, RequestError> {
+    max: usize,
+) -> Result<Response, RequestError> {
     let server = || url.origin().ascii_serialization();
     let failed = |error| RequestError::Transport { server: server(), error };
     let mut response = request.send().await.map_err(failed)?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
-        if body.len() + chunk.len() > most {
-            return Err(RequestError::TooLong { server: server(), max_bytes: most });
+        if body.len() + chunk.len() > max {
+            return Err(RequestError::TooLong { server: server(), max_bytes: max });
         }
         body.extend_from_slice(&chunk);
     }
-    Ok(Answer { status: response.status().as_u16(), body })
+    Ok(Response { status: response.status().as_u16(), body })
 }
 
 /// Returns the innermost error, since the outer ones are generic.

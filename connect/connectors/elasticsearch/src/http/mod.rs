@@ -16,31 +16,31 @@ use url::Url;
 
 pub(crate) use self::error::RequestError;
 use self::exchange::{cause, exchange, gzip};
-use crate::bulk::{Answer, Request};
+use crate::bulk::{Request, Response};
 use crate::keys::URL;
 use crate::settings::Connection;
 
 /// Response size limit. Bulk responses also get an allowance for quoting each document.
-const MAX_ANSWER_BYTES: usize = 16 << 20;
-const ANSWER_BYTES_PER_RECORD: usize = 2048;
+const MAX_RESPONSE_BYTES: usize = 16 << 20;
+const RESPONSE_BYTES_PER_RECORD: usize = 2048;
 /// Omits unused response fields.
 const BULK_QUERY: &str = "filter_path=error,items.*.status,items.*.error,items.*.failure_store";
 const MAX_TIMEOUT_DOUBLINGS: u32 = 3;
 
-pub(crate) struct Servers {
+pub(crate) struct SearchClient {
     client: Client,
     urls: Vec<Url>,
-    /// The URL that [`Servers::ask`] tries first.
+    /// The URL that [`SearchClient::request`] tries first.
     preferred: AtomicUsize,
     timeout: Duration,
     compresses: bool,
 }
 
-impl Servers {
+impl SearchClient {
     pub(crate) fn new(
         connection: &Connection,
         context: &ConnectorContext,
-    ) -> Result<Servers, ConfigProblem> {
+    ) -> Result<SearchClient, ConfigProblem> {
         let authorization =
             connection.authorization.iter().map(|value| (AUTHORIZATION, value.clone()));
         let client = builder(connection, context)?
@@ -49,7 +49,7 @@ impl Servers {
             .connect_timeout(connection.connect_timeout)
             .pool_idle_timeout(connection.idle_time)
             .build();
-        Ok(Servers {
+        Ok(SearchClient {
             client: client.map_err(|error| ConfigProblem::invalid(URL, cause(&error)))?,
             urls: connection.urls.clone(),
             preferred: AtomicUsize::new(0),
@@ -66,13 +66,13 @@ impl Servers {
         url
     }
 
-    pub(crate) async fn ask(
+    pub(crate) async fn request(
         &self,
         method: Method,
         path: &[&str],
         body: Option<&Json>,
-    ) -> Result<Answer, RequestError> {
-        self.ask_each(method, path, body, MAX_ANSWER_BYTES).await
+    ) -> Result<Response, RequestError> {
+        self.request_with_failover(method, path, body, MAX_RESPONSE_BYTES).await
     }
 
     /// Fetches documents, given their approximate size.
@@ -81,18 +81,19 @@ impl Servers {
         path: &[&str],
         query: &Json,
         bytes: usize,
-    ) -> Result<Answer, RequestError> {
-        self.ask_each(Method::POST, path, Some(query), MAX_ANSWER_BYTES + 4 * bytes).await
+    ) -> Result<Response, RequestError> {
+        self.request_with_failover(Method::POST, path, Some(query), MAX_RESPONSE_BYTES + 4 * bytes)
+            .await
     }
 
     /// Tries each server in turn until a healthy one responds.
-    async fn ask_each(
+    async fn request_with_failover(
         &self,
         method: Method,
         path: &[&str],
         body: Option<&Json>,
-        most: usize,
-    ) -> Result<Answer, RequestError> {
+        max: usize,
+    ) -> Result<Response, RequestError> {
         let mut untried = self.urls.len();
         loop {
             let url = self.url(self.preferred.load(Ordering::Relaxed), path);
@@ -101,19 +102,20 @@ impl Servers {
             if let Some(body) = body {
                 request = request.json(body);
             }
-            let answer = exchange(request, &url, most).await;
+            let response = exchange(request, &url, max).await;
             untried -= 1;
-            if untried == 0 || answer.as_ref().is_ok_and(|answer| answer.status < 500) {
-                return answer;
+            if untried == 0 || response.as_ref().is_ok_and(|response| response.status < 500) {
+                return response;
             }
             self.preferred.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    pub(crate) async fn bulk(&self, bulk: Request) -> Result<Answer, RequestError> {
+    pub(crate) async fn bulk(&self, bulk: Request) -> Result<Response, RequestError> {
         let mut url = self.url(bulk.server, &["_bulk"]);
         url.set_query(Some(BULK_QUERY));
-        let most = MAX_ANSWER_BYTES + bulk.records * ANSWER_BYTES_PER_RECORD + 4 * bulk.body.len();
+        let max =
+            MAX_RESPONSE_BYTES + bulk.records * RESPONSE_BYTES_PER_RECORD + 4 * bulk.body.len();
         // With a fixed timeout, a slow server would receive the same request indefinitely.
         let timeout = self.timeout * (1 << bulk.failures.min(MAX_TIMEOUT_DOUBLINGS));
         let request = self.client.post(url.clone()).timeout(timeout);
@@ -122,7 +124,7 @@ impl Servers {
             true => request.header(CONTENT_ENCODING, "gzip").body(gzip(bulk.body).await?),
             false => request.body(bulk.body),
         };
-        exchange(request, &url, most).await
+        exchange(request, &url, max).await
     }
 }
 

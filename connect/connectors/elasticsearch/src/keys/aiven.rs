@@ -3,7 +3,7 @@
 use connect_api::config::{ConfigKey, ConfigType};
 
 use super::TIMESTAMP_FIELD;
-use super::kinds::{OTHER_LOGINS, flag, missing, optional, text};
+use super::kinds::{UNSUPPORTED_AUTH, flag, missing, optional, text};
 
 pub(crate) const WRITE_METHOD: &str = "index.write.method";
 pub(crate) const ID_STRATEGY: &str = "key.ignore.id.strategy";
@@ -54,8 +54,8 @@ pub(super) fn keys() -> Vec<ConfigKey> {
             ConfigType::String,
             "put the server's authority into a trust store.",
         ),
-        missing!("aws.access_key_id", ConfigType::Password, OTHER_LOGINS),
-        missing!("aws.secret_access_key", ConfigType::Password, OTHER_LOGINS),
-        missing!("aws.sts.role.arn", ConfigType::String, OTHER_LOGINS),
+        missing!("aws.access_key_id", ConfigType::Password, UNSUPPORTED_AUTH),
+        missing!("aws.secret_access_key", ConfigType::Password, UNSUPPORTED_AUTH),
+        missing!("aws.sts.role.arn", ConfigType::String, UNSUPPORTED_AUTH),
     ]
 }

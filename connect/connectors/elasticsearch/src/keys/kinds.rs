@@ -2,7 +2,7 @@
 
 pub(super) use connect_api::config::keys::{flag, number, optional, text};
 
-pub(super) const OTHER_LOGINS: &str = "use a password, an API key or a certificate.";
+pub(super) const UNSUPPORTED_AUTH: &str = "use a password, an API key or a certificate.";
 
 /// Defines an unsupported key. Values that enable it are rejected with the given alternative.
 ///

@@ -11,7 +11,7 @@ use url::Url;
 use crate::keys::{self, API_KEY, PASSWORD, URL, USER, Values, Vendor, confluent};
 
 /// Substitute for a timeout of 0, which means unlimited in Java.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(300);
+const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// It has no `Debug`, because `tls` has passwords.
 pub(crate) struct Connection {
@@ -30,7 +30,8 @@ pub(crate) struct Connection {
 impl Connection {
     pub(super) fn read(vendor: Vendor, values: &Values) -> Result<Connection, ConfigProblem> {
         let urls = values.list(URL).into_iter().zip(1..).map(|(text, place)| {
-            url(&text).map_err(|why| ConfigProblem::invalid(URL, format!("URL {place} {why}")))
+            url(&text)
+                .map_err(|reason| ConfigProblem::invalid(URL, format!("URL {place} {reason}")))
         });
         let urls = urls.collect::<Result<Vec<_>, _>>()?;
         if urls.is_empty() {
@@ -46,9 +47,8 @@ impl Connection {
             let value = values.text_or_empty(&format!("{tls_prefix}{key}"))?;
             Some(((*key).to_owned(), value.to_owned()))
         });
-        let timeout = |key| {
-            Some(values.duration(key)).filter(|time| !time.is_zero()).unwrap_or(LONGEST_TIMEOUT)
-        };
+        let timeout =
+            |key| Some(values.duration(key)).filter(|time| !time.is_zero()).unwrap_or(MAX_TIMEOUT);
         Ok(Connection {
             urls,
             authorization: authorization(values)?,

@@ -12,17 +12,17 @@ pub(super) fn read(
     values: &Values,
 ) -> Result<(Naming, Option<Stream>), ConfigProblem> {
     let (naming, stream) = match vendor {
-        Vendor::Confluent => confluents(values)?,
-        Vendor::Aiven => aivens(values)?,
+        Vendor::Confluent => read_confluent(values)?,
+        Vendor::Aiven => read_aiven(values)?,
     };
     if !matches!(naming, Naming::Topic { .. }) && !values.list(INDEX_MAP).is_empty() {
-        let why = "a data stream or resource mapping already names the destination; remove it";
-        return Err(ConfigProblem::invalid(INDEX_MAP, why));
+        let reason = "a data stream or resource mapping already names the destination; remove it";
+        return Err(ConfigProblem::invalid(INDEX_MAP, reason));
     }
     Ok((naming, stream))
 }
 
-fn confluents(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem> {
+fn read_confluent(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem> {
     use confluent::{RESOURCE_TYPE, RESOURCES, STREAM_DATASET, STREAM_NAMESPACE, STREAM_TYPE};
     let kinds = [
         ("disabled", None),
@@ -52,7 +52,9 @@ fn confluents(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem
                     prefix: format!("{type_}-{dataset}-").to_lowercase(),
                     namespace,
                 };
-                naming.name("topic").map_err(|why| ConfigProblem::invalid(STREAM_DATASET, why))?;
+                naming
+                    .name("topic")
+                    .map_err(|reason| ConfigProblem::invalid(STREAM_DATASET, reason))?;
                 (naming, true)
             }
             (None, Some(_), None) => return Err(needs(STREAM_TYPE, STREAM_DATASET)),
@@ -63,7 +65,7 @@ fn confluents(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem
     Ok((naming, is_stream.then_some(Stream { timestamp, template: None })))
 }
 
-fn aivens(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem> {
+fn read_aiven(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem> {
     use aiven::{RESOURCE_TYPE, RESOURCES, STREAM_PREFIX, STREAMS, TEMPLATE};
     let kinds = [
         ("none", None),
@@ -79,7 +81,7 @@ fn aivens(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem> {
             let prefix = prefix.map(|prefix| prefix.to_lowercase() + "-").unwrap_or_default();
             let naming =
                 Naming::Topic { prefix, renamed: pairs(values, INDEX_MAP)?, vendor: Vendor::Aiven };
-            naming.name("topic").map_err(|why| ConfigProblem::invalid(STREAM_PREFIX, why))?;
+            naming.name("topic").map_err(|reason| ConfigProblem::invalid(STREAM_PREFIX, reason))?;
             (naming, values.is_true(STREAMS))
         }
     };
@@ -104,15 +106,15 @@ fn listed(values: &Values, key: &'static str) -> Result<Naming, ConfigProblem> {
 }
 
 fn pairs(values: &Values, key: &str) -> Result<BTreeMap<String, String>, ConfigProblem> {
-    let wrong = |why| ConfigProblem::invalid(key, why);
+    let invalid = |reason| ConfigProblem::invalid(key, reason);
     let mut names = BTreeMap::new();
     for pair in values.list(key) {
         let (topic, name) =
-            pair.split_once(':').ok_or_else(|| wrong(format!("{pair:?} is not topic:name")))?;
+            pair.split_once(':').ok_or_else(|| invalid(format!("{pair:?} is not topic:name")))?;
         let (topic, name) = (topic.trim(), name.trim());
         check(name).map_err(|error| ConfigProblem::invalid(key, error))?;
         if names.insert(topic.to_owned(), name.to_owned()).is_some() {
-            return Err(wrong(format!("the topic {topic} is listed twice")));
+            return Err(invalid(format!("the topic {topic} is listed twice")));
         }
     }
     Ok(names)

@@ -3,7 +3,7 @@
 mod connection;
 mod destination;
 mod naming;
-mod writing;
+mod write;
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use connect_api::config::{Config, ConfigProblem};
 
 pub(crate) use connection::Connection;
 pub(crate) use naming::{NameError, Naming, Stream, TIMESTAMP, Template, Timestamp};
-pub(crate) use writing::{Id, OnNull, Version, Writing};
+pub(crate) use write::{Id, OnNull, Version, WriteSettings};
 
 use crate::bulk::Limits;
 use crate::keys::{self, Values, Vendor};
-use crate::rejected::{Reaction, Reactions};
+use crate::rejected::{ErrorAction, ErrorActions};
 
 /// The servers' default request size limit.
 const MAX_REQUEST_BYTES: usize = 100 << 20;
@@ -28,37 +28,37 @@ pub(crate) struct Settings {
     pub(crate) naming: Naming,
     /// None where records go to indexes.
     pub(crate) stream: Option<Stream>,
-    pub(crate) writing: Writing,
+    pub(crate) writing: WriteSettings,
     pub(crate) limits: Limits,
     pub(crate) flush_timeout: Duration,
-    pub(crate) reactions: Reactions,
+    pub(crate) error_actions: ErrorActions,
 }
 
 impl Settings {
     pub(crate) fn new(vendor: Vendor, config: &Config) -> Result<Settings, ConfigProblem> {
         let values = &Values::read(&vendor.def(), config)?;
         let (naming, stream) = destination::read(vendor, values)?;
-        let reactions = reactions(values, config)?;
+        let error_actions = error_actions(values, config)?;
         Ok(Settings {
             connection: Connection::read(vendor, values)?,
-            writing: Writing::read(vendor, values, stream.is_some())?,
+            writing: WriteSettings::read(vendor, values, stream.is_some())?,
             naming,
             stream,
-            limits: limits(values, reactions),
+            limits: limits(values, error_actions),
             flush_timeout: values.duration(keys::FLUSH_TIMEOUT),
-            reactions,
+            error_actions,
         })
     }
 }
 
-fn limits(values: &Values, reactions: Reactions) -> Limits {
+fn limits(values: &Values, error_actions: ErrorActions) -> Limits {
     let bytes = Some(values.count(keys::BULK_BYTES)).filter(|bytes| *bytes > 0);
     Limits {
         lanes: values.count(keys::IN_FLIGHT),
         request_records: values.count(keys::BATCH_SIZE),
         request_bytes: bytes.unwrap_or(MAX_REQUEST_BYTES),
-        held_records: values.count(keys::BUFFERED),
-        conflict_bytes: if reactions.sure_conflict == Reaction::Ignore {
+        buffered_records: values.count(keys::BUFFERED),
+        conflict_bytes: if error_actions.definite_conflict == ErrorAction::Ignore {
             0
         } else {
             MAX_CONFLICT_BYTES
@@ -68,18 +68,18 @@ fn limits(values: &Values, reactions: Reactions) -> Limits {
     }
 }
 
-fn reactions(values: &Values, config: &Config) -> Result<Reactions, ConfigProblem> {
-    use Reaction::{Fail, Ignore, Warn};
+fn error_actions(values: &Values, config: &Config) -> Result<ErrorActions, ConfigProblem> {
+    use ErrorAction::{Fail, Ignore, Warn};
     let words = [("ignore", Ignore), ("warn", Warn), ("fail", Fail), ("report", Fail)];
     let tolerance = config.get("errors.tolerance");
     let conflict = values
         .text(keys::ON_CONFLICT)
         .map(|_| values.choice(keys::ON_CONFLICT, &words))
         .transpose()?;
-    Ok(Reactions {
+    Ok(ErrorActions {
         invalid: if values.is_true(keys::DROP_INVALID) { Warn } else { Fail },
         malformed: values.choice(keys::ON_MALFORMED, &words)?,
-        sure_conflict: conflict.unwrap_or(Fail),
+        definite_conflict: conflict.unwrap_or(Fail),
         other_conflict: conflict.unwrap_or(Warn),
         worker_tolerates: tolerance.is_some_and(|word| word.trim().eq_ignore_ascii_case("all")),
     })

@@ -59,7 +59,7 @@ impl Naming {
             }
             Naming::Namespace { prefix, namespace } => {
                 let namespace = namespace.replace("${topic}", &topic.to_lowercase());
-                format!("{prefix}{}", cut(&namespace, MAX_NAMESPACE_BYTES))
+                format!("{prefix}{}", truncate(&namespace, MAX_NAMESPACE_BYTES))
             }
             Naming::Listed { key, names } => names
                 .get(topic)
@@ -70,7 +70,7 @@ impl Naming {
     }
 }
 
-fn cut(text: &str, bytes: usize) -> &str {
+fn truncate(text: &str, bytes: usize) -> &str {
     &text[..text.floor_char_boundary(bytes)]
 }
 
@@ -79,7 +79,7 @@ fn index_name(topic: &str, vendor: Vendor) -> String {
         Vendor::Confluent => (topic.to_lowercase(), &['-', '_'][..]),
         Vendor::Aiven => (topic.to_lowercase().replace(':', "_"), &['-', '_', '+'][..]),
     };
-    let name = cut(&name, MAX_NAME_BYTES);
+    let name = truncate(&name, MAX_NAME_BYTES);
     match name.strip_prefix(dropped).unwrap_or(name) {
         dots @ ("." | "..") => dots.replace('.', "dot"),
         name => name.to_owned(),
@@ -89,9 +89,9 @@ fn index_name(topic: &str, vendor: Vendor) -> String {
 /// The servers' rules. In a path, a name such as `*`, `a,b` or `_all` would stand for other
 /// indexes.
 pub(super) fn check(name: &str) -> Result<(), NameError> {
-    let is_wrong = matches!(name, "" | "." | "..")
+    let is_invalid = matches!(name, "" | "." | "..")
         || name.len() > MAX_NAME_BYTES
         || name.starts_with(['-', '_', '+'])
         || name.contains(|c: char| c.is_control() || "\\/*?\"<>| ,#:".contains(c));
-    if is_wrong { Err(NameError::Invalid(name.to_owned())) } else { Ok(()) }
+    if is_invalid { Err(NameError::Invalid(name.to_owned())) } else { Ok(()) }
 }

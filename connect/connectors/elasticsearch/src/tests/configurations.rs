@@ -39,7 +39,7 @@ fn rejects_invalid_config_by_key_without_secrets() {
 }
 
 #[test]
-fn names_are_those_of_the_originals() {
+fn index_names_match_confluent_and_aiven() {
     let long = "é".repeat(200);
     for (vendor, pairs, topic, name) in [
         (Confluent, "", "Shop.Orders", Some("shop.orders")),

@@ -10,7 +10,7 @@ use connect_api::{
 use proptest::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::action::{Action, Unfit};
+use crate::action::{Action, InvalidRecord};
 use crate::indexes::Index;
 use crate::keys::Vendor::{self, Aiven, Confluent};
 use crate::rejected::Kind;
@@ -45,9 +45,9 @@ fn object(name: &str, value: Value) -> Value {
     Value::Map(vec![(Value::string(name), value)])
 }
 
-fn lines(vendor: Vendor, pairs: &str, record: &SinkRecord) -> Result<Vec<Json>, Unfit> {
+fn lines(vendor: Vendor, pairs: &str, record: &SinkRecord) -> Result<Vec<Json>, InvalidRecord> {
     let (settings, mut id, mut body) = (settings(vendor, pairs).unwrap(), Vec::new(), Vec::new());
-    let index = Index::of(&settings, &record.record.topic).unwrap();
+    let index = Index::for_topic(&settings, &record.record.topic).unwrap();
     if let Some(action) = Action::new(&settings, &index, record, &mut id)? {
         action.write(&mut body)?;
     }
@@ -59,7 +59,7 @@ fn lines(vendor: Vendor, pairs: &str, record: &SinkRecord) -> Result<Vec<Json>, 
 }
 
 #[test]
-fn the_keys_choose_operation_id_and_version() {
+fn config_selects_operation_id_and_version() {
     let mut record = record(7, Value::Int16(1), object("@timestamp", Value::Int8(5)));
     record.record.headers.push(Header::new("v", Schema::string(), Value::string(" 40")));
     let (same, stream) = (json!({"@timestamp": 5}), "data.stream.type=logs;data.stream.dataset=d");
@@ -108,13 +108,13 @@ fn skips_or_rejects_unwritable_records() {
         ("", Value::string(&"k".repeat(513)), value(), Some(Kind::Malformed)),
         ("", key(), key(), Some(Kind::Malformed)),
     ] {
-        let lines = lines(Confluent, pairs, &record(0, key, value)).map_err(|unfit| unfit.0);
+        let lines = lines(Confluent, pairs, &record(0, key, value)).map_err(|invalid| invalid.0);
         assert_eq!(lines, kind.map_or(Ok(Vec::new()), Err), "{pairs}");
     }
 }
 
 #[test]
-fn topics_that_are_routed_to_one_index_do_not_share_ids() {
+fn topics_routed_to_one_index_have_distinct_ids() {
     for topic in ["a", "b"] {
         let mut record = record(7, Value::Null, object("n", Value::Null));
         record.original = TopicPartition::new(topic, 2);
@@ -127,7 +127,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..seeded() })]
 
     #[test]
-    fn any_text_stays_text(topic in "[a-z][é%{}&?\"\\\\\n]?", text in "[a\"\\\\\n\r\u{0}é{}]{1,9}") {
+    fn escapes_arbitrary_text(topic in "[a-z][é%{}&?\"\\\\\n]?", text in "[a\"\\\\\n\r\u{0}é{}]{1,9}") {
         let mut record = record(0, Value::string(&text), object(&text, Value::string(&text)));
         if settings(Confluent, "").unwrap().naming.name(&topic).is_ok() {
             record.record.topic = topic.into();

@@ -15,18 +15,18 @@ use parking_lot::Mutex;
 use session::Session;
 
 use crate::address::Address;
-use crate::error::Failure;
-use crate::protocol::{Answer, Request, Steps};
+use crate::error::SinkError;
+use crate::protocol::{Request, Response, Steps};
 
 const DIR_PERMISSION: u32 = 0o755;
 /// Names that are read within one deadline.
 const PAGE: usize = 1000;
 
 /// Timeout of a data transfer, whose size is roughly bounded by the task's memory budget.
-const DATA_DEADLINE: Duration = Duration::from_secs(120);
+const DATA_NODE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Timeout of a NameNode call.
-const NAME_DEADLINE: Duration = Duration::from_secs(30);
+const NAME_NODE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Cluster {
@@ -58,24 +58,24 @@ impl Hdfs {
         (action, path): (&str, &str),
         deadline: Duration,
         call: impl FnOnce(Client, String) -> F + Send + 'static,
-    ) -> Result<T, Failure>
+    ) -> Result<T, SinkError>
     where
         T: Send + 'static,
         F: Future<Output = Result<T, HdfsError>> + Send + 'static,
     {
         let (session, owned) = (self.session()?, path.to_owned());
-        let why =
+        let reason =
             match tokio::time::timeout(deadline, session.run(|client| call(client, owned))).await {
                 Ok(Ok(value)) => return Ok(value),
-                Ok(Err(error)) => explain(&error)?,
+                Ok(Err(error)) => classify_error(&error)?,
                 Err(_) => format!("no answer within {} s", deadline.as_secs()),
             };
         self.session.lock().take_if(|current| Arc::ptr_eq(current, &session));
         let server = self.cluster.address.server();
-        Err(Failure::Passing(format!("cannot {action} hdfs://{server}{path}: {why}")))
+        Err(SinkError::Retriable(format!("cannot {action} hdfs://{server}{path}: {reason}")))
     }
 
-    fn session(&self) -> Result<Arc<Session>, Failure> {
+    fn session(&self) -> Result<Arc<Session>, SinkError> {
         let mut current = self.session.lock();
         let session = match current.take() {
             Some(session) => session,
@@ -85,43 +85,45 @@ impl Hdfs {
     }
 
     /// Also creates parent directories.
-    pub(crate) async fn create(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), Failure> {
-        self.call(("write", path), DATA_DEADLINE, |client, path| async move {
+    pub(crate) async fn create(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), SinkError> {
+        self.call(("write", path), DATA_NODE_TIMEOUT, |client, path| async move {
             write(client.create(&path, WriteOptions::default()).await?, chunks).await
         })
         .await
     }
 
-    pub(crate) async fn append(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), Failure> {
-        self.call(("append to", path), DATA_DEADLINE, |client, path| async move {
+    pub(crate) async fn append(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), SinkError> {
+        self.call(("append to", path), DATA_NODE_TIMEOUT, |client, path| async move {
             write(client.append(&path).await?, chunks).await
         })
         .await
     }
 
     /// Recovers an abandoned file's lease. Returns whether the file is now closed or missing.
-    pub(crate) async fn close_by_force(&self, path: &str) -> Result<bool, Failure> {
-        self.call(("close", path), NAME_DEADLINE, |client, path| async move {
-            Ok(found(client.recover_lease(&path).await)?.unwrap_or(true))
+    pub(crate) async fn recover_lease(&self, path: &str) -> Result<bool, SinkError> {
+        self.call(("close", path), NAME_NODE_TIMEOUT, |client, path| async move {
+            Ok(ignore_not_found(client.recover_lease(&path).await)?.unwrap_or(true))
         })
         .await
     }
 
-    /// Reads up to `most` trailing bytes. A missing file is empty.
-    pub(crate) async fn read_end(&self, path: &str, most: usize) -> Result<Bytes, Failure> {
-        self.call(("read", path), DATA_DEADLINE, move |client, path| async move {
-            let Some(file) = found(client.read(&path).await)? else { return Ok(Bytes::new()) };
-            let length = file.file_length().min(most);
+    /// Reads up to `max` trailing bytes. A missing file is empty.
+    pub(crate) async fn read_tail(&self, path: &str, max: usize) -> Result<Bytes, SinkError> {
+        self.call(("read", path), DATA_NODE_TIMEOUT, move |client, path| async move {
+            let Some(file) = ignore_not_found(client.read(&path).await)? else {
+                return Ok(Bytes::new());
+            };
+            let length = file.file_length().min(max);
             file.read_range(file.file_length() - length, length).await
         })
         .await
     }
 
     /// Reads a range. The result is empty if the file is missing or too short.
-    pub(crate) async fn read(&self, path: &str, range: Range<u64>) -> Result<Bytes, Failure> {
+    pub(crate) async fn read(&self, path: &str, range: Range<u64>) -> Result<Bytes, SinkError> {
         let (start, end) = (range.start as usize, range.end as usize);
-        self.call(("read", path), DATA_DEADLINE, move |client, path| async move {
-            match found(client.read(&path).await)? {
+        self.call(("read", path), DATA_NODE_TIMEOUT, move |client, path| async move {
+            match ignore_not_found(client.read(&path).await)? {
                 Some(file) if end <= file.file_length() => {
                     file.read_range(start, end - start).await
                 }
@@ -132,62 +134,65 @@ impl Hdfs {
     }
 
     /// Sends all requests. Can be retried after a transient failure.
-    pub(crate) async fn run(&self, steps: &mut (impl Steps + Send)) -> Result<(), Failure> {
+    pub(crate) async fn run(&self, steps: &mut (impl Steps + Send)) -> Result<(), SinkError> {
         while let Some(request) = steps.request() {
-            steps.answer(self.send(request).await?)?;
+            steps.handle_response(self.send(request).await?)?;
         }
         Ok(())
     }
 
-    async fn send(&self, request: Request) -> Result<Answer, Failure> {
+    async fn send(&self, request: Request) -> Result<Response, SinkError> {
         let mut names = Vec::new();
         match request {
-            Request::List(folder) => {
-                self.list(&folder, |name, _| names.push(name.to_owned())).await?;
+            Request::List(dir) => {
+                self.list(&dir, |name, _| names.push(name.to_owned())).await?;
             }
-            Request::ListFiles(folder) => {
-                self.walk(&folder, |_| true, |path| names.push(path.to_owned())).await?;
+            Request::ListFiles(dir) => {
+                self.walk(&dir, |_| true, |path| names.push(path.to_owned())).await?;
             }
-            Request::MakeFolder(path) => {
-                return self.make_dir(&path).await.map(|()| Answer::Done);
+            Request::MakeDir(path) => {
+                return self.make_dir(&path).await.map(|()| Response::Done);
             }
-            Request::Remove(path) => return self.remove(&path).await.map(|()| Answer::Done),
+            Request::Remove(path) => return self.remove(&path).await.map(|()| Response::Done),
             Request::Rename { from, to } => return self.rename(&from, to).await,
             Request::Exists(path) => {
-                return Ok(self.length(&path).await?.map_or(Answer::Missing, |_| Answer::Done));
+                return Ok(self
+                    .length(&path)
+                    .await?
+                    .map_or(Response::NotFound, |_| Response::Done));
             }
         }
-        Ok(Answer::Names(names))
+        Ok(Response::Names(names))
     }
 
-    pub(crate) async fn make_dir(&self, path: &str) -> Result<(), Failure> {
-        self.call(("create", path), NAME_DEADLINE, |client, path| async move {
+    pub(crate) async fn make_dir(&self, path: &str) -> Result<(), SinkError> {
+        self.call(("create", path), NAME_NODE_TIMEOUT, |client, path| async move {
             client.mkdirs(&path, DIR_PERMISSION, true).await
         })
         .await
     }
 
-    pub(crate) async fn remove(&self, path: &str) -> Result<(), Failure> {
-        self.call(("remove", path), NAME_DEADLINE, |client, path| async move {
+    pub(crate) async fn remove(&self, path: &str) -> Result<(), SinkError> {
+        self.call(("remove", path), NAME_NODE_TIMEOUT, |client, path| async move {
             client.delete(&path, true).await.map(drop)
         })
         .await
     }
 
-    pub(crate) async fn rename(&self, from: &str, to: String) -> Result<Answer, Failure> {
-        self.call(("rename", from), NAME_DEADLINE, |client, from| async move {
-            match found(client.rename(&from, &to, false).await) {
-                Err(HdfsError::AlreadyExists(_)) => Ok(Answer::Taken),
-                other => Ok(other?.map_or(Answer::Missing, |()| Answer::Done)),
+    pub(crate) async fn rename(&self, from: &str, to: String) -> Result<Response, SinkError> {
+        self.call(("rename", from), NAME_NODE_TIMEOUT, |client, from| async move {
+            match ignore_not_found(client.rename(&from, &to, false).await) {
+                Err(HdfsError::AlreadyExists(_)) => Ok(Response::AlreadyExists),
+                other => Ok(other?.map_or(Response::NotFound, |()| Response::Done)),
             }
         })
         .await
     }
 
     /// `None` if the path is not there.
-    pub(crate) async fn length(&self, path: &str) -> Result<Option<usize>, Failure> {
-        self.call(("look at", path), NAME_DEADLINE, |client, path| async move {
-            Ok(found(client.get_file_info(&path).await)?.map(|status| status.length))
+    pub(crate) async fn length(&self, path: &str) -> Result<Option<usize>, SinkError> {
+        self.call(("look at", path), NAME_NODE_TIMEOUT, |client, path| async move {
+            Ok(ignore_not_found(client.get_file_info(&path).await)?.map(|status| status.length))
         })
         .await
     }
@@ -197,7 +202,7 @@ impl Hdfs {
         &self,
         root: &str,
         visit: impl FnMut(&str) + Send,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), SinkError> {
         self.walk(root, |name| !name.starts_with(['.', '_']) || name.contains(['=', '+']), visit)
             .await
     }
@@ -208,15 +213,15 @@ impl Hdfs {
         root: &str,
         wants: fn(&str) -> bool,
         mut visit: impl FnMut(&str) + Send,
-    ) -> Result<(), Failure> {
-        let mut folders = vec![String::new()];
-        while let Some(folder) = folders.pop() {
-            let sort = |name: &str, is_folder| match (wants(name), is_folder) {
-                (true, true) => folders.push(format!("{folder}{name}/")),
-                (true, false) => visit(&format!("{folder}{name}")),
+    ) -> Result<(), SinkError> {
+        let mut dirs = vec![String::new()];
+        while let Some(dir) = dirs.pop() {
+            let sort = |name: &str, is_dir| match (wants(name), is_dir) {
+                (true, true) => dirs.push(format!("{dir}{name}/")),
+                (true, false) => visit(&format!("{dir}{name}")),
                 (false, _) => {}
             };
-            self.list(format!("{root}/{folder}").trim_end_matches('/'), sort).await?;
+            self.list(format!("{root}/{dir}").trim_end_matches('/'), sort).await?;
         }
         Ok(())
     }
@@ -224,13 +229,13 @@ impl Hdfs {
     /// Visits each entry with an is-directory flag, one page at a time.
     async fn list(
         &self,
-        folder: &str,
+        dir: &str,
         mut visit: impl FnMut(&str, bool) + Send,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), SinkError> {
         let mut rest = None;
         loop {
-            let reading = self.call(("list", folder), NAME_DEADLINE, |client, folder| {
-                read_page(rest.unwrap_or_else(|| client.list_status_iter(&folder, false)))
+            let reading = self.call(("list", dir), NAME_NODE_TIMEOUT, |client, dir| {
+                read_page(rest.unwrap_or_else(|| client.list_status_iter(&dir, false)))
             });
             let (page, listing) = reading.await?;
             for status in &page {
@@ -249,7 +254,7 @@ async fn read_page(
 ) -> Result<(Vec<FileStatus>, ListStatusIterator), HdfsError> {
     let mut page = Vec::new();
     while page.len() < PAGE
-        && let Some(status) = found(listing.next().await.transpose())?.flatten()
+        && let Some(status) = ignore_not_found(listing.next().await.transpose())?.flatten()
     {
         page.push(status);
     }
@@ -264,24 +269,24 @@ async fn write(mut file: FileWriter, chunks: Vec<Bytes>) -> Result<(), HdfsError
 }
 
 /// Returns the cause without Java's stack trace, or fails if it is not retriable.
-fn explain(error: &HdfsError) -> Result<String, Failure> {
+fn classify_error(error: &HdfsError) -> Result<String, SinkError> {
     let first_line = |text: &str| text.lines().next().unwrap_or_default().to_owned();
     Ok(match error {
-        HdfsError::OperationFailed(why) if why.contains("libgssapi") => {
-            return Err(Failure::Fatal(
+        HdfsError::OperationFailed(reason) if reason.contains("libgssapi") => {
+            return Err(SinkError::Fatal(
                 "Kerberos for HDFS needs the library libgssapi_krb5.so.2 on the worker's machine; install the package \
                  libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat), and start the worker again"
                     .to_owned(),
             ));
         }
-        HdfsError::UnsupportedFeature(why) if why.contains("encryption zone") => {
-            return Err(Failure::Fatal(
+        HdfsError::UnsupportedFeature(reason) if reason.contains("encryption zone") => {
+            return Err(SinkError::Fatal(
                 "the directory is in an encryption zone, which is not supported".into(),
             ));
         }
-        HdfsError::GSSAPIError(_, _, why) => format!("Kerberos: {why}"),
-        HdfsError::RPCError(class, why) | HdfsError::FatalRPCError(class, why) => {
-            format!("{} ({})", first_line(why), class.rsplit('.').next().unwrap_or_default())
+        HdfsError::GSSAPIError(_, _, reason) => format!("Kerberos: {reason}"),
+        HdfsError::RPCError(class, reason) | HdfsError::FatalRPCError(class, reason) => {
+            format!("{} ({})", first_line(reason), class.rsplit('.').next().unwrap_or_default())
         }
         other => first_line(&other.to_string()),
     })
@@ -295,7 +300,7 @@ fn is_missing(error: &HdfsError) -> bool {
 }
 
 /// Maps a not-found error to `None`.
-fn found<T>(result: Result<T, HdfsError>) -> Result<Option<T>, HdfsError> {
+fn ignore_not_found<T>(result: Result<T, HdfsError>) -> Result<Option<T>, HdfsError> {
     match result {
         Err(error) if is_missing(&error) => Ok(None),
         other => other.map(Some),

@@ -10,7 +10,7 @@ use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Cluster;
-use crate::error::Failure;
+use crate::error::SinkError;
 
 const DEFAULT_PORT: u16 = 8020;
 
@@ -25,11 +25,11 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(cluster: Cluster) -> Result<Session, Failure> {
+    pub(super) fn new(cluster: Cluster) -> Result<Session, SinkError> {
         let runtime =
             Builder::new_multi_thread().worker_threads(1).thread_name("hdfs").enable_all().build();
-        let runtime =
-            runtime.map_err(|error| Failure::Passing(format!("cannot start a thread: {error}")))?;
+        let runtime = runtime
+            .map_err(|error| SinkError::Retriable(format!("cannot start a thread: {error}")))?;
         let (handle, client) = (runtime.handle().clone(), Arc::new((cluster, OnceCell::new())));
         Ok(Session { runtime: Some(runtime), handle, client })
     }

@@ -22,9 +22,9 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    pub(super) fn of_schema(schema: &Schema, avro: Option<String>) -> Columns {
+    pub(super) fn from_schema(schema: &Schema, avro: Option<String>) -> Columns {
         let list = schema.fields().iter().map(|field| {
-            let column = column(&field.name.to_lowercase(), &types::of(&field.schema));
+            let column = column(&field.name.to_lowercase(), &types::from_schema(&field.schema));
             match field.schema.doc() {
                 Some(doc) => column.with(COMMENT, &doc[..doc.floor_char_boundary(MAX_COMMENT)]),
                 None => column,
@@ -33,7 +33,7 @@ impl Columns {
         Columns { list: list.collect(), avro }
     }
 
-    pub(super) fn of_table(table: &Struct) -> Columns {
+    pub(super) fn from_table(table: &Struct) -> Columns {
         let avro = table.entry(PARAMETERS, AVRO_SCHEMA).map(str::to_owned);
         Columns { list: table.child(STORAGE).children(COLUMNS), avro }
     }

@@ -40,19 +40,24 @@ mod tests {
 
     use super::*;
 
-    fn of(names: &[&str], type_: &Schema) -> Schema {
+    fn struct_schema(names: &[&str], type_: &Schema) -> Schema {
         let add = |all: SchemaBuilder, name: &&str| all.field(*name, type_.clone());
         names.iter().fold(SchemaBuilder::structure(), add).build()
     }
 
     #[test]
-    fn names_that_would_give_wrong_results_are_found() {
+    fn rejects_conflicting_field_names() {
         let (text, reserved) = (Schema::string(), ["year".to_owned()]);
-        assert_eq!(problem(&of(&["a-b"], &of(&["year", "ü 1"], &text)), &reserved), None);
-        for wrong in
-            [of(&["Year"], &text), of(&["id", "ID"], &text), of(&["a"], &of(&["b-c"], &text))]
-        {
-            assert!(problem(&wrong, &reserved).is_some(), "{wrong:?}");
+        assert_eq!(
+            problem(&struct_schema(&["a-b"], &struct_schema(&["year", "ü 1"], &text)), &reserved),
+            None
+        );
+        for invalid in [
+            struct_schema(&["Year"], &text),
+            struct_schema(&["id", "ID"], &text),
+            struct_schema(&["a"], &struct_schema(&["b-c"], &text)),
+        ] {
+            assert!(problem(&invalid, &reserved).is_some(), "{invalid:?}");
         }
     }
 }

@@ -3,14 +3,14 @@
 //! They are created before their files are committed, so a crash leaves at worst an empty
 //! partition.
 //!
-//! * `update`: the steps for one table. `copies`: how tasks keep from overwriting each other's
+//! * `update`: the steps for one table. `backups`: how tasks keep from overwriting each other's
 //!   columns.
 //! * `table`, `partition`, `columns`, `types`, `avro`, `field_names`: definitions.
 //! * `metastore`: the calls. `thrift`: their bytes.
 
 mod avro;
+mod backups;
 mod columns;
-mod copies;
 mod field_names;
 mod metastore;
 mod partition;
@@ -34,12 +34,12 @@ pub(crate) use self::settings::HiveSettings;
 use self::table::Table;
 use self::thrift::Struct;
 use self::update::Update;
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::hadoop::Hdfs;
 use crate::settings::Settings;
 
 /// Cache lifetime, since tables and partitions can be dropped externally.
-const TRUSTED_FOR: Duration = Duration::from_secs(300);
+const CACHE_TTL: Duration = Duration::from_secs(300);
 /// Limit on cached partition directories per topic.
 const MAX_DIRS: usize = 10_000;
 const MAX_SCHEMAS: usize = 16;
@@ -47,14 +47,14 @@ const MAX_SCHEMAS: usize = 16;
 pub(crate) struct Hive {
     settings: HiveSettings,
     metastore: Metastore,
-    topics: HashMap<String, Known>,
+    topics: HashMap<String, CachedTable>,
 }
 
 #[derive(Default)]
-struct Known {
+struct CachedTable {
     table: Struct,
     schemas: Vec<Schema>,
-    folders: HashSet<String>,
+    dirs: HashSet<String>,
     /// When the table was first read.
     since: Option<Instant>,
 }
@@ -74,8 +74,8 @@ impl Hive {
         settings: &Settings,
         hdfs: &Hdfs,
         files: Vec<(&str, &Schema, &str)>,
-    ) -> Result<(), Failure> {
-        self.topics.retain(|_, known| known.since.is_some_and(|time| time.elapsed() < TRUSTED_FOR));
+    ) -> Result<(), SinkError> {
+        self.topics.retain(|_, known| known.since.is_some_and(|time| time.elapsed() < CACHE_TTL));
         let mut result = Ok(());
         for file in files {
             result = self.prepare_one(settings, hdfs, file).await;
@@ -92,13 +92,13 @@ impl Hive {
         &mut self,
         settings: &Settings,
         hdfs: &Hdfs,
-        (topic, schema, folder): (&str, &Schema, &str),
-    ) -> Result<(), Failure> {
+        (topic, schema, dir): (&str, &Schema, &str),
+    ) -> Result<(), SinkError> {
         let table = Table {
             database: &self.settings.database,
             name: self.settings.table(topic),
             server: format!("hdfs://{}", settings.cluster.address.server()),
-            folder: settings.topic_folder(topic)?,
+            dir: settings.topic_dir(topic)?,
             partition_columns: &self.settings.partition_columns,
             is_avro: settings.format.kind() == FormatKind::Avro,
         };
@@ -111,12 +111,12 @@ impl Hive {
             known.schemas.insert(0, schema.clone());
             known.schemas.truncate(MAX_SCHEMAS);
         }
-        if !known.folders.contains(folder) {
-            update.partition(&known.table, folder).await?;
-            if known.folders.len() >= MAX_DIRS {
-                known.folders.clear();
+        if !known.dirs.contains(dir) {
+            update.partition(&known.table, dir).await?;
+            if known.dirs.len() >= MAX_DIRS {
+                known.dirs.clear();
             }
-            known.folders.insert(folder.to_owned());
+            known.dirs.insert(dir.to_owned());
         }
         Ok(())
     }
@@ -128,16 +128,16 @@ fn columns(
     hive: &HiveSettings,
     table: &Table<'_>,
     (topic, schema): (&str, &Schema),
-) -> Result<Columns, Failure> {
+) -> Result<Columns, SinkError> {
     if topic.starts_with(['_', '.']) {
         return Err(table.failure("would have no rows: Hive leaves out files whose names begin with _ or a dot; leave that topic out"));
     }
     let reserved = if hive.is_by_fields { &[] } else { table.partition_columns };
-    if let Some(why) = field_names::problem(schema, reserved) {
-        return Err(table.failure(&format!("cannot take a record: {why}; rename or drop it with a transformation such as ReplaceField or Flatten")));
+    if let Some(reason) = field_names::problem(schema, reserved) {
+        return Err(table.failure(&format!("cannot take a record: {reason}; rename or drop it with a transformation such as ReplaceField or Flatten")));
     }
     let avro = table.is_avro.then(|| settings.format.avro_schema(schema)).transpose();
-    Ok(Columns::of_schema(schema, avro.map_err(|error| Failure::Fatal(error.to_string()))?))
+    Ok(Columns::from_schema(schema, avro.map_err(|error| SinkError::Fatal(error.to_string()))?))
 }
 
 #[cfg(any(test, feature = "fuzzing"))]

@@ -14,13 +14,13 @@ const PARTITION_STORAGE: i16 = 6;
 
 impl Table<'_> {
     /// Returns the partition for a directory such as `year=2026/month=12`, if its names match.
-    pub(super) fn partition(&self, table: &Struct, folder: &str) -> Option<Struct> {
+    pub(super) fn partition(&self, table: &Struct, dir: &str) -> Option<Struct> {
         let parts: Vec<_> =
-            folder.split('/').map(|part| part.split_once('=')).collect::<Option<_>>()?;
+            dir.split('/').map(|part| part.split_once('=')).collect::<Option<_>>()?;
         let names: Vec<_> = parts.iter().map(|(name, _)| unescape(name).to_lowercase()).collect();
         let values: Vec<_> = parts.iter().map(|(_, value)| unescape(value)).collect();
         let storage = table.child(STORAGE);
-        let location = format!("{}/{folder}", storage.text(LOCATION).trim_end_matches('/'));
+        let location = format!("{}/{dir}", storage.text(LOCATION).trim_end_matches('/'));
         let partition = Struct::default()
             .with(VALUES, Value::strings(&values))
             .with(DATABASE, self.database)
@@ -40,19 +40,18 @@ impl Table<'_> {
         &self,
         partition: Struct,
         table: &Struct,
-        folder: &str,
+        dir: &str,
     ) -> Result<Struct, EvolveError> {
-        let (storage, path) =
-            (partition.child(PARTITION_STORAGE), format!("{}/{folder}", self.folder));
+        let (storage, path) = (partition.child(PARTITION_STORAGE), format!("{}/{dir}", self.dir));
         let location = storage.text(LOCATION);
         if !is_at(location, &path) {
             return Err(EvolveError::WrongLocation {
-                partition: folder.to_owned(),
+                partition: dir.to_owned(),
                 location: location.to_owned(),
                 path,
             });
         }
-        let storage = Columns::of_table(table).added_to(storage, self.partition_columns);
+        let storage = Columns::from_table(table).added_to(storage, self.partition_columns);
         Ok(partition.with(PARTITION_STORAGE, storage))
     }
 }

@@ -6,7 +6,7 @@ use connect_file_layout::Layout;
 
 use super::metastore::Metastore;
 use crate::address::Address;
-use crate::keys::{self, given};
+use crate::keys::{self, non_empty};
 
 const DEFAULT_PORT: u16 = 9083;
 
@@ -47,8 +47,8 @@ impl HiveSettings {
         }
         let settings = HiveSettings {
             servers,
-            database: given(parsed, keys::DATABASE).unwrap_or("default").to_lowercase(),
-            table: given(parsed, keys::TABLE).unwrap_or("${topic}").to_owned(),
+            database: non_empty(parsed, keys::DATABASE).unwrap_or("default").to_lowercase(),
+            table: non_empty(parsed, keys::TABLE).unwrap_or("${topic}").to_owned(),
             partition_columns: columns.iter().map(|name| name.to_lowercase()).collect(),
             is_by_fields: config
                 .get(keys::PARTITIONER)
@@ -75,7 +75,7 @@ impl HiveSettings {
                 keys::DATABASE,
                 format!("the metastore has no database {}", self.database),
             )),
-            Err(failure) => Err(ConfigProblem::invalid(keys::METASTORE, failure)),
+            Err(error) => Err(ConfigProblem::invalid(keys::METASTORE, error)),
         }
     }
 }
@@ -86,6 +86,6 @@ fn server(url: &str) -> Result<String, ConfigProblem> {
             Ok(format!("{host}:{}", port.unwrap_or(DEFAULT_PORT)))
         }
         Ok(_) => Err(ConfigProblem::invalid(keys::METASTORE, "it has no host")),
-        Err(why) => Err(ConfigProblem::invalid(keys::METASTORE, why)),
+        Err(reason) => Err(ConfigProblem::invalid(keys::METASTORE, reason)),
     }
 }

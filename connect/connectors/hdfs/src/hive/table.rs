@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use super::avro;
 use super::columns::Columns;
 use super::thrift::{Struct, Value};
-use crate::error::Failure;
+use crate::error::SinkError;
 
 // Field ids in `hive_metastore.thrift` of a table, a storage descriptor and a column.
 pub(super) const STORAGE: i16 = 7;
@@ -35,7 +35,7 @@ pub(super) struct Table<'a> {
     pub(super) name: String,
     /// `hdfs://namenode:8020`.
     pub(super) server: String,
-    pub(super) folder: String,
+    pub(super) dir: String,
     pub(super) partition_columns: &'a [String],
     pub(super) is_avro: bool,
 }
@@ -44,9 +44,9 @@ pub(super) fn column(name: &str, type_: &str) -> Struct {
     Struct::default().with(NAME, name).with(TYPE, type_)
 }
 
-/// Whether the location of a table or partition is `folder`. One HDFS may have several names.
-pub(super) fn is_at(location: &str, folder: &str) -> bool {
-    location.splitn(4, '/').nth(3).unwrap_or_default().trim_matches('/') == folder.trim_matches('/')
+/// Whether the location of a table or partition is `dir`. One HDFS may have several names.
+pub(super) fn is_at(location: &str, dir: &str) -> bool {
+    location.splitn(4, '/').nth(3).unwrap_or_default().trim_matches('/') == dir.trim_matches('/')
 }
 
 /// A table that queries could not read. The message completes a sentence about the table.
@@ -68,8 +68,8 @@ pub(super) enum EvolveError {
 
 impl Table<'_> {
     /// The task resumes automatically once the table is fixed.
-    pub(super) fn failure(&self, why: &str) -> Failure {
-        Failure::Passing(format!("the table {}.{} {why}", self.database, self.name))
+    pub(super) fn failure(&self, reason: &str) -> SinkError {
+        SinkError::Retriable(format!("the table {}.{} {reason}", self.database, self.name))
     }
 
     fn classes(&self) -> [String; 3] {
@@ -80,7 +80,7 @@ impl Table<'_> {
     /// Returns a table with only partition columns.
     pub(super) fn empty(&self) -> Struct {
         let [input, output, rows] = self.classes();
-        let (none, location) = (Value::string_map(&[]), format!("{}{}", self.server, self.folder));
+        let (none, location) = (Value::string_map(&[]), format!("{}{}", self.server, self.dir));
         let rows = Struct::default()
             .with(2, &*rows)
             .with(3, Value::string_map(&[("serialization.format", "1")]));
@@ -110,8 +110,8 @@ impl Table<'_> {
         let (storage, keys) = (table.child(STORAGE), table.children(PARTITION_KEYS));
         let keys: Vec<&str> = keys.iter().map(|key| key.text(NAME)).collect();
         let location = storage.text(LOCATION);
-        if !is_at(location, &self.folder) {
-            Some(format!("is for the directory {location}, not for {}", self.folder))
+        if !is_at(location, &self.dir) {
+            Some(format!("is for the directory {location}, not for {}", self.dir))
         } else if keys != self.partition_columns {
             Some(format!("has the partition columns {keys:?}, not {:?}", self.partition_columns))
         } else if storage.text(3) != self.classes()[0] {
@@ -141,7 +141,7 @@ impl Table<'_> {
                 table = merged.ok_or(EvolveError::NotAvroRecord)?;
             }
         }
-        match Columns::of_table(&table).conflict(file) {
+        match Columns::from_table(&table).conflict(file) {
             Some(conflict) => Err(EvolveError::TypeConflict { conflict }),
             None => Ok(table),
         }

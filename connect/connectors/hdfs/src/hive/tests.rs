@@ -5,14 +5,14 @@ use super::table::{PARAMETERS, Table};
 use super::thrift::{Struct, Value};
 
 fn table(partition_columns: &[String]) -> Table<'_> {
-    let (name, server, folder) = ("t".into(), "hdfs://nn".into(), "/topics/t".into());
-    Table { database: "db", name, server, folder, partition_columns, is_avro: false }
+    let (name, server, dir) = ("t".into(), "hdfs://nn".into(), "/topics/t".into());
+    Table { database: "db", name, server, dir, partition_columns, is_avro: false }
 }
 
 fn file(fields: &[(&str, Schema)]) -> Columns {
     let add =
         |all: SchemaBuilder, (name, schema): &(&str, Schema)| all.field(*name, schema.clone());
-    Columns::of_schema(&fields.iter().fold(SchemaBuilder::structure(), add).build(), None)
+    Columns::from_schema(&fields.iter().fold(SchemaBuilder::structure(), add).build(), None)
 }
 
 fn columns(table: &Struct) -> Vec<String> {
@@ -50,16 +50,16 @@ fn evolution_adds_columns_and_keeps_unknown_fields() {
 fn rejects_field_of_unrelated_type() {
     let table = table(&[]);
     let stored = table.evolved(table.empty(), &[], &file(&[("id", Schema::int32())])).unwrap();
-    let why =
+    let reason =
         table.evolved(stored, &[], &file(&[("ID", Schema::string())])).unwrap_err().to_string();
-    assert!(why.contains("column id as int, and a record has it as string"), "{why}");
+    assert!(reason.contains("column id as int, and a record has it as string"), "{reason}");
 }
 
 #[test]
-fn a_column_that_was_overwritten_comes_back_from_its_copy() {
+fn restores_overwritten_column_from_backup() {
     let (table, ours) = (table(&[]), file(&[("a", Schema::int32())]));
     let theirs = table.evolved(table.empty(), &[], &file(&[("b", Schema::int32())])).unwrap();
-    let copy = Columns::parse(Columns::of_table(&theirs).text().as_bytes()).unwrap();
+    let copy = Columns::parse(Columns::from_table(&theirs).text().as_bytes()).unwrap();
     let overwritten = table.evolved(table.empty(), &[], &ours).unwrap();
     assert_eq!(columns(&table.evolved(overwritten, &[copy], &ours).unwrap()), ["a int", "b int"]);
 }
@@ -77,7 +77,7 @@ fn matching_partition_receives_missing_columns() {
 }
 
 #[test]
-fn a_table_for_other_files_is_noticed() {
+fn detects_table_of_other_files() {
     let keys = ["land".to_owned()];
     let ours = table(&keys);
     assert_eq!(
@@ -87,7 +87,7 @@ fn a_table_for_other_files_is_noticed() {
     for other in [
         table(&[]),
         Table { is_avro: true, ..table(&keys) },
-        Table { folder: "/old/topics/t".into(), ..table(&keys) },
+        Table { dir: "/old/topics/t".into(), ..table(&keys) },
     ] {
         assert!(ours.difference(&other.empty()).is_some(), "{other:?}");
     }

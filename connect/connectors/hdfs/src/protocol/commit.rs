@@ -1,70 +1,70 @@
 //! [`Commit`]: several files appear, or none.
 
-use super::moves::Moves;
-use super::token::{Folders, Last, Token};
-use super::{Answer, Request, Steps};
-use crate::error::Failure;
+use super::renames::RenameQueue;
+use super::token::{LastRecord, PartitionDirs, Token};
+use super::{Request, Response, Steps};
+use crate::error::SinkError;
 
 /// State of a partition that this task owns.
 #[derive(Clone, Debug)]
 pub(crate) struct Ownership {
-    folders: Folders,
+    dirs: PartitionDirs,
     /// The token after all started commits complete.
     token: Token,
     batches: u64,
 }
 
 impl Ownership {
-    pub(super) fn new(folders: Folders, token: Token) -> Ownership {
-        Ownership { folders, token, batches: 0 }
+    pub(super) fn new(dirs: PartitionDirs, token: Token) -> Ownership {
+        Ownership { dirs, token, batches: 0 }
     }
 
-    pub(crate) fn folders(&self) -> &Folders {
-        &self.folders
+    pub(crate) fn dirs(&self) -> &PartitionDirs {
+        &self.dirs
     }
 
-    pub(crate) fn last(&self) -> Option<Last> {
+    pub(crate) fn last(&self) -> Option<LastRecord> {
         self.token.last
     }
 
     /// For files that are being written. The owner may remove it at any time.
     pub(crate) fn temporary_dir(&self) -> String {
-        self.folders.of(self.token.owner)
+        self.dirs.path(self.token.owner)
     }
 
     /// Starts committing temporary files, each paired with its destination. They must contain all
     /// uncommitted records up to `last`, and the previous commit must be complete.
-    pub(crate) fn commit(&mut self, mut files: Vec<(String, String)>, last: Last) -> Commit {
+    pub(crate) fn commit(&mut self, mut files: Vec<(String, String)>, last: LastRecord) -> Commit {
         self.batches += 1;
         let batch = format!("{}-{}", self.token.owner, self.batches);
-        let mut moves = Moves::default();
+        let mut moves = RenameQueue::default();
         files.sort_by(|a, b| a.1.cmp(&b.1));
         for (temporary, place) in &files {
-            let in_batch = self.folders.of(format!("{batch}/{place}"));
+            let in_batch = self.dirs.path(format!("{batch}/{place}"));
             moves.make_dir_for(&in_batch);
             moves.rename_as_owner(temporary.clone(), in_batch);
         }
-        let before = self.folders.token(&self.token);
+        let before = self.dirs.token(&self.token);
         (self.token.batch, self.token.last) = (Some(batch.clone()), Some(last));
-        moves.rename_as_owner(before, self.folders.token(&self.token));
+        moves.rename_as_owner(before, self.dirs.token(&self.token));
         for (_, place) in &files {
-            moves.publish(&self.folders, &batch, place);
+            moves.publish(&self.dirs, &batch, place);
         }
-        moves.remove(self.folders.of(batch));
+        moves.remove(self.dirs.path(batch));
         Commit(moves)
     }
 }
 
 /// Complete when it has no more requests.
 #[derive(Clone, Debug)]
-pub(crate) struct Commit(Moves);
+pub(crate) struct Commit(RenameQueue);
 
 impl Steps for Commit {
     fn request(&self) -> Option<Request> {
         self.0.request()
     }
 
-    fn answer(&mut self, answer: Answer) -> Result<(), Failure> {
-        self.0.answer(answer)
+    fn handle_response(&mut self, response: Response) -> Result<(), SinkError> {
+        self.0.handle_response(response)
     }
 }

@@ -22,19 +22,19 @@
 //! * An owner removes only its own directories and those of lower epochs.
 
 mod commit;
-mod moves;
 mod position;
+mod renames;
 #[cfg(test)]
 mod simulation;
 mod takeover;
 mod token;
 
 pub(crate) use commit::{Commit, Ownership};
-pub(crate) use position::{Position, Seen};
+pub(crate) use position::{Position, RecordStatus};
 pub(crate) use takeover::Takeover;
-pub(crate) use token::{Folders, Last};
+pub(crate) use token::{LastRecord, PartitionDirs};
 
-use crate::error::Failure;
+use crate::error::SinkError;
 
 /// A call to the NameNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub(crate) enum Request {
     /// Lists files recursively, as relative paths.
     ListFiles(String),
     /// Also creates parents.
-    MakeFolder(String),
+    MakeDir(String),
     /// Never overwrites.
     Rename {
         from: String,
@@ -56,12 +56,12 @@ pub(crate) enum Request {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum Response {
     Done,
     /// The path is missing. For a rename, the source or the target's parent.
-    Missing,
+    NotFound,
     /// The target of a rename exists.
-    Taken,
+    AlreadyExists,
     Names(Vec<String>),
 }
 
@@ -70,5 +70,5 @@ pub(crate) trait Steps {
     /// `None` when there is nothing left to do.
     fn request(&self) -> Option<Request>;
 
-    fn answer(&mut self, answer: Answer) -> Result<(), Failure>;
+    fn handle_response(&mut self, response: Response) -> Result<(), SinkError>;
 }

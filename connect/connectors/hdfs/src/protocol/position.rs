@@ -3,11 +3,11 @@
 //! A recreated topic has different records at the same offsets, so a task rereads the last written
 //! record and compares it.
 
-use super::token::Last;
-use crate::error::Failure;
+use super::token::LastRecord;
+use crate::error::SinkError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Seen {
+pub(crate) enum RecordStatus {
     New,
     /// The record is already in the files.
     Written,
@@ -16,14 +16,14 @@ pub(crate) enum Seen {
 #[derive(Clone, Debug)]
 pub(crate) struct Position {
     /// The record that has to come first.
-    expected: Option<Last>,
+    expected: Option<LastRecord>,
     /// Kafka deletes a group's offsets together with their topic.
     has_group_offset: bool,
     previous: Option<i64>,
 }
 
 impl Position {
-    pub(crate) fn new(last: Option<Last>, has_group_offset: bool) -> Position {
+    pub(crate) fn new(last: Option<LastRecord>, has_group_offset: bool) -> Position {
         Position { expected: last, has_group_offset, previous: None }
     }
 
@@ -32,19 +32,19 @@ impl Position {
         self.expected.map(|last| last.offset)
     }
 
-    /// Called once for each record, in order. `folder` is the topic's, for messages.
+    /// Called once for each record, in order. `dir` is the topic's, for messages.
     pub(crate) fn check(
         &mut self,
         offset: i64,
         fingerprint: u64,
-        folder: &str,
-    ) -> Result<Seen, Failure> {
+        dir: &str,
+    ) -> Result<RecordStatus, SinkError> {
         if let Some(previous) = self.previous.filter(|previous| offset <= *previous) {
-            return Err(Failure::Restart(format!("offset {offset} has come after {previous}")));
+            return Err(SinkError::Restart(format!("offset {offset} has come after {previous}")));
         }
         let seen = match self.expected {
-            Some(last) => self.compare(last, offset, fingerprint, folder)?,
-            None => Seen::New,
+            Some(last) => self.compare(last, offset, fingerprint, dir)?,
+            None => RecordStatus::New,
         };
         (self.expected, self.previous) = (None, Some(offset));
         Ok(seen)
@@ -52,26 +52,26 @@ impl Position {
 
     fn compare(
         &self,
-        last: Last,
+        last: LastRecord,
         offset: i64,
         fingerprint: u64,
-        folder: &str,
-    ) -> Result<Seen, Failure> {
+        dir: &str,
+    ) -> Result<RecordStatus, SinkError> {
         let end = last.offset;
         let is_other = offset < end
             || (offset == end && last.fingerprint.is_some_and(|known| known != fingerprint));
         let is_same = offset == end && last.fingerprint == Some(fingerprint);
         if is_other {
-            Err(Failure::Fatal(format!(
-                "the files in {folder} end with a record at offset {end} that the topic does not \
+            Err(SinkError::Fatal(format!(
+                "the files in {dir} end with a record at offset {end} that the topic does not \
                  have, so the topic was created again or has lost records; move that directory \
                  away or choose another topics.dir, and restart the task"
             )))
         } else if is_same || self.has_group_offset {
-            Ok(if offset == end { Seen::Written } else { Seen::New })
+            Ok(if offset == end { RecordStatus::Written } else { RecordStatus::New })
         } else {
-            Err(Failure::Fatal(format!(
-                "the files in {folder} end at offset {end}, where no record can be compared, and \
+            Err(SinkError::Fatal(format!(
+                "the files in {dir} end at offset {end}, where no record can be compared, and \
                  the connector has no committed offset; if the topic was created again, move \
                  that directory away; if not, set the connector's offset to {offset}"
             )))
@@ -87,30 +87,30 @@ mod tests {
         fingerprint: Option<u64>,
         has_offset: bool,
         record: (i64, u64),
-    ) -> Result<Seen, Failure> {
-        let last = Last { offset: 9, fingerprint };
+    ) -> Result<RecordStatus, SinkError> {
+        let last = LastRecord { offset: 9, fingerprint };
         Position::new(Some(last), has_offset).check(record.0, record.1, "/t")
     }
 
     #[test]
-    fn the_first_record_shows_whether_the_topic_is_the_same() {
-        assert_eq!(first(Some(1), false, (9, 1)), Ok(Seen::Written));
-        assert_eq!(first(None, true, (9, 2)), Ok(Seen::Written));
-        assert_eq!(first(Some(1), true, (12, 2)), Ok(Seen::New));
-        for refused in [
+    fn first_record_reveals_recreated_topic() {
+        assert_eq!(first(Some(1), false, (9, 1)), Ok(RecordStatus::Written));
+        assert_eq!(first(None, true, (9, 2)), Ok(RecordStatus::Written));
+        assert_eq!(first(Some(1), true, (12, 2)), Ok(RecordStatus::New));
+        for rejected in [
             first(Some(1), true, (9, 2)),
             first(None, true, (0, 1)),
             first(None, false, (9, 2)),
             first(Some(1), false, (10, 1)),
         ] {
-            assert!(matches!(refused, Err(Failure::Fatal(_))), "{refused:?}");
+            assert!(matches!(rejected, Err(SinkError::Fatal(_))), "{rejected:?}");
         }
     }
 
     #[test]
-    fn offsets_that_go_back_restart_the_task() {
+    fn offset_rewind_restarts_task() {
         let mut position = Position::new(None, false);
-        assert_eq!(position.check(5, 0, "/t"), Ok(Seen::New));
-        assert!(matches!(position.check(5, 0, "/t"), Err(Failure::Restart(_))));
+        assert_eq!(position.check(5, 0, "/t"), Ok(RecordStatus::New));
+        assert!(matches!(position.check(5, 0, "/t"), Err(SinkError::Restart(_))));
     }
 }

@@ -1,12 +1,12 @@
 //! [`Takeover`]: a task becomes the owner of a partition.
 
-use super::moves::Moves;
-use super::token::{Folders, Last, Owner, Token, epoch_of};
-use super::{Answer, Ownership, Request, Steps};
-use crate::error::Failure;
+use super::renames::RenameQueue;
+use super::token::{LastRecord, Owner, PartitionDirs, Token, parse_epoch};
+use super::{Ownership, Request, Response, Steps};
+use crate::error::SinkError;
 
 /// Retries when the token changes between reading and renaming it.
-const MAX_TRIES: u32 = 20;
+const MAX_ATTEMPTS: u32 = 20;
 
 #[derive(Clone, Debug)]
 enum State {
@@ -21,23 +21,23 @@ enum State {
         new: Token,
     },
     ReadingBatch(Token, String),
-    Publishing(Token, Moves),
+    Publishing(Token, RenameQueue),
     ReadingLeftovers(Token),
-    Removing(Token, Moves),
+    Removing(Token, RenameQueue),
     Owned(Token),
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Takeover {
-    folders: Folders,
+    dirs: PartitionDirs,
     random: u64,
-    tries: u32,
+    attempts: u32,
     state: State,
 }
 
 impl Takeover {
-    pub(crate) fn new(folders: Folders, random: u64) -> Takeover {
-        Takeover { folders, random, tries: 0, state: State::Reading }
+    pub(crate) fn new(dirs: PartitionDirs, random: u64) -> Takeover {
+        Takeover { dirs, random, attempts: 0, state: State::Reading }
     }
 
     /// Whether it has no request until [`Takeover::scanned`] is called.
@@ -47,20 +47,20 @@ impl Takeover {
 
     /// `last` is the highest offset in the names of the partition's files.
     pub(crate) fn scanned(&mut self, last: Option<i64>) {
-        let last = last.map(|offset| Last { offset, fingerprint: None });
+        let last = last.map(|offset| LastRecord { offset, fingerprint: None });
         self.state = State::Preparing(Token { owner: self.owner(1), batch: None, last });
     }
 
     pub(crate) fn ownership(&self) -> Option<Ownership> {
         let State::Owned(token) = &self.state else { return None };
-        Some(Ownership::new(self.folders.clone(), token.clone()))
+        Some(Ownership::new(self.dirs.clone(), token.clone()))
     }
 
     fn owner(&self, epoch: u64) -> Owner {
         Owner { epoch, random: self.random }
     }
 
-    fn claim(&self, names: &[String]) -> Result<State, Failure> {
+    fn claim(&self, names: &[String]) -> Result<State, SinkError> {
         let tokens: Vec<_> = names.iter().map(|name| Token::parse(name)).collect();
         match &tokens[..] {
             [] => Ok(State::NeedsScan),
@@ -68,31 +68,32 @@ impl Takeover {
                 let owner = self.owner(old.owner.epoch.saturating_add(1));
                 Ok(State::Claiming { old: old.clone(), new: Token { owner, ..old.clone() } })
             }
-            _ => Err(self.folders.damaged()),
+            _ => Err(self.dirs.corrupt()),
         }
     }
 
-    fn read_again(&mut self) -> Result<State, Failure> {
-        self.tries += 1;
+    fn reread(&mut self) -> Result<State, SinkError> {
+        self.attempts += 1;
         match self.state {
-            _ if self.tries < MAX_TRIES => Ok(State::Reading),
-            State::Claiming { .. } => Err(Failure::Restart(format!(
+            _ if self.attempts < MAX_ATTEMPTS => Ok(State::Reading),
+            State::Claiming { .. } => Err(SinkError::Restart(format!(
                 "another task keeps changing {}",
-                self.folders.state()
+                self.dirs.state()
             ))),
-            _ => Err(self.folders.damaged()),
+            _ => Err(self.dirs.corrupt()),
         }
     }
 
-    fn leftovers(&self, token: &Token, names: &[String]) -> Moves {
-        let mut moves = Moves::default();
-        let is_old = |name: &&String| epoch_of(name).is_some_and(|epoch| epoch < token.owner.epoch);
-        names.iter().filter(is_old).for_each(|name| moves.remove(self.folders.of(name)));
+    fn leftovers(&self, token: &Token, names: &[String]) -> RenameQueue {
+        let mut moves = RenameQueue::default();
+        let is_old =
+            |name: &&String| parse_epoch(name).is_some_and(|epoch| epoch < token.owner.epoch);
+        names.iter().filter(is_old).for_each(|name| moves.remove(self.dirs.path(name)));
         moves
     }
 
-    /// Leaves a state whose moves are all done.
-    fn pass_finished_moves(&mut self) {
+    /// Leaves a state whose renames are all done.
+    fn advance_if_renames_done(&mut self) {
         self.state = match &self.state {
             State::Publishing(token, moves) if moves.request().is_none() => {
                 State::ReadingLeftovers(token.clone())
@@ -107,48 +108,48 @@ impl Takeover {
 
 impl Steps for Takeover {
     fn request(&self) -> Option<Request> {
-        let (folders, aside) = (&self.folders, || self.folders.of(self.owner(0)));
+        let (dirs, aside) = (&self.dirs, || self.dirs.path(self.owner(0)));
         Some(match &self.state {
-            State::Reading => Request::List(folders.state()),
-            State::Preparing(token) => Request::MakeFolder(format!("{}/{token}", aside())),
-            State::Installing(_) => Request::Rename { from: aside(), to: folders.state() },
+            State::Reading => Request::List(dirs.state()),
+            State::Preparing(token) => Request::MakeDir(format!("{}/{token}", aside())),
+            State::Installing(_) => Request::Rename { from: aside(), to: dirs.state() },
             State::Claiming { old, new } => {
-                Request::Rename { from: folders.token(old), to: folders.token(new) }
+                Request::Rename { from: dirs.token(old), to: dirs.token(new) }
             }
-            State::ReadingBatch(_, batch) => Request::ListFiles(folders.of(batch)),
-            State::ReadingLeftovers(_) => Request::List(folders.commits.clone()),
+            State::ReadingBatch(_, batch) => Request::ListFiles(dirs.path(batch)),
+            State::ReadingLeftovers(_) => Request::List(dirs.commits.clone()),
             State::Publishing(_, moves) | State::Removing(_, moves) => moves.request()?,
             State::NeedsScan | State::Owned(_) => return None,
         })
     }
 
-    fn answer(&mut self, answer: Answer) -> Result<(), Failure> {
+    fn handle_response(&mut self, response: Response) -> Result<(), SinkError> {
         if let State::Publishing(_, moves) | State::Removing(_, moves) = &mut self.state {
-            moves.answer(answer)?;
-            self.pass_finished_moves();
+            moves.handle_response(response)?;
+            self.advance_if_renames_done();
             return Ok(());
         }
-        self.state = match (self.state.clone(), answer) {
-            (State::Reading, Answer::Names(names)) => self.claim(&names)?,
+        self.state = match (self.state.clone(), response) {
+            (State::Reading, Response::Names(names)) => self.claim(&names)?,
             (State::Preparing(token), _) => State::Installing(token),
-            (State::Installing(token) | State::Claiming { new: token, .. }, Answer::Done) => {
+            (State::Installing(token) | State::Claiming { new: token, .. }, Response::Done) => {
                 match token.batch.clone() {
                     Some(batch) => State::ReadingBatch(token, batch),
                     None => State::ReadingLeftovers(token),
                 }
             }
-            (State::ReadingBatch(token, batch), Answer::Names(places)) => {
-                let mut moves = Moves::default();
-                places.iter().for_each(|place| moves.publish(&self.folders, &batch, place));
+            (State::ReadingBatch(token, batch), Response::Names(places)) => {
+                let mut moves = RenameQueue::default();
+                places.iter().for_each(|place| moves.publish(&self.dirs, &batch, place));
                 State::Publishing(token, moves)
             }
-            (State::ReadingLeftovers(token), Answer::Names(names)) => {
+            (State::ReadingLeftovers(token), Response::Names(names)) => {
                 let moves = self.leftovers(&token, &names);
                 State::Removing(token, moves)
             }
-            _ => self.read_again()?,
+            _ => self.reread()?,
         };
-        self.pass_finished_moves();
+        self.advance_if_renames_done();
         Ok(())
     }
 }

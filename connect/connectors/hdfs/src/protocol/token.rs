@@ -2,38 +2,38 @@
 
 use std::fmt;
 
-use crate::error::Failure;
+use crate::error::SinkError;
 
 /// Its name begins with a dot, so query engines leave it out.
 const COMMITS: &str = ".commits";
 const NONE: &str = "none";
 
 #[derive(Clone, Debug)]
-pub(crate) struct Folders {
+pub(crate) struct PartitionDirs {
     pub(crate) topic: String,
     pub(crate) commits: String,
 }
 
-impl Folders {
-    pub(crate) fn new(topic_folder: &str, partition: i32) -> Folders {
+impl PartitionDirs {
+    pub(crate) fn new(topic_folder: &str, partition: i32) -> PartitionDirs {
         let commits = format!("{topic_folder}/{COMMITS}/{partition}");
-        Folders { topic: topic_folder.to_owned(), commits }
+        PartitionDirs { topic: topic_folder.to_owned(), commits }
     }
 
-    pub(super) fn of(&self, name: impl fmt::Display) -> String {
+    pub(super) fn path(&self, name: impl fmt::Display) -> String {
         format!("{}/{name}", self.commits)
     }
 
     pub(super) fn state(&self) -> String {
-        self.of("state")
+        self.path("state")
     }
 
     pub(super) fn token(&self, token: &Token) -> String {
         format!("{}/{token}", self.state())
     }
 
-    pub(super) fn damaged(&self) -> Failure {
-        Failure::Fatal(format!(
+    pub(super) fn corrupt(&self) -> SinkError {
+        SinkError::Fatal(format!(
             "{} was modified outside this connector; move the files of its last batch to the \
              topic's directory and remove it; the task then resumes after the offsets in the \
              file names",
@@ -44,7 +44,7 @@ impl Folders {
 
 /// The last record in committed files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Last {
+pub(crate) struct LastRecord {
     pub(crate) offset: i64,
     /// A hash of the record. Files that another program wrote have none.
     pub(crate) fingerprint: Option<u64>,
@@ -64,7 +64,7 @@ impl fmt::Display for Owner {
 }
 
 /// Parses the epoch of an owner's directory or batch.
-pub(super) fn epoch_of(name: &str) -> Option<u64> {
+pub(super) fn parse_epoch(name: &str) -> Option<u64> {
     name.split_once('-')?.0.parse().ok()
 }
 
@@ -73,7 +73,7 @@ pub(super) fn epoch_of(name: &str) -> Option<u64> {
 pub(super) struct Token {
     pub(super) owner: Owner,
     pub(super) batch: Option<String>,
-    pub(super) last: Option<Last>,
+    pub(super) last: Option<LastRecord>,
 }
 
 impl fmt::Display for Token {
@@ -95,8 +95,8 @@ impl Token {
         let hex = |text| u64::from_str_radix(text, 16).ok();
         let token = Token {
             owner: Owner { epoch: epoch.parse().ok()?, random: hex(random)? },
-            batch: epoch_of(batch).map(|_| batch.to_owned()),
-            last: offset.parse().ok().map(|offset| Last { offset, fingerprint: hex(hash) }),
+            batch: parse_epoch(batch).map(|_| batch.to_owned()),
+            last: offset.parse().ok().map(|offset| LastRecord { offset, fingerprint: hex(hash) }),
         };
         (token.to_string() == name).then_some(token)
     }
@@ -109,9 +109,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_name_of_a_token_stays_as_it_is_stored() {
+    fn token_name_format_is_stable() {
         let token = Token::parse("7-00000000000000ff+6-000000000000000a-2+99+0000000000000010");
-        let last = Some(Last { offset: 99, fingerprint: Some(16) });
+        let last = Some(LastRecord { offset: 99, fingerprint: Some(16) });
         let batch = Some("6-000000000000000a-2".to_owned());
         assert_eq!(token, Some(Token { owner: Owner { epoch: 7, random: 255 }, batch, last }));
         assert_eq!(Token::parse("7-00000000000000ff+..+none+none"), None);
@@ -122,12 +122,12 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn a_token_is_read_as_it_was_written(
+        fn token_round_trips(
             epoch: u64, random: u64, has_batch: bool, last: Option<(i64, Option<u64>)>,
         ) {
             let owner = Owner { epoch, random };
             let batch = has_batch.then(|| format!("{owner}-1"));
-            let last = last.map(|(offset, fingerprint)| Last { offset, fingerprint });
+            let last = last.map(|(offset, fingerprint)| LastRecord { offset, fingerprint });
             let token = Token { owner, batch, last };
             prop_assert_eq!(Token::parse(&token.to_string()), Some(token));
         }

@@ -3,7 +3,7 @@
 use connect_api::{DataError, Schema, TopicPartition};
 
 use super::temporary::TemporaryFile;
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::settings::Settings;
 
 /// The default of `dfs.namenode.fs-limits.max-component-length`.
@@ -11,7 +11,7 @@ const MAX_NAME: usize = 255;
 
 #[derive(Debug)]
 pub(super) struct File {
-    pub(super) folder: String,
+    pub(super) dir: String,
     pub(super) schema: Option<Schema>,
     pub(super) first: i64,
     pub(super) last: i64,
@@ -20,20 +20,20 @@ pub(super) struct File {
 
 impl File {
     /// Returns the final path, relative to the topic's directory.
-    pub(super) fn place(
+    pub(super) fn destination(
         &self,
         settings: &Settings,
         partition: &TopicPartition,
-    ) -> Result<String, Failure> {
+    ) -> Result<String, SinkError> {
         let extension = settings.format.extension();
         let name = settings.layout.file_name(partition, self.first, Some(self.last), extension);
         if !is_allowed(&name) || name.contains('/') {
-            return Err(Failure::Fatal(format!(
+            return Err(SinkError::Fatal(format!(
                 "HDFS allows no file with the name {name}: it may have {MAX_NAME} bytes, and no colon or slash; choose a shorter topic name, \
                  a lower filename.offset.zero.pad.width or another file.delim"
             )));
         }
-        Ok(if self.folder.is_empty() { name } else { format!("{}/{name}", self.folder) })
+        Ok(if self.dir.is_empty() { name } else { format!("{}/{name}", self.dir) })
     }
 }
 
@@ -42,8 +42,8 @@ fn is_allowed(name: &str) -> bool {
 }
 
 /// A directory that the NameNode rejects would block the partition indefinitely.
-pub(super) fn check_dir(folder: &str) -> Result<(), DataError> {
-    if !folder.split('/').all(is_allowed) {
+pub(super) fn check_dir(dir: &str) -> Result<(), DataError> {
+    if !dir.split('/').all(is_allowed) {
         return Err(DataError::new(format!(
             "the name of the record's directory has a colon or more than {MAX_NAME} bytes, which \
              HDFS does not allow"

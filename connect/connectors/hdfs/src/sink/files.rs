@@ -8,8 +8,8 @@ use connect_file_layout::{Fit, Place, Rotation};
 
 use super::file::{File, check_dir};
 use super::temporary::TemporaryFile;
-use crate::error::Failure;
-use crate::protocol::Last;
+use crate::error::SinkError;
+use crate::protocol::LastRecord;
 use crate::settings::Settings;
 
 /// Approximate overhead of an open file.
@@ -25,20 +25,20 @@ pub(super) struct OpenFile {
 pub(super) struct Files {
     /// By directory. They rotate together, so closed files have all records up to an offset.
     pub(super) open: BTreeMap<String, OpenFile>,
-    pub(super) ended: Vec<File>,
-    /// The last record in `ended`.
-    pub(super) last_ended: Option<Last>,
-    last_written: Option<Last>,
+    pub(super) closed: Vec<File>,
+    /// The last record in `closed`.
+    pub(super) last_closed: Option<LastRecord>,
+    last_written: Option<LastRecord>,
     rotation: Rotation,
 }
 
 /// Memory growth in bytes, or the reason that the record was rejected.
-pub(super) type Written = Result<usize, DataError>;
+pub(super) type WriteResult = Result<usize, DataError>;
 
 impl Files {
     pub(super) fn new(rotation: Rotation) -> Files {
-        let (open, ended) = (BTreeMap::new(), Vec::new());
-        Files { open, ended, last_ended: None, last_written: None, rotation }
+        let (open, closed) = (BTreeMap::new(), Vec::new());
+        Files { open, closed, last_closed: None, last_written: None, rotation }
     }
 
     pub(super) fn write(
@@ -47,7 +47,7 @@ impl Files {
         record: &SinkRecord,
         fingerprint: u64,
         now_ms: i64,
-    ) -> Result<Written, Failure> {
+    ) -> Result<WriteResult, SinkError> {
         let value = &record.record.value;
         let place = match settings
             .check_value(value)
@@ -67,7 +67,7 @@ impl Files {
         let written = self.add(settings, &place, (record.offset, value), now_ms);
         if written.is_ok() {
             self.last_written =
-                Some(Last { offset: record.offset, fingerprint: Some(fingerprint) });
+                Some(LastRecord { offset: record.offset, fingerprint: Some(fingerprint) });
         }
         if self.rotation.is_full() {
             self.end()?;
@@ -81,7 +81,7 @@ impl Files {
         place: &Place,
         (offset, value): (i64, &SchemaAndValue),
         now_ms: i64,
-    ) -> Written {
+    ) -> WriteResult {
         if let Some(OpenFile { file, writer }) = self.open.get_mut(&place.folder) {
             let (size, memory) = (writer.size(), writer.memory());
             writer.write(value)?;
@@ -93,25 +93,19 @@ impl Files {
         let mut writer = settings.format.writer(value.schema.as_ref())?;
         writer.write(value)?;
         self.rotation.add(place, writer.size(), now_ms);
-        let (folder, schema, memory) =
-            (place.folder.clone(), value.schema.clone(), writer.memory());
-        let file = File {
-            folder,
-            schema,
-            first: offset,
-            last: offset,
-            temporary: TemporaryFile::default(),
-        };
+        let (dir, schema, memory) = (place.folder.clone(), value.schema.clone(), writer.memory());
+        let file =
+            File { dir, schema, first: offset, last: offset, temporary: TemporaryFile::default() };
         self.open.insert(place.folder.clone(), OpenFile { file, writer });
         Ok(memory + FILE_COST)
     }
 
-    pub(super) fn end(&mut self) -> Result<(), Failure> {
+    pub(super) fn end(&mut self) -> Result<(), SinkError> {
         for OpenFile { mut file, writer } in std::mem::take(&mut self.open).into_values() {
             file.temporary.add(writer.finish()?);
-            self.ended.push(file);
+            self.closed.push(file);
         }
-        self.last_ended = self.last_written;
+        self.last_closed = self.last_written;
         self.rotation.reset();
         Ok(())
     }
@@ -122,7 +116,7 @@ impl Files {
     }
 
     pub(super) fn first_offset(&self) -> Option<i64> {
-        let files = self.ended.iter().chain(self.open.values().map(|open| &open.file));
+        let files = self.closed.iter().chain(self.open.values().map(|open| &open.file));
         files.map(|file| file.first).min()
     }
 
@@ -132,7 +126,7 @@ impl Files {
 
     pub(super) fn unsent(&mut self) -> impl Iterator<Item = &mut TemporaryFile> {
         let open = self.open.values_mut().map(|open| &mut open.file.temporary);
-        let ended = self.ended.iter_mut().map(|file| &mut file.temporary);
-        open.filter(|file| file.unsent() > 0).chain(ended.filter(|file| file.path().is_none()))
+        let closed = self.closed.iter_mut().map(|file| &mut file.temporary);
+        open.filter(|file| file.unsent() > 0).chain(closed.filter(|file| file.path().is_none()))
     }
 }

@@ -3,24 +3,27 @@
 use std::cmp::Reverse;
 
 use super::files::Files;
-use crate::error::Failure;
+use crate::error::SinkError;
 
 /// Buffer limit per task.
 pub(super) const BUDGET: usize = 64 << 20;
 /// Less than this is not worth an append.
-const MIN_PIECE: usize = 8 << 10;
+const MIN_FLUSH_BYTES: usize = 8 << 10;
 
-/// Reduces buffered data to `goal` bytes after the next upload, and returns the new size.
+/// Reduces buffered data to `target_bytes` bytes after the next upload, and returns the new size.
 ///
 /// Flushes the largest files first, then closes the files of the largest partitions.
-pub(super) fn reduce(mut partitions: Vec<&mut Files>, goal: usize) -> Result<usize, Failure> {
+pub(super) fn reduce(
+    mut partitions: Vec<&mut Files>,
+    target_bytes: usize,
+) -> Result<usize, SinkError> {
     let mut held: usize = partitions.iter().map(|files| files.memory()).sum();
     let mut open: Vec<_> =
         partitions.iter_mut().flat_map(|files| files.open.values_mut()).collect();
     open.sort_by_cached_key(|open| Reverse(open.writer.memory()));
     for open in open {
         let before = open.writer.memory();
-        if held <= goal || before < MIN_PIECE {
+        if held <= target_bytes || before < MIN_FLUSH_BYTES {
             break;
         }
         // Blocks that are complete go first: a flush makes a small row group.
@@ -31,7 +34,7 @@ pub(super) fn reduce(mut partitions: Vec<&mut Files>, goal: usize) -> Result<usi
     }
     partitions.sort_by_cached_key(|files| Reverse(files.memory()));
     for files in partitions {
-        if held <= goal {
+        if held <= target_bytes {
             break;
         }
         held -= files.memory();

@@ -3,10 +3,10 @@
 use connect_api::{SinkRecord, TopicPartition};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::files::{Files, Written};
-use crate::error::Failure;
+use super::files::{Files, WriteResult};
+use crate::error::SinkError;
 use crate::hadoop::Hdfs;
-use crate::protocol::{Commit, Ownership, Position, Seen};
+use crate::protocol::{Commit, Ownership, Position, RecordStatus};
 use crate::settings::Settings;
 
 #[derive(Debug)]
@@ -39,23 +39,23 @@ impl Partition {
         settings: &Settings,
         record: &SinkRecord,
         now_ms: i64,
-    ) -> Result<Written, Failure> {
+    ) -> Result<WriteResult, SinkError> {
         if record.record.topic != record.original.topic {
-            return Err(Failure::Fatal(format!(
+            return Err(SinkError::Fatal(format!(
                 "a transformation has changed the topic of a record of {}, and the names of files need the original; \
                  use topics.dir and hive.table.name in its place",
                 record.original.topic
             )));
         }
         let fingerprint = fingerprint(record);
-        match self.position.check(record.offset, fingerprint, &self.ownership.folders().topic)? {
-            Seen::Written => Ok(Ok(0)),
-            Seen::New => self.files.write(settings, record, fingerprint, now_ms),
+        match self.position.check(record.offset, fingerprint, &self.ownership.dirs().topic)? {
+            RecordStatus::Written => Ok(Ok(0)),
+            RecordStatus::New => self.files.write(settings, record, fingerprint, now_ms),
         }
     }
 
     pub(super) fn has_files_to_commit(&self) -> bool {
-        self.commit.is_some() || !self.files.ended.is_empty()
+        self.commit.is_some() || !self.files.closed.is_empty()
     }
 
     /// Returns the committable offset, given all records before `put`.
@@ -71,7 +71,7 @@ impl Partition {
         settings: &Settings,
         hdfs: &Hdfs,
         name: &TopicPartition,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), SinkError> {
         while self.has_files_to_commit() {
             if self.commit.is_none() {
                 self.commit = Some(self.begin_commit(settings, name)?);
@@ -88,15 +88,18 @@ impl Partition {
         &mut self,
         settings: &Settings,
         name: &TopicPartition,
-    ) -> Result<(Commit, i64), Failure> {
-        let unsent = || Failure::Restart(format!("a file of {name} was not sent"));
+    ) -> Result<(Commit, i64), SinkError> {
+        let unsent = || SinkError::Restart(format!("a file of {name} was not sent"));
         let (first, last) =
-            self.files.first_offset().zip(self.files.last_ended).ok_or_else(unsent)?;
-        let files = self.files.ended.iter().map(|file| {
-            Ok((file.temporary.path().ok_or_else(unsent)?.to_owned(), file.place(settings, name)?))
+            self.files.first_offset().zip(self.files.last_closed).ok_or_else(unsent)?;
+        let files = self.files.closed.iter().map(|file| {
+            Ok((
+                file.temporary.path().ok_or_else(unsent)?.to_owned(),
+                file.destination(settings, name)?,
+            ))
         });
-        let commit = self.ownership.commit(files.collect::<Result<_, Failure>>()?, last);
-        self.files.ended = Vec::new();
+        let commit = self.ownership.commit(files.collect::<Result<_, SinkError>>()?, last);
+        self.files.closed = Vec::new();
         Ok((commit, first))
     }
 }

@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use connect_api::{OpenedPartition, TopicPartition};
 
 use super::partition::Partition;
-use super::{confluent_log, side_by_side};
-use crate::error::Failure;
+use super::{confluent_wal, run_concurrently};
+use crate::error::SinkError;
 use crate::hadoop::Hdfs;
-use crate::protocol::{Folders, Takeover};
+use crate::protocol::{PartitionDirs, Takeover};
 use crate::settings::Settings;
 
-type Opening<'a> = (&'a OpenedPartition, Takeover);
+type Recovery<'a> = (&'a OpenedPartition, Takeover);
 
 /// It lists a topic's files only if a partition has no token yet, and then once for all such
 /// partitions.
@@ -19,12 +19,12 @@ pub(super) async fn open(
     settings: &Settings,
     hdfs: &Hdfs,
     partitions: &[OpenedPartition],
-) -> Result<Vec<(TopicPartition, Partition)>, Failure> {
-    let mut all: Vec<Opening<'_>> = Vec::new();
+) -> Result<Vec<(TopicPartition, Partition)>, SinkError> {
+    let mut all: Vec<Recovery<'_>> = Vec::new();
     for opened in partitions {
         let TopicPartition { topic, partition } = &opened.partition;
-        let folders = Folders::new(&settings.topic_folder(topic)?, *partition);
-        all.push((opened, Takeover::new(folders, fastrand::u64(..))));
+        let dirs = PartitionDirs::new(&settings.topic_dir(topic)?, *partition);
+        all.push((opened, Takeover::new(dirs, fastrand::u64(..))));
     }
     run(hdfs, &mut all).await?;
     while let Some((opened, _)) = all.iter().find(|(_, takeover)| takeover.needs_scan()) {
@@ -38,16 +38,16 @@ pub(super) async fn open(
     }
     let owned = all.iter().map(|(OpenedPartition { partition, committed }, takeover)| {
         let ownership = takeover.ownership();
-        let ownership =
-            ownership.ok_or_else(|| Failure::Restart(format!("{partition} is not taken over")))?;
+        let ownership = ownership
+            .ok_or_else(|| SinkError::Restart(format!("{partition} is not taken over")))?;
         Ok((partition.clone(), Partition::new(settings, ownership, committed.is_some())))
     });
     owned.collect()
 }
 
-async fn run(hdfs: &Hdfs, all: &mut [Opening<'_>]) -> Result<(), Failure> {
+async fn run(hdfs: &Hdfs, all: &mut [Recovery<'_>]) -> Result<(), SinkError> {
     let runs: Vec<_> = all.iter_mut().map(|(_, takeover)| hdfs.run(takeover)).collect();
-    side_by_side(runs).await
+    run_concurrently(runs).await
 }
 
 /// Finds the last offsets of partitions of one topic in the names of their files.
@@ -55,15 +55,15 @@ async fn scan(
     settings: &Settings,
     hdfs: &Hdfs,
     topic: &str,
-    partitions: Vec<&mut Opening<'_>>,
-) -> Result<(), Failure> {
-    let (folder, logs) = (settings.topic_folder(topic)?, settings.logs_dir(topic)?);
+    partitions: Vec<&mut Recovery<'_>>,
+) -> Result<(), SinkError> {
+    let (dir, logs) = (settings.topic_dir(topic)?, settings.logs_dir(topic)?);
     if hdfs.length(&logs).await?.is_some() {
-        let log = |(opened, _): &Opening<'_>| format!("{logs}/{}/log", opened.partition.partition);
+        let log = |(opened, _): &Recovery<'_>| format!("{logs}/{}/log", opened.partition.partition);
         let finishing =
-            partitions.iter().map(|opening| confluent_log::finish(hdfs, log(opening), &folder));
+            partitions.iter().map(|opening| confluent_wal::finish(hdfs, log(opening), &dir));
         let finishing: Vec<_> = finishing.collect();
-        side_by_side(finishing).await?;
+        run_concurrently(finishing).await?;
     }
     let mut ends: HashMap<i32, Option<i64>> =
         partitions.iter().map(|(opened, _)| (opened.partition.partition, None)).collect();
@@ -75,11 +75,11 @@ async fn scan(
             *end = name.last.max(*end);
         }
     };
-    hdfs.visible_files(&folder, note).await?;
+    hdfs.visible_files(&dir, note).await?;
     for (OpenedPartition { partition, .. }, takeover) in partitions {
         let end = ends.get(&partition.partition).copied().flatten();
         if let Some(offset) = end {
-            tracing::info!(%partition, offset, folder, "the directory has files up to this offset; the task resumes after them");
+            tracing::info!(%partition, offset, dir, "the directory has files up to this offset; the task resumes after them");
         }
         takeover.scanned(end);
     }

@@ -9,15 +9,15 @@ use connect_api::{
 };
 use futures_util::future::BoxFuture;
 
-use super::running::Running;
+use super::running::RunningTask;
 use super::writer::Writer;
 use crate::settings::Settings;
 
 #[derive(Default)]
-pub(crate) struct HdfsSinkTask(Option<Running>);
+pub(crate) struct HdfsSinkTask(Option<RunningTask>);
 
 impl HdfsSinkTask {
-    fn running(&mut self) -> Result<&mut Running, ConnectError> {
+    fn running(&mut self) -> Result<&mut RunningTask, ConnectError> {
         self.0.as_mut().ok_or_else(|| ConnectError::fatal("the task is not running"))
     }
 }
@@ -31,7 +31,7 @@ impl SinkTask for HdfsSinkTask {
         Box::pin(async move {
             let settings = Settings::new(config, |path| context.connector.file(path));
             let writer = Writer::new(settings.map_err(ConfigProblem::first)?);
-            self.0 = Some(Running::new(writer, context.errant));
+            self.0 = Some(RunningTask::new(writer, context.errant));
             Ok(())
         })
     }
@@ -52,7 +52,7 @@ impl SinkTask for HdfsSinkTask {
     }
 
     fn wants_commit(&self) -> bool {
-        self.0.as_ref().is_some_and(Running::wants_commit)
+        self.0.as_ref().is_some_and(RunningTask::wants_commit)
     }
 
     fn pre_commit<'a>(

@@ -2,7 +2,7 @@
 
 use bytes::{Buf, Bytes};
 
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::hadoop::Hdfs;
 
 /// Consecutive failed appends with a live NameNode before the DataNodes are considered lost.
@@ -36,7 +36,7 @@ impl TemporaryFile {
     }
 
     /// Uploads pending bytes. Can be retried after a failure or cancellation.
-    pub(super) async fn send(&mut self, hdfs: &Hdfs, folder: &str) -> Result<(), Failure> {
+    pub(super) async fn send(&mut self, hdfs: &Hdfs, dir: &str) -> Result<(), SinkError> {
         match self.path.clone() {
             Some(path) if self.stored > 0 => self.append(hdfs, &path).await?,
             failed => {
@@ -44,7 +44,7 @@ impl TemporaryFile {
                     hdfs.remove(&path).await?;
                 }
                 // A new name, so that a late request of an earlier try cannot touch the file.
-                let path = self.path.insert(format!("{folder}/{:016x}", fastrand::u64(..)));
+                let path = self.path.insert(format!("{dir}/{:016x}", fastrand::u64(..)));
                 hdfs.create(path, self.unsent.clone()).await?;
             }
         }
@@ -53,7 +53,7 @@ impl TemporaryFile {
         Ok(())
     }
 
-    async fn append(&mut self, hdfs: &Hdfs, path: &str) -> Result<(), Failure> {
+    async fn append(&mut self, hdfs: &Hdfs, path: &str) -> Result<(), SinkError> {
         if self.is_in_doubt {
             self.repair(hdfs, path).await?;
         }
@@ -62,15 +62,15 @@ impl TemporaryFile {
     }
 
     /// Finds out how much of a failed append has arrived.
-    async fn repair(&mut self, hdfs: &Hdfs, path: &str) -> Result<(), Failure> {
-        let is_closed = hdfs.close_by_force(path).await?;
+    async fn repair(&mut self, hdfs: &Hdfs, path: &str) -> Result<(), SinkError> {
+        let is_closed = hdfs.recover_lease(path).await?;
         self.repairs += 1;
-        let lost = || Failure::Restart(format!("the temporary file {path} cannot be continued"));
+        let lost = || SinkError::Restart(format!("the temporary file {path} cannot be continued"));
         if self.repairs > MAX_REPAIRS {
             return Err(lost());
         }
         if !is_closed {
-            return Err(Failure::Passing(format!("HDFS is still closing {path}")));
+            return Err(SinkError::Retriable(format!("HDFS is still closing {path}")));
         }
         let length = hdfs.length(path).await?.unwrap_or(0);
         let arrived = length.checked_sub(self.stored).filter(|arrived| *arrived <= self.unsent());

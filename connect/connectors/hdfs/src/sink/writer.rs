@@ -6,8 +6,8 @@ use connect_api::{DataError, OpenedPartition, SinkOffsets, SinkRecord, TopicPart
 
 use super::memory::{self, BUDGET};
 use super::partition::Partition;
-use super::{recovery, side_by_side};
-use crate::error::Failure;
+use super::{recovery, run_concurrently};
+use crate::error::SinkError;
 use crate::hadoop::Hdfs;
 use crate::hive::Hive;
 use crate::settings::Settings;
@@ -33,7 +33,7 @@ impl Writer {
     pub(super) async fn open(
         &mut self,
         partitions: &[OpenedPartition],
-    ) -> Result<SinkOffsets, Failure> {
+    ) -> Result<SinkOffsets, SinkError> {
         let mut starts = SinkOffsets::new();
         for (name, partition) in recovery::open(&self.settings, &self.hdfs, partitions).await? {
             starts.extend(partition.position.unconfirmed().map(|offset| (name.clone(), offset)));
@@ -47,10 +47,10 @@ impl Writer {
         &mut self,
         record: &SinkRecord,
         now_ms: i64,
-    ) -> Result<Option<DataError>, Failure> {
+    ) -> Result<Option<DataError>, SinkError> {
         let partition = self.partitions.get_mut(&record.original);
         let partition = partition
-            .ok_or_else(|| Failure::Restart(format!("{} is not open", record.original)))?;
+            .ok_or_else(|| SinkError::Restart(format!("{} is not open", record.original)))?;
         Ok(partition.write(&self.settings, record, now_ms)?.map(|grown| self.memory += grown).err())
     }
 
@@ -58,7 +58,7 @@ impl Writer {
         self.memory > BUDGET
     }
 
-    pub(super) async fn free_memory(&mut self) -> Result<(), Failure> {
+    pub(super) async fn free_memory(&mut self) -> Result<(), SinkError> {
         let files = self.partitions.values_mut().map(|partition| &mut partition.files);
         let held = memory::reduce(files.collect(), BUDGET / 2)?;
         self.send().await?;
@@ -66,7 +66,7 @@ impl Writer {
         Ok(())
     }
 
-    pub(super) fn end_due_files(&mut self, now_ms: i64) -> Result<(), Failure> {
+    pub(super) fn rotate_due_files(&mut self, now_ms: i64) -> Result<(), SinkError> {
         let files = self.partitions.values_mut().map(|partition| &mut partition.files);
         files
             .filter(|files| files.due_ms().is_some_and(|due| due <= now_ms))
@@ -74,26 +74,26 @@ impl Writer {
     }
 
     /// Uploads flushed bytes.
-    pub(super) async fn send(&mut self) -> Result<(), Failure> {
+    pub(super) async fn send(&mut self) -> Result<(), SinkError> {
         let mut sending = Vec::new();
         for Partition { files, temporary_dir, .. } in self.partitions.values_mut() {
             for file in files.unsent() {
                 sending.push(file.send(&self.hdfs, temporary_dir));
             }
         }
-        side_by_side(sending).await
+        run_concurrently(sending).await
     }
 
-    pub(super) async fn commit(&mut self) -> Result<(), Failure> {
+    pub(super) async fn commit(&mut self) -> Result<(), SinkError> {
         self.send().await?;
         if let Some(hive) = &mut self.hive {
             let mut files = Vec::new();
             for (name, partition) in &self.partitions {
-                for file in &partition.files.ended {
+                for file in &partition.files.closed {
                     files.extend(
                         file.schema
                             .as_ref()
-                            .map(|schema| (&*name.topic, schema, file.folder.as_str())),
+                            .map(|schema| (&*name.topic, schema, file.dir.as_str())),
                     );
                 }
             }
@@ -105,23 +105,23 @@ impl Writer {
                 commits.push(partition.commit(&self.settings, &self.hdfs, name));
             }
         }
-        side_by_side(commits).await
+        run_concurrently(commits).await
     }
 
     /// Closes and commits these partitions' files, and removes their temporary directories.
-    pub(super) async fn finish(&mut self, names: &[TopicPartition]) -> Result<(), Failure> {
-        let mut folders = Vec::new();
+    pub(super) async fn finish(&mut self, names: &[TopicPartition]) -> Result<(), SinkError> {
+        let mut dirs = Vec::new();
         for name in names {
             if let Some(partition) = self.partitions.get_mut(name) {
                 partition.files.end()?;
-                folders.push(partition.temporary_dir.clone());
+                dirs.push(partition.temporary_dir.clone());
             }
         }
         let committed = self.commit().await;
-        if let Err(Failure::Passing(_)) = committed {
+        if let Err(SinkError::Retriable(_)) = committed {
             return committed;
         }
-        let removals: Vec<_> = folders.iter().map(|folder| self.hdfs.remove(folder)).collect();
-        committed.and(side_by_side(removals).await)
+        let removals: Vec<_> = dirs.iter().map(|dir| self.hdfs.remove(dir)).collect();
+        committed.and(run_concurrently(removals).await)
     }
 }

@@ -16,7 +16,7 @@ use connect_api::{
 
 use self::offset::FileOffset;
 use self::settings::{SourceSettings, TASK, TASKS};
-use crate::connector::{HdfsSinkConnector, check_apart, pairs};
+use crate::connector::{HdfsSinkConnector, check_blocking, pairs};
 
 /// Distributes the files among its tasks by their Kafka partition.
 pub(crate) struct HdfsSourceConnector;
@@ -35,7 +35,7 @@ impl Connector for HdfsSourceConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        pairs(parse(config).map_or_else(|problems| problems, |it| check_apart(&it.files)))
+        pairs(parse(config).map_or_else(|problems| problems, |item| check_blocking(&item.files)))
     }
 
     fn file_keys(&self) -> &'static [&'static str] {

@@ -3,7 +3,7 @@
 use connect_api::OffsetMap;
 use serde_json::Value as Json;
 
-use crate::error::Failure;
+use crate::error::SinkError;
 
 const PATH: &str = "path";
 const RECORDS: &str = "records";
@@ -28,7 +28,10 @@ impl FileOffset {
         ])
     }
 
-    pub(super) fn decode(partition: &OffsetMap, offset: &OffsetMap) -> Result<FileOffset, Failure> {
+    pub(super) fn decode(
+        partition: &OffsetMap,
+        offset: &OffsetMap,
+    ) -> Result<FileOffset, SinkError> {
         match (
             partition.get(PATH),
             offset.get(RECORDS).and_then(Json::as_u64),
@@ -37,7 +40,7 @@ impl FileOffset {
             (Some(Json::String(_)), Some(records), Some(&Json::Bool(is_complete))) => {
                 Ok(FileOffset { records, is_complete })
             }
-            _ => Err(Failure::Fatal(format!(
+            _ => Err(SinkError::Fatal(format!(
                 "a partition needs {PATH:?}, and its offset the number {RECORDS:?} and the boolean {COMPLETE:?}"
             ))),
         }

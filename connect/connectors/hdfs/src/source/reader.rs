@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::offset::{self, FileOffset};
 use super::settings::{File, SourceSettings};
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::hadoop::Hdfs;
 
 /// Maximum number of files read per listing.
@@ -21,7 +21,7 @@ pub(super) enum Event {
     Records(Vec<SourceRecord>),
     /// All files have been read. Has a note if there are none.
     End(Option<String>),
-    Failed(Failure),
+    Failed(SinkError),
 }
 
 pub(super) struct Reader {
@@ -46,15 +46,15 @@ impl Reader {
     /// Runs until it is aborted.
     pub(super) async fn run(mut self) {
         loop {
-            if let Err(failure) = self.read_new_files().await {
-                self.events.send(Event::Failed(failure)).await.ok();
+            if let Err(error) = self.read_new_files().await {
+                self.events.send(Event::Failed(error)).await.ok();
                 tokio::time::sleep(RETRY_DELAY).await;
             }
         }
     }
 
-    async fn read_new_files(&mut self) -> Result<(), Failure> {
-        self.sent.retain(|path, _| !stored(&*self.stored, path).is_ok_and(|it| it.is_complete));
+    async fn read_new_files(&mut self) -> Result<(), SinkError> {
+        self.sent.retain(|path, _| !stored(&*self.stored, path).is_ok_and(|item| item.is_complete));
         let (mut queue, mut has_files, root) = (BTreeSet::new(), false, &self.settings.root);
         let visit = |path: &str| {
             let Some(file) = self.settings.select(path) else { return };
@@ -78,17 +78,17 @@ impl Reader {
         Ok(())
     }
 
-    fn offset(&self, path: &str) -> Result<FileOffset, Failure> {
+    fn offset(&self, path: &str) -> Result<FileOffset, SinkError> {
         self.sent.get(path).map_or_else(|| stored(&*self.stored, path), |offset| Ok(*offset))
     }
 
-    async fn read(&mut self, File { path, target, .. }: &File) -> Result<(), Failure> {
+    async fn read(&mut self, File { path, target, .. }: &File) -> Result<(), SinkError> {
         let Some(length) = self.hdfs.length(path).await? else { return Ok(()) };
         let (mut offset, partition) = (self.offset(path)?, Arc::new(offset::partition(path)));
         let mut reader = self.settings.files.format.reader(length as u64);
         reader.skip(offset.records);
         let unreadable = |error| {
-            Failure::Fatal(format!("{path}: {error}; check format.class, or move the file"))
+            SinkError::Fatal(format!("{path}: {error}; check format.class, or move the file"))
         };
         let (mut batch, mut has_fetched) = (Vec::new(), false);
         loop {
@@ -134,7 +134,7 @@ fn is_committed(name: &str) -> bool {
     !name.starts_with(['.', '+']) && !name.ends_with("._COPYING_")
 }
 
-fn stored(offsets: &dyn OffsetReader, path: &str) -> Result<FileOffset, Failure> {
+fn stored(offsets: &dyn OffsetReader, path: &str) -> Result<FileOffset, SinkError> {
     let partition = offset::partition(path);
     let stored = offsets.offset(&partition);
     stored.map_or(Ok(FileOffset::default()), |offset| FileOffset::decode(&partition, &offset))

@@ -10,7 +10,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::reader::{Event, Reader};
 use super::settings::SourceSettings;
-use crate::error::Failure;
+use crate::error::SinkError;
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -49,8 +49,10 @@ impl SourceTask for HdfsSourceTask {
                         (false, None)
                     }
                     Event::End(note) => (true, note),
-                    Event::Failed(Failure::Fatal(why)) => return Err(ConnectError::Fatal(why)),
-                    Event::Failed(failure) => (false, Some(format!("{failure}; retrying"))),
+                    Event::Failed(SinkError::Fatal(reason)) => {
+                        return Err(ConnectError::Fatal(reason));
+                    }
+                    Event::Failed(error) => (false, Some(format!("{error}; retrying"))),
                 };
             }
             Ok(records)

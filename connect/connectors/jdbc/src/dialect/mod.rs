@@ -12,10 +12,10 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 
 use crate::cell::{Cell, Column, SqlType};
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::semantic::Semantic;
 use crate::table::TableName;
-use crate::url::{Product, Url};
+use crate::url::{DatabaseKind, Url};
 
 /// Tags a source's queries and sessions as read-only, so other sources need not wait for them.
 pub(crate) const READER: &str = "vltava-jdbc-source";
@@ -26,10 +26,10 @@ const MAX_STATEMENTS: usize = 64;
 /// Idle time before TCP keepalive probes.
 const KEEPALIVE: Duration = Duration::from_secs(30);
 
-pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Failure>>;
+pub(crate) type DbFuture<'a, T> = BoxFuture<'a, Result<T, DbError>>;
 
 /// A row stream with backpressure.
-pub(crate) type Rows<'a> = BoxStream<'a, Result<Vec<Cell>, Failure>>;
+pub(crate) type Rows<'a> = BoxStream<'a, Result<Vec<Cell>, DbError>>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
@@ -46,7 +46,7 @@ pub(crate) struct Statement<'a> {
 
 /// The kind of open work that a source waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Watch {
+pub(crate) enum WatchedWork {
     /// Work that may have drawn a sequence number.
     Numbers,
     /// Work that may have read the clock.
@@ -58,7 +58,7 @@ pub(crate) enum Watch {
 /// Work may pass from `running` to `held` under another name, never back; so `running` is listed
 /// first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct OpenWork {
+pub(crate) struct Activity {
     /// PostgreSQL transactions and MySQL statements. A reusable name comes with the earliest
     /// possible start of its current work.
     pub(crate) running: BTreeMap<String, Option<Instant>>,
@@ -66,15 +66,15 @@ pub(crate) struct OpenWork {
     pub(crate) held: BTreeSet<String>,
 }
 
-pub(crate) fn of(product: Product) -> &'static dyn Dialect {
-    match product {
-        Product::Postgres => &postgres::Postgres,
-        Product::MySql => &mysql::MySql,
+pub(crate) fn for_database(database_kind: DatabaseKind) -> &'static dyn Dialect {
+    match database_kind {
+        DatabaseKind::Postgres => &postgres::Postgres,
+        DatabaseKind::MySql => &mysql::MySql,
     }
 }
 
 pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
-    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>>;
+    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> DbFuture<'a, Box<dyn Session>>;
 
     /// Quotes an identifier.
     fn quote(&self, name: &str) -> String;
@@ -83,7 +83,7 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     fn fold(&self, name: &str) -> String;
 
     /// Whether the database keeps a name as it is.
-    fn takes_name(&self, name: &str) -> bool;
+    fn is_valid_name(&self, name: &str) -> bool;
 
     /// Appends the placeholder of a parameter; they count from 1.
     fn placeholder(&self, sql: &mut String, number: usize);
@@ -124,37 +124,41 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
 
 /// One connection. Each statement sees what was committed before it began.
 pub(crate) trait Session: Send {
-    fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()>;
+    fn run<'a>(&'a mut self, sql: &'a str) -> DbFuture<'a, ()>;
 
     /// Runs statements in order, and returns the first failure. A transaction must be open, and
     /// must be rolled back after a failure, because later statements may have been sent.
-    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> Answer<'a, ()>;
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, ()>;
 
-    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>>;
+    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>>;
 
     /// The columns that a table or a query in parentheses has now. Those of a query are all
     /// nullable: it may have an outer join.
-    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>>;
+    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>>;
 
-    fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork>;
+    fn activity(&mut self, watch: WatchedWork) -> DbFuture<'_, Activity>;
 
     /// Ends the session, so that the server logs no lost connection.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
 
-    fn rows<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Vec<Vec<Cell>>> {
+    fn rows<'a>(
+        &'a mut self,
+        sql: &'a str,
+        parameters: &'a [Cell],
+    ) -> DbFuture<'a, Vec<Vec<Cell>>> {
         Box::pin(async move { self.query(sql, parameters).await?.try_collect().await })
     }
 
     /// The first value of the first row.
-    fn value<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Cell> {
+    fn value<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Cell> {
         Box::pin(async move {
             Ok(self.rows(sql, parameters).await?.into_iter().flatten().next().unwrap_or(Cell::Null))
         })
     }
 }
 
-fn on_replica() -> Failure {
-    Failure::Passing(
+fn on_replica() -> DbError {
+    DbError::Retriable(
         "the server is read-only, and a replica does not know the primary's transactions"
             .to_owned(),
     )

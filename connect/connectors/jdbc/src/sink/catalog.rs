@@ -10,29 +10,29 @@ use super::keys::{CREATE, EVOLVE};
 use super::layout::Layout;
 use super::settings::{Action, Settings};
 use crate::cell::{Column, find_column};
-use crate::database::within;
+use crate::database::with_timeout;
 use crate::dialect::Session;
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::table::TableName;
 
 /// Capacity of the LRU cache of layouts.
 const MAX_LAYOUTS: usize = 1024;
 
 /// A layout, or `None` if nothing is to be written. An error is caused by the records.
-pub(super) type Fitted = Result<Option<Arc<Layout>>, DataError>;
+pub(super) type ResolvedLayout = Result<Option<Arc<Layout>>, DataError>;
 
 #[derive(Debug)]
-struct Known {
+struct CachedLayout {
     topic: Str,
     key: Option<Schema>,
     value: Option<Schema>,
     action: Action,
-    fitted: Fitted,
+    resolved: ResolvedLayout,
 }
 
 /// Ordered from least to most recently used.
 #[derive(Debug, Default)]
-pub(super) struct Catalog(Vec<Known>);
+pub(super) struct Catalog(Vec<CachedLayout>);
 
 impl Catalog {
     pub(super) async fn layout(
@@ -41,7 +41,7 @@ impl Catalog {
         session: &mut dyn Session,
         record: &ConnectRecord,
         action: Action,
-    ) -> Result<Fitted, Failure> {
+    ) -> Result<ResolvedLayout, DbError> {
         let ConnectRecord { topic, key, value, .. } = record;
         let found = self.0.iter().rposition(|known| {
             known.topic == *topic
@@ -50,34 +50,34 @@ impl Catalog {
                 && known.key == key.schema
         });
         let known = match found {
-            Some(at) if at + 1 == self.0.len() => return Ok(self.0[at].fitted.clone()),
-            Some(at) => self.0.remove(at),
+            Some(index) if index + 1 == self.0.len() => return Ok(self.0[index].resolved.clone()),
+            Some(index) => self.0.remove(index),
             None => {
-                let fitted = match Layout::new(settings, record, action) {
+                let resolved = match Layout::new(settings, record, action) {
                     Ok(layout) => {
                         // Boxed to keep the per-record future small.
-                        Box::pin(within(settings.time_limit(), fit(settings, session, layout)))
+                        Box::pin(with_timeout(settings.timeout(), fit(settings, session, layout)))
                             .await?
                     }
                     Err(error) => Err(error),
                 };
                 // A table may now exist for deletes that were skipped.
-                self.0.retain(|known| !matches!(known.fitted, Ok(None)));
-                Known {
+                self.0.retain(|known| !matches!(known.resolved, Ok(None)));
+                CachedLayout {
                     topic: topic.clone(),
                     key: key.schema.clone(),
                     value: value.schema.clone(),
                     action,
-                    fitted,
+                    resolved,
                 }
             }
         };
         if self.0.len() >= MAX_LAYOUTS {
             self.0.remove(0);
         }
-        let fitted = known.fitted.clone();
+        let resolved = known.resolved.clone();
         self.0.push(known);
-        Ok(fitted)
+        Ok(resolved)
     }
 }
 
@@ -85,14 +85,14 @@ pub(super) async fn columns(
     settings: &Settings,
     session: &mut dyn Session,
     table: &TableName,
-) -> Result<Vec<Column>, Failure> {
+) -> Result<Vec<Column>, DbError> {
     match session.columns(&settings.database.dialect.table(table), false).await {
-        Err(Failure::NoTable(_)) => Err(Failure::NoTable(format!(
+        Err(DbError::NoTable(_)) => Err(DbError::NoTable(format!(
             "there is no table {table}; create it, or set {}",
-            settings.enabling(CREATE)
+            settings.enabling_setting(CREATE)
         ))),
         columns => {
-            columns.map_err(|failure| failure.during(format_args!("read the columns of {table}")))
+            columns.map_err(|error| error.context(format_args!("read the columns of {table}")))
         }
     }
 }
@@ -101,32 +101,32 @@ async fn fit(
     settings: &Settings,
     session: &mut dyn Session,
     mut layout: Layout,
-) -> Result<Fitted, Failure> {
+) -> Result<ResolvedLayout, DbError> {
     if let Err(error) = layout.check_names() {
         return Ok(Err(error));
     }
     let table = &layout.table;
     let mut existing = match columns(settings, session, table).await {
         // A table that is made of a key alone would lack the other columns.
-        Err(Failure::NoTable(_)) if settings.auto_create && layout.action.removes_rows() => {
+        Err(DbError::NoTable(_)) if settings.auto_create && layout.action.removes_rows() => {
             return Ok(Ok(None));
         }
-        Err(Failure::NoTable(_)) if settings.auto_create => {
+        Err(DbError::NoTable(_)) if settings.auto_create => {
             change(settings, session, table, create(settings, &layout)).await?
         }
         columns => columns?,
     };
-    let lacks = |field: &&Field| find_column(&existing, &field.name).is_none();
-    let lacking: Vec<&Field> = layout.fields[layout.keys..].iter().filter(lacks).collect();
-    if settings.auto_evolve && !lacking.is_empty() {
-        existing = change(settings, session, table, evolve(settings, table, &lacking)).await?;
+    let is_missing = |field: &&Field| find_column(&existing, &field.name).is_none();
+    let missing: Vec<&Field> = layout.fields[layout.keys..].iter().filter(is_missing).collect();
+    if settings.auto_evolve && !missing.is_empty() {
+        existing = change(settings, session, table, evolve(settings, table, &missing)).await?;
     }
-    for (at, field) in layout.fields.iter_mut().enumerate() {
-        let Some(column) = find_column(&existing, &field.name).map(|at| &existing[at]) else {
-            let or = if at < layout.keys {
+    for (index, field) in layout.fields.iter_mut().enumerate() {
+        let Some(column) = find_column(&existing, &field.name).map(|index| &existing[index]) else {
+            let or = if index < layout.keys {
                 String::new()
             } else {
-                format!(", or set {}", settings.enabling(EVOLVE))
+                format!(", or set {}", settings.enabling_setting(EVOLVE))
             };
             return Ok(Err(DataError::new(format!(
                 "the table {table} has no column {}; add it{or}",
@@ -145,10 +145,10 @@ async fn change(
     session: &mut dyn Session,
     table: &TableName,
     sql: String,
-) -> Result<Vec<Column>, Failure> {
+) -> Result<Vec<Column>, DbError> {
     tracing::info!(%table, sql, "changing the database for new fields");
     let changed = session.run(&sql).await;
-    changed.map_err(|failure| failure.during(format_args!("create or alter the table {table}")))?;
+    changed.map_err(|error| error.context(format_args!("create or alter the table {table}")))?;
     columns(settings, session, table).await
 }
 
@@ -164,8 +164,8 @@ fn definition(settings: &Settings, field: &Field, is_key: bool) -> String {
 
 fn create(settings: &Settings, layout: &Layout) -> String {
     let dialect = settings.database.dialect;
-    let column = |(at, field): (usize, &Field)| {
-        let is_key = at < layout.keys;
+    let column = |(index, field): (usize, &Field)| {
+        let is_key = index < layout.keys;
         definition(settings, field, is_key)
             + if is_key || !field.is_optional { " NOT NULL" } else { "" }
     };

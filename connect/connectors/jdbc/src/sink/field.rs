@@ -15,7 +15,7 @@ const VARIABLE_DECIMAL: &str = "io.debezium.data.VariableScaleDecimal";
 const MAX_KEPT_SCALE: i32 = 30;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Place {
+pub(super) enum FieldSource {
     Topic,
     Partition,
     Offset,
@@ -37,7 +37,7 @@ pub(super) struct Field {
     /// The type for a new column, if it follows the field's meaning instead of its encoding.
     pub(super) semantic_type: Option<&'static str>,
     semantic: Option<Semantic>,
-    place: Place,
+    source: FieldSource,
     default: Option<Value>,
 }
 
@@ -62,7 +62,7 @@ impl Field {
         settings: &Settings,
         name: &str,
         schema: &Schema,
-        place: Place,
+        source: FieldSource,
     ) -> Result<Field, DataError> {
         let is_array = schema.type_() == Type::Array;
         let element = schema.value_schema().filter(|_| is_array).unwrap_or(schema);
@@ -72,7 +72,7 @@ impl Field {
             let unit = settings.timestamp_unit;
             (Some(Semantic::Instant(unit)), Some(Semantic::WallClock(unit)))
         } else {
-            let semantic = Semantic::of(element);
+            let semantic = Semantic::from_schema(element);
             (semantic, semantic.filter(|_| settings.events.is_some()))
         };
         let type_ = sql_type(element).filter(|type_| {
@@ -93,24 +93,25 @@ impl Field {
             semantic_type: created
                 .and_then(|created| settings.database.dialect.semantic_type(created)),
             semantic,
-            place,
+            source,
             default: schema.default_value().filter(|_| settings.fills_defaults).cloned(),
         })
     }
 
     pub(super) fn cell(&self, settings: &Settings, record: &SinkRecord) -> Result<Cell, DataError> {
-        let value = match self.place {
-            Place::Topic => return Ok(Cell::Text(record.original.topic.clone())),
-            Place::Partition => return Ok(Cell::Int(record.original.partition.into())),
-            Place::Offset => return Ok(Cell::Int(record.offset)),
-            Place::WholeKey => &record.record.key.value,
-            Place::WholeValue => &record.record.value.value,
-            Place::InKey(at) => member(&record.record.key.value, at),
-            Place::InValue(at) => member(&record.record.value.value, at),
+        let value = match self.source {
+            FieldSource::Topic => return Ok(Cell::Text(record.original.topic.clone())),
+            FieldSource::Partition => return Ok(Cell::Int(record.original.partition.into())),
+            FieldSource::Offset => return Ok(Cell::Int(record.offset)),
+            FieldSource::WholeKey => &record.record.key.value,
+            FieldSource::WholeValue => &record.record.value.value,
+            FieldSource::InKey(at) => member(&record.record.key.value, at),
+            FieldSource::InValue(at) => member(&record.record.value.value, at),
         };
         let value = self.default.as_ref().filter(|_| value.is_null()).unwrap_or(value);
-        self.convert(settings, value)
-            .map_err(|why| DataError::new(format!("the value of the field {} {why}", self.name)))
+        self.convert(settings, value).map_err(|reason| {
+            DataError::new(format!("the value of the field {} {reason}", self.name))
+        })
     }
 
     /// Converts a value for its column. Rejects combinations whose meaning the server would guess.

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use connect_api::{ConnectRecord, DataError, Schema, SinkRecord, Type};
 
-use super::field::{Field, Place};
+use super::field::{Field, FieldSource};
 use super::keys::{DELETE, PK_FIELDS, PK_MODE, WHITELIST};
 use super::settings::{Action, KeyMode, Settings};
 use crate::cell::Cell;
@@ -42,24 +42,24 @@ impl Layout {
         if let Some((schema, column)) = string.zip(settings.string_column.as_ref())
             && !is_delete
         {
-            fields.push(Field::new(settings, column, schema, Place::WholeValue)?);
+            fields.push(Field::new(settings, column, schema, FieldSource::WholeValue)?);
         } else if !is_delete {
-            for (at, field) in
-                structure("value", record.value.schema.as_ref())?.fields().iter().enumerate()
+            for (index, field) in
+                build_struct("value", record.value.schema.as_ref())?.fields().iter().enumerate()
             {
-                let is_wanted =
+                let is_selected =
                     settings.whitelist.is_empty() || settings.whitelist.contains(&field.name);
                 let is_key = || {
                     settings
                         .name(&field.name)
                         .is_ok_and(|name| fields[..keys].iter().any(|key| key.name == name))
                 };
-                if is_wanted && !is_key() {
+                if is_selected && !is_key() {
                     fields.push(Field::new(
                         settings,
                         &field.name,
                         &field.schema,
-                        Place::InValue(at),
+                        FieldSource::InValue(index),
                     )?);
                 }
             }
@@ -96,8 +96,8 @@ impl Layout {
             row.push(field.cell(settings, record)?);
         }
         match row[..self.keys].iter().position(|cell| *cell == Cell::Null) {
-            Some(at) => {
-                Err(DataError::new(format!("the key's field {} is null", self.fields[at].name)))
+            Some(index) => {
+                Err(DataError::new(format!("the key's field {} is null", self.fields[index].name)))
             }
             None => Ok(row),
         }
@@ -110,27 +110,29 @@ fn key_fields(settings: &Settings, record: &ConnectRecord) -> Result<Vec<Field>,
         (KeyMode::None, _) => Ok(Vec::new()),
         (KeyMode::Kafka, _) => {
             let parts = [
-                (Schema::string(), Place::Topic),
-                (Schema::int32(), Place::Partition),
-                (Schema::int64(), Place::Offset),
+                (Schema::string(), FieldSource::Topic),
+                (Schema::int32(), FieldSource::Partition),
+                (Schema::int64(), FieldSource::Offset),
             ];
             names
                 .iter()
                 .zip(parts)
-                .map(|(name, (schema, place))| Field::new(settings, name, &schema, place))
+                .map(|(name, (schema, source))| Field::new(settings, name, &schema, source))
                 .collect()
         }
         (KeyMode::RecordKey, Some(schema)) if schema.type_().is_primitive() => match &names[..] {
-            [name] => Ok(vec![Field::new(settings, name, schema, Place::WholeKey)?]),
+            [name] => Ok(vec![Field::new(settings, name, schema, FieldSource::WholeKey)?]),
             _ => Err(DataError::new(format!(
                 "the key is a {}, so {} must name one column for it",
                 schema.type_(),
                 settings.key(PK_FIELDS)
             ))),
         },
-        (KeyMode::RecordKey, schema) => members(settings, "key", schema.as_ref(), Place::InKey),
+        (KeyMode::RecordKey, schema) => {
+            members(settings, "key", schema.as_ref(), FieldSource::InKey)
+        }
         (KeyMode::RecordValue, _) => {
-            members(settings, "value", record.value.schema.as_ref(), Place::InValue)
+            members(settings, "value", record.value.schema.as_ref(), FieldSource::InValue)
         }
     }
 }
@@ -140,14 +142,14 @@ fn members(
     settings: &Settings,
     part: &str,
     schema: Option<&Schema>,
-    place: fn(usize) -> Place,
+    source: fn(usize) -> FieldSource,
 ) -> Result<Vec<Field>, DataError> {
-    let schema = structure(part, schema)?;
+    let schema = build_struct(part, schema)?;
     let all = || schema.fields().iter().map(|field| field.name.clone()).collect();
     let names: Vec<String> =
         if settings.key_fields.is_empty() { all() } else { settings.key_fields.clone() };
     let member = |name: &String| match schema.field(name) {
-        Some((at, schema)) => Field::new(settings, name, schema, place(at)),
+        Some((at, schema)) => Field::new(settings, name, schema, source(at)),
         None => Err(DataError::new(format!(
             "the {part} has no field {name}; see {} and {}",
             settings.key(PK_MODE),
@@ -157,7 +159,7 @@ fn members(
     names.iter().map(member).collect()
 }
 
-fn structure<'a>(part: &str, schema: Option<&'a Schema>) -> Result<&'a Schema, DataError> {
+fn build_struct<'a>(part: &str, schema: Option<&'a Schema>) -> Result<&'a Schema, DataError> {
     schema
         .filter(|schema| schema.type_() == Type::Struct && !schema.fields().is_empty())
         .ok_or_else(|| {

@@ -18,7 +18,7 @@ mod writer;
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
 
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::keys::URL;
 pub(crate) use debezium::DebeziumSinkConnector;
 use settings::Settings;
@@ -74,7 +74,7 @@ fn check_live(settings: &Settings, config: &Config) -> Result<(), ConfigProblem>
     let tables: Result<Vec<_>, _> = names.map(|name| settings.table(&name)).collect();
     let tables =
         tables.map_err(|error| ConfigProblem::invalid(settings.key(keys::TABLE), error))?;
-    let checked = settings.database.look(async |session| {
+    let checked = settings.database.query_once(async |session| {
         for table in &tables {
             catalog::columns(settings, session, table).await?;
         }
@@ -82,7 +82,7 @@ fn check_live(settings: &Settings, config: &Config) -> Result<(), ConfigProblem>
     });
     checked.map_err(|failure| {
         ConfigProblem::invalid(
-            if let Failure::NoTable(_) = failure { settings.key(keys::TABLE) } else { URL },
+            if let DbError::NoTable(_) = failure { settings.key(keys::TABLE) } else { URL },
             failure,
         )
     })

@@ -14,7 +14,7 @@ use crate::semantic::Unit;
 use crate::table::TableName;
 
 /// Longest time for a transaction or for a change of a table, unless the URL has `socketTimeout`.
-const TIME_LIMIT: Duration = Duration::from_secs(120);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 
 const KAFKA_COLUMNS: [&str; 3] = ["__connect_topic", "__connect_partition", "__connect_offset"];
 
@@ -132,12 +132,12 @@ impl Settings {
     }
 
     /// Describes the setting that enables [`CREATE`] or [`EVOLVE`].
-    pub(super) fn enabling(&self, key: &'static str) -> String {
+    pub(super) fn enabling_setting(&self, key: &'static str) -> String {
         format!("{} to {}", self.key(key), if self.events.is_some() { "basic" } else { "true" })
     }
 
-    pub(super) fn time_limit(&self) -> Duration {
-        self.database.url.socket_timeout.unwrap_or(TIME_LIMIT)
+    pub(super) fn timeout(&self) -> Duration {
+        self.database.url.socket_timeout.unwrap_or(WRITE_TIMEOUT)
     }
 
     /// The table of a topic. As in Confluent's connector, a dot in the topic parts a schema from a
@@ -163,7 +163,7 @@ impl Settings {
     /// The name that a column or table gets in the database.
     pub(super) fn name(&self, name: &str) -> Result<String, DataError> {
         let dialect = self.database.dialect;
-        if !dialect.takes_name(name) {
+        if !dialect.is_valid_name(name) {
             return Err(DataError::new(format!(
                 "the name {name:?} is too long for the database, or not allowed there"
             )));

@@ -30,7 +30,7 @@ pub(super) struct Change {
 pub(super) fn build<'a>(dialect: &dyn Dialect, mut changes: &'a [Change]) -> Vec<Statement<'a>> {
     let (mut statements, mut texts) = (Vec::new(), BTreeMap::new());
     while let Some(Change { layout, .. }) = changes.first() {
-        let rows = dialect.statement_rows(together(layout, changes).max(1));
+        let rows = dialect.statement_rows(batchable_count(layout, changes).max(1));
         let mut parameters = Vec::with_capacity(rows * layout.fields.len());
         changes[..rows].iter().for_each(|change| parameters.extend(&change.row));
         if layout.action == Action::Update {
@@ -45,8 +45,8 @@ pub(super) fn build<'a>(dialect: &dyn Dialect, mut changes: &'a [Change]) -> Vec
 }
 
 /// How many changes may share a statement.
-fn together(layout: &Arc<Layout>, changes: &[Change]) -> usize {
-    let most = if matches!(layout.action, Action::Update | Action::Truncate) {
+fn batchable_count(layout: &Arc<Layout>, changes: &[Change]) -> usize {
+    let max = if matches!(layout.action, Action::Update | Action::Truncate) {
         1
     } else {
         MAX_ROWS.min(MAX_PARAMETERS / layout.fields.len())
@@ -56,9 +56,9 @@ fn together(layout: &Arc<Layout>, changes: &[Change]) -> usize {
         bytes += change.row.iter().map(Cell::size).sum::<usize>();
         Arc::ptr_eq(&change.layout, layout) && bytes <= MAX_BYTES
     };
-    let alike = changes.iter().take(most).take_while(fits);
+    let similar = changes.iter().take(max).take_while(fits);
     // PostgreSQL cannot change a row twice in one statement.
-    alike
+    similar
         .take_while(|change| {
             layout.action != Action::Upsert || keys.insert(&change.row[..layout.keys])
         })
@@ -71,24 +71,25 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
     let (keys, others) = names.split_at(layout.keys);
     let mut count = 0;
     // `times` groups of one placeholder for each name, each after `name=` if `equals`.
-    let mut groups = |names: &[String], equals: bool, within: &str, times: usize, between: &str| {
-        let mut sql = String::new();
-        for group in 0..times {
-            for (at, name) in names.iter().enumerate() {
-                match (group, at) {
-                    (0, 0) => {}
-                    (_, 0) => sql.push_str(between),
-                    _ => sql.push_str(within),
+    let mut groups =
+        |names: &[String], equals: bool, with_timeout: &str, times: usize, between: &str| {
+            let mut sql = String::new();
+            for group in 0..times {
+                for (index, name) in names.iter().enumerate() {
+                    match (group, index) {
+                        (0, 0) => {}
+                        (_, 0) => sql.push_str(between),
+                        _ => sql.push_str(with_timeout),
+                    }
+                    if equals {
+                        sql.extend([name, "="]);
+                    }
+                    count += 1;
+                    dialect.placeholder(&mut sql, count);
                 }
-                if equals {
-                    sql.extend([name, "="]);
-                }
-                count += 1;
-                dialect.placeholder(&mut sql, count);
             }
-        }
-        sql
-    };
+            sql
+        };
     match (layout.action, keys) {
         // MySQL would commit the transaction before a TRUNCATE.
         (Action::Truncate, _) => format!("DELETE FROM {table}"),
@@ -124,7 +125,7 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
 mod tests {
     use connect_api::Schema;
 
-    use super::super::field::{Field, Place};
+    use super::super::field::{Field, FieldSource};
     use super::super::settings::Settings;
     use super::*;
     use crate::table::TableName;
@@ -137,8 +138,9 @@ mod tests {
     ) -> Vec<(usize, String)> {
         let url = ("connection.url".to_owned(), "jdbc:postgresql://me@db".to_owned());
         let settings = Settings::new(&[url].into()).unwrap();
-        let fields = ["a", "b"]
-            .map(|name| Field::new(&settings, name, &Schema::int64(), Place::Offset).unwrap());
+        let fields = ["a", "b"].map(|name| {
+            Field::new(&settings, name, &Schema::int64(), FieldSource::Offset).unwrap()
+        });
         let layout = Arc::new(Layout {
             table: TableName::new("s", "t"),
             action,
@@ -148,11 +150,11 @@ mod tests {
         let changes: Vec<_> =
             values.map(|cell| Change { layout: Arc::clone(&layout), row: vec![cell; 2] }).collect();
         let statements = build(settings.database.dialect, &changes).into_iter();
-        statements.map(|it| (it.parameters.len() / 2, it.sql.replace('"', ""))).collect()
+        statements.map(|item| (item.parameters.len() / 2, item.sql.replace('"', ""))).collect()
     }
 
     #[test]
-    fn each_action_has_its_statement() {
+    fn generates_statement_for_each_action() {
         for (action, keys, sql) in [
             (
                 Action::Upsert,
@@ -167,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_statement_ends_at_its_limits_and_before_a_key_comes_again() {
+    fn splits_statement_at_limits_and_repeated_keys() {
         let sizes = |values: Vec<Cell>| -> Vec<usize> {
             statements(Action::Upsert, 1, values.into_iter())
                 .iter()

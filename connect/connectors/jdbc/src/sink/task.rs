@@ -13,8 +13,8 @@ use tokio::time::Instant;
 
 use super::keys::RETRIES;
 use super::settings::Settings;
-use super::writer::{Halt, Job, Writer};
-use crate::error::Failure;
+use super::writer::{Job, WriteError, Writer};
+use crate::error::DbError;
 
 /// Maximum wait in one `put`, so that the worker can stop the task and poll its group.
 const MAX_WAIT: Duration = Duration::from_secs(3);
@@ -37,20 +37,20 @@ struct Running {
     errant: Arc<dyn ErrantRecordReporter>,
     writer: Option<Writer>,
     /// Since the last `put` that went well.
-    tries: Tries,
+    retry_state: RetryState,
 }
 
 #[derive(Default)]
-struct Tries {
+struct RetryState {
     done: SinkOffsets,
     failed_writes: usize,
     /// The last failure, and when to try again.
-    pause: Option<(Failure, Instant)>,
+    pause: Option<(DbError, Instant)>,
 }
 
 impl Running {
     async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
-        if let Some((failure, until)) = &self.tries.pause {
+        if let Some((failure, until)) = &self.retry_state.pause {
             tokio::time::sleep_until((*until).min(Instant::now() + MAX_WAIT)).await;
             if Instant::now() < *until {
                 return Err(ConnectError::retriable(failure.to_string()));
@@ -68,33 +68,36 @@ impl Running {
                     .map_err(|failure| self.pause(failure, self.settings.database.backoff))?,
             ),
         };
-        let mut job =
-            Job { settings: &self.settings, errant: &*self.errant, done: &mut self.tries.done };
+        let mut job = Job {
+            settings: &self.settings,
+            errant: &*self.errant,
+            done: &mut self.retry_state.done,
+        };
         match writer.write(&mut job, records).await {
             Ok(()) => {
-                (self.writer, self.tries) = (Some(writer), Tries::default());
+                (self.writer, self.retry_state) = (Some(writer), RetryState::default());
                 Ok(())
             }
-            Err(Halt::Database(failure)) => Err(self.write_failed(failure)),
-            Err(Halt::Intolerable(error)) => Err(error),
+            Err(WriteError::Database(failure)) => Err(self.write_failed(failure)),
+            Err(WriteError::NotTolerated(error)) => Err(error),
         }
     }
 
-    fn write_failed(&mut self, failure: Failure) -> ConnectError {
-        self.tries.failed_writes += 1;
-        if self.tries.failed_writes > self.settings.retries {
+    fn write_failed(&mut self, error: DbError) -> ConnectError {
+        self.retry_state.failed_writes += 1;
+        if self.retry_state.failed_writes > self.settings.retries {
             return ConnectError::fatal(format!(
-                "{failure} ({}={} is exhausted)",
+                "{error} ({}={} is exhausted)",
                 self.settings.key(RETRIES),
                 self.settings.retries
             ));
         }
-        self.pause(failure, self.settings.retry_backoff)
+        self.pause(error, self.settings.retry_backoff)
     }
 
-    fn pause(&mut self, failure: Failure, time: Duration) -> ConnectError {
+    fn pause(&mut self, failure: DbError, time: Duration) -> ConnectError {
         let error = ConnectError::retriable(failure.to_string());
-        self.tries.pause = Some((failure, Instant::now() + time));
+        self.retry_state.pause = Some((failure, Instant::now() + time));
         error
     }
 }
@@ -111,7 +114,7 @@ impl SinkTask for JdbcSinkTask {
                 settings,
                 errant: context.errant,
                 writer: None,
-                tries: Tries::default(),
+                retry_state: RetryState::default(),
             });
             Ok(())
         })
@@ -140,7 +143,7 @@ impl SinkTask for JdbcSinkTask {
         partitions: &'a [TopicPartition],
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         if let Some(running) = &mut self.running {
-            running.tries.done.retain(|partition, _| !partitions.contains(partition));
+            running.retry_state.done.retain(|partition, _| !partitions.contains(partition));
         }
         Box::pin(std::future::ready(Ok(())))
     }

@@ -8,20 +8,20 @@ use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, Si
 use super::catalog::Catalog;
 use super::settings::{Action, Settings};
 use super::statements::{self, Change};
-use crate::database::within;
+use crate::database::with_timeout;
 use crate::dialect::Session;
-use crate::error::Failure;
+use crate::error::DbError;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Halt {
+pub(super) enum WriteError {
     #[error(transparent)]
-    Database(#[from] Failure),
+    Database(#[from] DbError),
     /// A record was reported, and the connector tolerates no errors.
     #[error(transparent)]
-    Intolerable(#[from] ConnectError),
+    NotTolerated(#[from] ConnectError),
 }
 
-/// A connection. After a [`Halt`] it is in doubt.
+/// A connection. After a [`WriteError`] it is in doubt.
 pub(super) struct Writer {
     session: Box<dyn Session>,
 }
@@ -42,7 +42,7 @@ impl Job<'_> {
         }
     }
 
-    async fn report(&mut self, record: &SinkRecord, error: DataError) -> Result<(), Halt> {
+    async fn report(&mut self, record: &SinkRecord, error: DataError) -> Result<(), WriteError> {
         self.errant.report(record, error.into()).await?;
         self.finish(&[record]);
         Ok(())
@@ -58,7 +58,7 @@ impl Writer {
         &mut self,
         job: &mut Job<'_>,
         records: &[SinkRecord],
-    ) -> Result<(), Halt> {
+    ) -> Result<(), WriteError> {
         // Rebuild it, since a table may have been altered since the last call.
         let mut catalog = Catalog::default();
         let (mut batch, mut changes) = (Vec::new(), Vec::new());
@@ -68,16 +68,16 @@ impl Writer {
             }
             let change = self.change(job.settings, &mut catalog, record).await?;
             let Some(change) = change.transpose() else { continue };
-            let unfit = change.map(|change| changes.push(change)).err();
-            batch.extend(unfit.is_none().then_some(record));
+            let invalid = change.map(|change| changes.push(change)).err();
+            batch.extend(invalid.is_none().then_some(record));
             // Records are finished in their order, so what came before an unfit one is written
             // first.
-            if unfit.is_some() || batch.len() >= job.settings.batch_rows {
+            if invalid.is_some() || batch.len() >= job.settings.batch_rows {
                 self.commit(job, &batch, &changes).await?;
                 batch.clear();
                 changes.clear();
             }
-            if let Some(error) = unfit {
+            if let Some(error) = invalid {
                 job.report(record, error).await?;
             }
         }
@@ -90,7 +90,7 @@ impl Writer {
         settings: &Settings,
         catalog: &mut Catalog,
         record: &SinkRecord,
-    ) -> Result<Result<Option<Change>, DataError>, Failure> {
+    ) -> Result<Result<Option<Change>, DataError>, DbError> {
         let (action, record) =
             match settings.events.as_ref().map(|events| events.flatten(settings, record)) {
                 None if record.record.value.value.is_null() => {
@@ -100,8 +100,8 @@ impl Writer {
                 Some(Ok(Some((action, flat)))) => (action, Cow::Owned(flat)),
                 Some(skipped) => return Ok(skipped.map(|_| None)),
             };
-        let fitted = catalog.layout(settings, &mut *self.session, &record.record, action).await?;
-        Ok(fitted.and_then(|layout| {
+        let resolved = catalog.layout(settings, &mut *self.session, &record.record, action).await?;
+        Ok(resolved.and_then(|layout| {
             layout
                 .map(|layout| Ok(Change { row: layout.row(settings, &record)?, layout }))
                 .transpose()
@@ -115,25 +115,27 @@ impl Writer {
         job: &mut Job<'_>,
         records: &[&SinkRecord],
         changes: &[Change],
-    ) -> Result<(), Halt> {
-        let limit = job.settings.time_limit();
-        let (mut at, mut size) = (0, changes.len());
-        while at < changes.len() {
-            size = size.min(changes.len() - at);
-            match within(limit, self.transaction(job.settings, &changes[at..at + size])).await {
+    ) -> Result<(), WriteError> {
+        let limit = job.settings.timeout();
+        let (mut index, mut size) = (0, changes.len());
+        while index < changes.len() {
+            size = size.min(changes.len() - index);
+            match with_timeout(limit, self.transaction(job.settings, &changes[index..index + size]))
+                .await
+            {
                 Ok(()) => {
-                    job.finish(&records[at..at + size]);
-                    at += size;
+                    job.finish(&records[index..index + size]);
+                    index += size;
                     size *= 2;
                 }
                 Err(failure) => {
                     let error = failure.into_data_error()?;
-                    within(limit, self.session.run("ROLLBACK")).await?;
+                    with_timeout(limit, self.session.run("ROLLBACK")).await?;
                     if size > 1 {
                         size /= 2;
                     } else {
-                        job.report(records[at], error).await?;
-                        at += 1;
+                        job.report(records[index], error).await?;
+                        index += 1;
                     }
                 }
             }
@@ -145,17 +147,17 @@ impl Writer {
         &mut self,
         settings: &Settings,
         changes: &[Change],
-    ) -> Result<(), Failure> {
+    ) -> Result<(), DbError> {
         self.session.run("BEGIN").await?;
         let is_same_table = |a: &Change, b: &Change| {
             Arc::ptr_eq(&a.layout, &b.layout) || a.layout.table == b.layout.table
         };
         for changes in changes.chunk_by(is_same_table) {
             let statements = statements::build(settings.database.dialect, changes);
-            self.session.execute(&statements).await.map_err(|failure| {
-                failure.during(format_args!("write to the table {}", changes[0].layout.table))
+            self.session.execute(&statements).await.map_err(|error| {
+                error.context(format_args!("write to the table {}", changes[0].layout.table))
             })?;
         }
-        self.session.run("COMMIT").await.map_err(|failure| failure.during("commit"))
+        self.session.run("COMMIT").await.map_err(|error| error.context("commit"))
     }
 }

@@ -78,12 +78,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_last_row_of_a_position_carries_it() {
+    fn only_last_row_of_position_advances_offset() {
         assert_eq!(batches(&[1, 1, 1, 2, 3, 3], 2, 1), [[0, 0], [1, 2], [2, 3]]);
     }
 
     #[test]
-    fn large_rows_make_small_batches() {
+    fn limits_batch_bytes() {
         assert_eq!(batches(&[1, 2, 3], 1000, MAX_BATCH_BYTES), [[1], [2], [3]]);
     }
 }

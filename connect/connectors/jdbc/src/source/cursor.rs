@@ -4,7 +4,7 @@ use super::keys::{INCREMENTING, NON_NULL, TIMESTAMP};
 use super::position::Position;
 use super::settings::Settings;
 use crate::cell::{Cell, Column, SqlType, find_column};
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::table::TableName;
 
 /// The places of those columns among a table's; none in mode `bulk`.
@@ -20,21 +20,21 @@ impl Cursor {
         settings: &Settings,
         table: Option<&TableName>,
         columns: &[Column],
-    ) -> Result<Cursor, Failure> {
+    ) -> Result<Cursor, DbError> {
         let mut cursor = Cursor::default();
         if settings.mode.timestamp {
-            cursor.timestamps = timestamps(settings.timestamps.of(table), columns)?;
+            cursor.timestamps = timestamps(settings.timestamps.for_table(table), columns)?;
         }
         if settings.mode.incrementing {
-            cursor.number = Some(number(settings.incrementing.of(table).first(), columns)?);
+            cursor.number = Some(number(settings.incrementing.for_table(table).first(), columns)?);
         }
         for places in [&cursor.timestamps[..], cursor.number.as_slice()] {
             if let Some(first) = places.first()
                 && settings.non_null
                 && table.is_some()
-                && places.iter().all(|at| columns[*at].nullable)
+                && places.iter().all(|index| columns[*index].nullable)
             {
-                return Err(Failure::Config(format!(
+                return Err(DbError::Config(format!(
                     "the column {} may be null, and such rows would never be read; make it NOT NULL, or set {NON_NULL} to false",
                     columns[*first].name
                 )));
@@ -52,43 +52,43 @@ impl Cursor {
     }
 }
 
-fn named(key: &str, name: &str, columns: &[Column]) -> Result<usize, Failure> {
+fn named(key: &str, name: &str, columns: &[Column]) -> Result<usize, DbError> {
     // With a query, users may qualify the column: `o.id`.
     let bare = name.rsplit('.').next().unwrap_or(name).trim_matches(['"', '`']);
     let found = find_column(columns, name).or_else(|| find_column(columns, bare));
-    found.ok_or_else(|| Failure::Config(format!("there is no column {name}, which {key} names")))
+    found.ok_or_else(|| DbError::Config(format!("there is no column {name}, which {key} names")))
 }
 
-fn timestamps(names: &[String], columns: &[Column]) -> Result<Vec<usize>, Failure> {
+fn timestamps(names: &[String], columns: &[Column]) -> Result<Vec<usize>, DbError> {
     let places: Vec<usize> =
         names.iter().map(|name| named(TIMESTAMP, name, columns)).collect::<Result<_, _>>()?;
-    let all_are = |type_| places.iter().all(|at| columns[*at].type_ == type_);
+    let all_are = |type_| places.iter().all(|index| columns[*index].type_ == type_);
     if places.is_empty() || !(all_are(SqlType::WallClock) || all_are(SqlType::Instant)) {
         let message =
             format!("{TIMESTAMP} must name timestamp columns, all with a time zone or all without");
-        return Err(Failure::Config(message));
+        return Err(DbError::Config(message));
     }
     Ok(places)
 }
 
-fn number(name: Option<&String>, columns: &[Column]) -> Result<usize, Failure> {
-    let at = match name {
+fn number(name: Option<&String>, columns: &[Column]) -> Result<usize, DbError> {
+    let index = match name {
         Some(name) => named(INCREMENTING, name, columns)?,
-        None => columns.iter().position(|column| column.numbered).ok_or_else(|| {
-            Failure::Config(format!(
+        None => columns.iter().position(|column| column.is_generated).ok_or_else(|| {
+            DbError::Config(format!(
                 "there is no auto-increment column; name one with {INCREMENTING}"
             ))
         })?,
     };
-    match columns[at].type_ {
+    match columns[index].type_ {
         SqlType::Int8
         | SqlType::Int16
         | SqlType::Int32
         | SqlType::Int64
-        | SqlType::Decimal(Some((_, 0))) => Ok(at),
-        _ => Err(Failure::Config(format!(
+        | SqlType::Decimal(Some((_, 0))) => Ok(index),
+        _ => Err(DbError::Config(format!(
             "the column {} does not hold whole numbers",
-            columns[at].name
+            columns[index].name
         ))),
     }
 }

@@ -3,16 +3,17 @@
 use connect_api::config::ConfigProblem;
 
 use super::keys::{MODE, QUERY, WAIT, WHITELIST};
-use super::origin::Origin;
-use super::reader::open_work;
+use super::reader::activity;
+use super::row_source::RowSource;
 use super::selection::check_topics;
 use super::settings::Settings;
 use crate::dialect::Session;
 use crate::keys::URL;
 
 pub(super) fn check(settings: &Settings) -> Result<(), ConfigProblem> {
-    let checked = settings.database.look(async |session| Ok(check_with(settings, session).await));
-    checked.map_err(|failure| ConfigProblem::invalid(URL, failure))?
+    let checked =
+        settings.database.query_once(async |session| Ok(check_with(settings, session).await));
+    checked.map_err(|error| ConfigProblem::invalid(URL, error))?
 }
 
 /// A missing table is allowed, since it can be created later.
@@ -21,19 +22,18 @@ async fn check_with(settings: &Settings, session: &mut dyn Session) -> Result<()
         Some(_) => (QUERY, Vec::new()),
         None => {
             let tables = settings.selection.list(settings.database.dialect, session).await;
-            (MODE, tables.map_err(|failure| ConfigProblem::invalid(WHITELIST, failure))?)
+            (MODE, tables.map_err(|error| ConfigProblem::invalid(WHITELIST, error))?)
         }
     };
     check_topics(&tables)?;
-    for origin in Origin::all(settings, tables) {
-        let plan =
-            origin.plan(settings, session, None).await.map_err(|failure| settings.mask(failure));
-        plan.map_err(|failure| {
-            ConfigProblem::invalid(key, failure.during(format_args!("read {origin}")))
+    for origin in RowSource::all(settings, tables) {
+        let plan = origin.plan(settings, session, None).await.map_err(|error| settings.mask(error));
+        plan.map_err(|error| {
+            ConfigProblem::invalid(key, error.context(format_args!("read {origin}")))
         })?;
     }
     if let Some(watch) = settings.watch {
-        open_work(session, watch).await.map_err(|failure| ConfigProblem::invalid(WAIT, failure))?;
+        activity(session, watch).await.map_err(|error| ConfigProblem::invalid(WAIT, error))?;
     }
     Ok(())
 }

@@ -26,7 +26,7 @@ enum Numeric {
 
 /// The form that a column's values have in records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum Representation {
     Plain(Type),
     Decimal {
         precision: i32,
@@ -46,18 +46,20 @@ pub(super) enum Form {
     },
 }
 
-impl Form {
+impl Representation {
     pub(super) fn schema(self) -> SchemaBuilder {
         let logical = |type_, name: &str| SchemaBuilder::new(type_).name(name).version(1);
         match self {
-            Form::Plain(type_) => SchemaBuilder::new(type_),
-            Form::Decimal { precision, scale } => logical::decimal(scale)
+            Representation::Plain(type_) => SchemaBuilder::new(type_),
+            Representation::Decimal { precision, scale } => logical::decimal(scale)
                 .parameter("connect.decimal.precision", precision.to_string()),
-            Form::Date => logical(Type::Int32, logical::DATE),
-            Form::Time => logical(Type::Int32, logical::TIME),
-            Form::Timestamp => logical(Type::Int64, logical::TIMESTAMP),
-            Form::Count { as_text: false, .. } => SchemaBuilder::new(Type::Int64),
-            Form::Count { .. } | Form::Iso { .. } => SchemaBuilder::new(Type::String),
+            Representation::Date => logical(Type::Int32, logical::DATE),
+            Representation::Time => logical(Type::Int32, logical::TIME),
+            Representation::Timestamp => logical(Type::Int64, logical::TIMESTAMP),
+            Representation::Count { as_text: false, .. } => SchemaBuilder::new(Type::Int64),
+            Representation::Count { .. } | Representation::Iso { .. } => {
+                SchemaBuilder::new(Type::String)
+            }
         }
     }
 }
@@ -65,7 +67,7 @@ impl Form {
 #[derive(Debug)]
 pub(super) struct Mapping {
     numeric: Numeric,
-    timestamps: Form,
+    timestamps: Representation,
     zone: Zone,
 }
 
@@ -82,21 +84,21 @@ impl Mapping {
             None if values.is_true(PRECISION) => Numeric::PrecisionOnly,
             None => Numeric::None,
         };
-        let count = |per_us, as_text| Form::Count { per_us, as_text };
+        let count = |per_us, as_text| Representation::Count { per_us, as_text };
         let granularities = [
-            ("connect_logical", Form::Timestamp),
+            ("connect_logical", Representation::Timestamp),
             ("micros_long", count(1, false)),
             ("micros_string", count(1, true)),
-            ("micros_iso_datetime_string", Form::Iso { digits: 6 }),
+            ("micros_iso_datetime_string", Representation::Iso { digits: 6 }),
             ("nanos_long", count(1000, false)),
             ("nanos_string", count(1000, true)),
-            ("nanos_iso_datetime_string", Form::Iso { digits: 9 }),
+            ("nanos_iso_datetime_string", Representation::Iso { digits: 9 }),
         ];
         Ok(Mapping { numeric, timestamps: values.choice(GRANULARITY, &granularities)?, zone })
     }
 
-    pub(super) fn form(&self, type_: SqlType) -> Form {
-        Form::Plain(match type_ {
+    pub(super) fn form(&self, type_: SqlType) -> Representation {
+        Representation::Plain(match type_ {
             SqlType::Boolean => Type::Boolean,
             SqlType::Int8 => Type::Int8,
             SqlType::Int16 => Type::Int16,
@@ -107,42 +109,54 @@ impl Mapping {
             SqlType::Text => Type::String,
             SqlType::Bytes => Type::Bytes,
             SqlType::Decimal(declared) => return decimal_form(self.numeric, declared),
-            SqlType::Date => return Form::Date,
-            SqlType::Time => return Form::Time,
+            SqlType::Date => return Representation::Date,
+            SqlType::Time => return Representation::Time,
             SqlType::WallClock | SqlType::Instant => return self.timestamps,
         })
     }
 
     /// None when the form cannot hold the cell.
     #[inline]
-    pub(super) fn value(&self, cell: Cell, form: Form) -> Option<Value> {
+    pub(super) fn value(&self, cell: Cell, form: Representation) -> Option<Value> {
         Some(match (form, cell) {
             (_, Cell::Null) => Value::Null,
-            (Form::Plain(Type::Boolean), Cell::Boolean(value)) => Value::Boolean(value),
-            (Form::Plain(Type::Int8), cell) => Value::Int8(cell.number()?.try_into().ok()?),
-            (Form::Plain(Type::Int16), cell) => Value::Int16(cell.number()?.try_into().ok()?),
-            (Form::Plain(Type::Int32), cell) => Value::Int32(cell.number()?.try_into().ok()?),
-            (Form::Plain(Type::Int64), cell) => Value::Int64(cell.number()?),
-            (Form::Plain(Type::Float32), Cell::Float32(bits)) => {
+            (Representation::Plain(Type::Boolean), Cell::Boolean(value)) => Value::Boolean(value),
+            (Representation::Plain(Type::Int8), cell) => {
+                Value::Int8(cell.number()?.try_into().ok()?)
+            }
+            (Representation::Plain(Type::Int16), cell) => {
+                Value::Int16(cell.number()?.try_into().ok()?)
+            }
+            (Representation::Plain(Type::Int32), cell) => {
+                Value::Int32(cell.number()?.try_into().ok()?)
+            }
+            (Representation::Plain(Type::Int64), cell) => Value::Int64(cell.number()?),
+            (Representation::Plain(Type::Float32), Cell::Float32(bits)) => {
                 Value::Float32(f32::from_bits(bits))
             }
-            (Form::Plain(Type::Float64), Cell::Float64(bits)) => {
+            (Representation::Plain(Type::Float64), Cell::Float64(bits)) => {
                 Value::Float64(f64::from_bits(bits))
             }
-            (Form::Plain(Type::Float64), Cell::Text(text)) => Value::Float64(text.parse().ok()?),
-            (Form::Plain(Type::String), Cell::Text(text)) => Value::String(text),
-            (Form::Plain(Type::Bytes), Cell::Bytes(bytes)) => Value::Bytes(bytes),
-            (Form::Decimal { scale, .. }, Cell::Text(text)) => {
+            (Representation::Plain(Type::Float64), Cell::Text(text)) => {
+                Value::Float64(text.parse().ok()?)
+            }
+            (Representation::Plain(Type::String), Cell::Text(text)) => Value::String(text),
+            (Representation::Plain(Type::Bytes), Cell::Bytes(bytes)) => Value::Bytes(bytes),
+            (Representation::Decimal { scale, .. }, Cell::Text(text)) => {
                 Value::Bytes(logical::decimal_from_str(&text, scale)?.into())
             }
-            (Form::Date, Cell::Date(days)) => Value::Int32(days),
-            (Form::Time, Cell::Time(us @ 0..=DAY_US)) => Value::Int32((us / 1000).try_into().ok()?),
-            (Form::Timestamp, cell) => Value::Int64(self.zone.instant_of(&cell)?.div_euclid(1000)),
-            (Form::Count { per_us, as_text }, cell) => {
-                let count = self.zone.instant_of(&cell)?.checked_mul(per_us)?;
+            (Representation::Date, Cell::Date(days)) => Value::Int32(days),
+            (Representation::Time, Cell::Time(us @ 0..=DAY_US)) => {
+                Value::Int32((us / 1000).try_into().ok()?)
+            }
+            (Representation::Timestamp, cell) => {
+                Value::Int64(self.zone.to_instant(&cell)?.div_euclid(1000))
+            }
+            (Representation::Count { per_us, as_text }, cell) => {
+                let count = self.zone.to_instant(&cell)?.checked_mul(per_us)?;
                 if as_text { Value::String(count.to_string().into()) } else { Value::Int64(count) }
             }
-            (Form::Iso { digits }, cell) => {
+            (Representation::Iso { digits }, cell) => {
                 let at = time::civil(self.zone.fit(cell, SqlType::WallClock).number()?)?;
                 Value::String(format!("{at:.digits$}").into())
             }
@@ -151,17 +165,17 @@ impl Mapping {
     }
 }
 
-fn decimal_form(numeric: Numeric, declared: Option<(i32, i32)>) -> Form {
+fn decimal_form(numeric: Numeric, declared: Option<(i32, i32)>) -> Representation {
     let (precision, scale) = declared.unwrap_or((UNDECLARED_PRECISION, UNDECLARED_SCALE));
     // A negative scale adds zeros before the point.
     let digits = precision.saturating_sub(scale.min(0));
     let is_small = digits <= INT64_DIGITS;
-    Form::Plain(match numeric {
+    Representation::Plain(match numeric {
         Numeric::BestFitEagerDouble if scale > 0 => Type::Float64,
         Numeric::BestFit if scale > 0 && is_small => Type::Float64,
         _ if numeric == Numeric::None || scale > 0 || !is_small => {
             // Avro and Parquet need a scale between zero and the precision.
-            return Form::Decimal { precision: digits.max(scale), scale: scale.max(0) };
+            return Representation::Decimal { precision: digits.max(scale), scale: scale.max(0) };
         }
         _ => match digits {
             ..=2 => Type::Int8,
@@ -177,8 +191,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn decimals_get_the_smallest_type_that_the_mapping_allows() {
-        let (plain, decimal) = (Form::Plain, |precision, scale| Form::Decimal { precision, scale });
+    fn maps_decimals_to_narrowest_allowed_type() {
+        let (plain, decimal) = (Representation::Plain, |precision, scale| {
+            Representation::Decimal { precision, scale }
+        });
         for (numeric, declared, form) in [
             (Numeric::None, Some((2, 0)), decimal(2, 0)),
             (Numeric::PrecisionOnly, Some((2, 0)), plain(Type::Int8)),

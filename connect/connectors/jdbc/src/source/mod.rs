@@ -2,25 +2,25 @@
 //!
 //! ```text
 //! connector: monitor ──tables──▶ task configurations
-//! task:      reader ──for each feed──▶ find a bound ▶ wait for open work (horizon) ▶ read up to the bound ──batches──▶ poll
+//! task:      reader ──for each querier──▶ find a bound ▶ wait for open work (barrier) ▶ read up to the bound ──batches──▶ poll
 //! ```
 //!
-//! A *feed* is one table or the query, with its position. A *plan* is its SQL and schema for the
-//! columns that it has now.
+//! A *querier* reads one table or the query, and holds its position. A *plan* is its SQL and schema
+//! for the columns that it has now.
 
+mod barrier;
 mod batch;
+mod connection;
 mod cursor;
-mod feed;
-mod horizon;
 mod keys;
-mod link;
 mod live;
 mod mapping;
 mod monitor;
-mod origin;
 mod plan;
 mod position;
+mod querier;
 mod reader;
+mod row_source;
 mod schedule;
 mod selection;
 mod settings;
@@ -103,7 +103,7 @@ impl SourceConnector for JdbcSourceConnector {
 
     /// Only an incrementing column gives each row a unique offset.
     fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
-        let unsupported = |why: &str| ExactlyOnceSupport::Unsupported(why.to_owned());
+        let unsupported = |reason: &str| ExactlyOnceSupport::Unsupported(reason.to_owned());
         match Settings::new(config) {
             Ok(Settings { mode, initial_ms: Some(-1), .. }) if mode.timestamp => unsupported(
                 "with timestamp.initial=-1 a task that restarts before its first commit skips rows; give a time instead",

@@ -8,20 +8,20 @@ use parking_lot::Mutex;
 
 use super::keys::STARTUP_LIMIT;
 use super::settings::Settings;
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::table::TableName;
 
 #[derive(Debug, Default)]
-struct Known {
+struct CachedLayout {
     tables: Vec<TableName>,
     /// Whether tasks have been made of an earlier list.
-    is_shared_out: bool,
+    is_assigned: bool,
 }
 
 /// A thread, because connectors are called outside a runtime. It ends when this is dropped.
 #[derive(Debug)]
 pub(super) struct Monitor {
-    known: Arc<Mutex<Known>>,
+    known: Arc<Mutex<CachedLayout>>,
     _running: mpsc::Sender<()>,
 }
 
@@ -32,12 +32,12 @@ impl Monitor {
         settings: Settings,
         context: ConnectorContext,
     ) -> Result<Monitor, ConnectError> {
-        let known = Arc::new(Mutex::new(Known::default()));
-        let ((running, stopped), (looked, first_look)) = (mpsc::channel(), mpsc::sync_channel(1));
+        let known = Arc::new(Mutex::new(CachedLayout::default()));
+        let ((running, stopped), (looked, first_check)) = (mpsc::channel(), mpsc::sync_channel(1));
         let (shared, limit) = (Arc::clone(&known), settings.startup_limit);
         let follow = move || {
             loop {
-                let result = look(&settings, &shared, &context);
+                let result = check(&settings, &shared, &context);
                 let mut wait = settings.table_poll_interval;
                 if let Err(error) = &result {
                     tracing::warn!(connector = %context.name, %error, "the tables are not known; trying again");
@@ -52,30 +52,31 @@ impl Monitor {
         let thread = std::thread::Builder::new().name("jdbc-tables".to_owned()).spawn(follow);
         thread
             .map_err(|error| ConnectError::fatal(format!("failed to start a thread: {error}")))?;
-        let late = |_| Err(Failure::Passing(format!("no response within {STARTUP_LIMIT}")));
-        first_look.recv_timeout(limit).unwrap_or_else(late).map_err(|failure| {
-            ConnectError::retriable(failure.during("list the tables").to_string())
+        let late = |_| Err(DbError::Retriable(format!("no response within {STARTUP_LIMIT}")));
+        first_check.recv_timeout(limit).unwrap_or_else(late).map_err(|failure| {
+            ConnectError::retriable(failure.context("list the tables").to_string())
         })?;
         Ok(Monitor { known, _running: running })
     }
 
     pub(super) fn tables(&self) -> Vec<TableName> {
         let mut known = self.known.lock();
-        known.is_shared_out = true;
+        known.is_assigned = true;
         known.tables.clone()
     }
 }
 
-fn look(
+fn check(
     settings: &Settings,
-    known: &Mutex<Known>,
+    known: &Mutex<CachedLayout>,
     context: &ConnectorContext,
-) -> Result<(), Failure> {
+) -> Result<(), DbError> {
     let Settings { database, selection, .. } = settings;
-    let tables = database.look(async |session| selection.list(database.dialect, session).await)?;
+    let tables =
+        database.query_once(async |session| selection.list(database.dialect, session).await)?;
     let is_outdated = {
         let mut known = known.lock();
-        std::mem::replace(&mut known.tables, tables) != known.tables && known.is_shared_out
+        std::mem::replace(&mut known.tables, tables) != known.tables && known.is_assigned
     };
     if is_outdated {
         context.request_tasks();

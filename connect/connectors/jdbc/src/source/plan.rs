@@ -3,20 +3,20 @@
 use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Struct, Value};
 
 use super::cursor::Cursor;
-use super::mapping::Form;
-use super::origin::Origin;
+use super::mapping::Representation;
 use super::position::Position;
+use super::row_source::RowSource;
 use super::settings::Settings;
 use crate::cell::{Cell, Column, SqlType};
 use crate::dialect::READER;
-use crate::error::Failure;
+use crate::error::DbError;
 
 #[derive(Debug)]
 pub(super) struct Plan<'a> {
     settings: &'a Settings,
-    origin: &'a Origin,
+    origin: &'a RowSource,
     columns: Vec<Column>,
-    forms: Vec<Form>,
+    forms: Vec<Representation>,
     pub(super) schema: Schema,
     pub(super) cursor: Cursor,
 }
@@ -31,12 +31,12 @@ impl<'a> Plan<'a> {
     /// `earlier` is used again if nothing has changed, so that converters know it by its address.
     pub(super) fn new(
         settings: &'a Settings,
-        origin: &'a Origin,
+        origin: &'a RowSource,
         columns: Vec<Column>,
         earlier: Option<&Schema>,
-    ) -> Result<Plan<'a>, Failure> {
+    ) -> Result<Plan<'a>, DbError> {
         let cursor = Cursor::find(settings, origin.table.as_ref(), &columns)?;
-        let forms: Vec<Form> =
+        let forms: Vec<Representation> =
             columns.iter().map(|column| settings.mapping.form(column.type_)).collect();
         let mut schema = SchemaBuilder::structure();
         if let Some(table) = &origin.table {
@@ -53,7 +53,7 @@ impl<'a> Plan<'a> {
 
     /// The type of the timestamp columns, in the modes that have them.
     pub(super) fn timestamp_type(&self) -> Option<SqlType> {
-        self.cursor.timestamps.first().map(|at| self.columns[*at].type_)
+        self.cursor.timestamps.first().map(|index| self.columns[*index].type_)
     }
 
     /// Asks for the highest timestamp, or else number, after `position` and below `limit`; none in
@@ -67,8 +67,9 @@ impl<'a> Plan<'a> {
 
     /// Asks for the rows after `position` and up to `bound`, in order.
     pub(super) fn rows(&self, position: &Position, bound: Option<Cell>) -> Query {
-        let readable =
-            |at| self.settings.database.dialect.readable(self.column(at), self.columns[at].type_);
+        let readable = |index| {
+            self.settings.database.dialect.readable(self.column(index), self.columns[index].type_)
+        };
         let list: Vec<String> = (0..self.columns.len()).map(readable).collect();
         let mut query = self.select(&list.join(", "), position, bound.map(|bound| ("<=", bound)));
         if let order @ [_, ..] = &self.order()[..] {
@@ -125,8 +126,8 @@ impl<'a> Plan<'a> {
 
     /// With the table's alias: a bare name in `ORDER BY` would mean the column of the result, which
     /// may be text.
-    fn column(&self, at: usize) -> String {
-        format!("t.{}", self.settings.database.dialect.quote(&self.columns[at].name))
+    fn column(&self, index: usize) -> String {
+        format!("t.{}", self.settings.database.dialect.quote(&self.columns[index].name))
     }
 
     fn timestamp(&self) -> Option<String> {
@@ -146,30 +147,30 @@ impl<'a> Plan<'a> {
     }
 
     /// Rejects a number that an offset cannot hold, since omitting it would restart the table.
-    pub(super) fn position(&self, row: &[Cell]) -> Result<Position, Failure> {
+    pub(super) fn position(&self, row: &[Cell]) -> Result<Position, DbError> {
         let position = self.cursor.position(row);
         match self.cursor.number {
-            Some(at) if position.number.is_none() => Err(Failure::Row(format!(
+            Some(index) if position.number.is_none() => Err(DbError::Row(format!(
                 "a number in the column {} does not fit the 64 bits of an offset; use another column or mode",
-                self.columns[at].name
+                self.columns[index].name
             ))),
             _ => Ok(position),
         }
     }
 
-    pub(super) fn value(&self, row: Vec<Cell>) -> Result<SchemaAndValue, Failure> {
-        let unfit = |why: String| {
-            Failure::Row(format!("{why}; fix the row, or convert the column in a query"))
+    pub(super) fn value(&self, row: Vec<Cell>) -> Result<SchemaAndValue, DbError> {
+        let invalid = |reason: String| {
+            DbError::Row(format!("{reason}; fix the row, or convert the column in a query"))
         };
         let mut values = Vec::with_capacity(row.len());
         for ((cell, form), column) in row.into_iter().zip(&self.forms).zip(&self.columns) {
             let value = self.settings.mapping.value(cell, *form);
             values.push(value.ok_or_else(|| {
-                unfit(format!("Connect cannot represent a value in the column {}", column.name))
+                invalid(format!("Connect cannot represent a value in the column {}", column.name))
             })?);
         }
         let value =
-            Struct::new(self.schema.clone(), values).map_err(|error| unfit(error.to_string()))?;
+            Struct::new(self.schema.clone(), values).map_err(|error| invalid(error.to_string()))?;
         Ok(SchemaAndValue::new(self.schema.clone(), Value::Struct(value)))
     }
 }

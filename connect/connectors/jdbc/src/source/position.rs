@@ -50,7 +50,7 @@ impl Position {
 
     pub(super) fn offset(&self, zone: &Zone) -> OffsetMap {
         let mut offset = OffsetMap::new();
-        if let Some(us) = self.timestamp.as_ref().and_then(|timestamp| zone.instant_of(timestamp)) {
+        if let Some(us) = self.timestamp.as_ref().and_then(|timestamp| zone.to_instant(timestamp)) {
             offset.insert(TIMESTAMP_MS.to_owned(), us.div_euclid(1000).into());
             offset.insert(NANOS.to_owned(), (us.rem_euclid(SECOND_US) * 1000).into());
         }
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn offsets_read_back_also_before_1970() {
+    fn offsets_round_trip_including_before_epoch() {
         for (text, us) in [
             (
                 r#"{"timestamp":1700000000123,"timestamp_nanos":123456000,"incrementing":7}"#,

@@ -1,4 +1,4 @@
-//! Reads a task's feeds in rounds, over one connection.
+//! Reads a task's queriers in rounds, over one connection.
 
 use std::convert::Infallible;
 use std::time::Instant;
@@ -6,18 +6,18 @@ use std::time::Instant;
 use connect_api::{ConnectError, SourceBatch};
 use tokio::sync::{mpsc, watch};
 
-use super::feed::{Feed, Found};
+use super::connection::ReconnectingSession;
 use super::keys::WAIT;
-use super::link::Link;
+use super::querier::{NewRows, TableQuerier};
 use super::schedule::Schedule;
 use super::settings::Settings;
-use crate::dialect::{OpenWork, Session, Watch};
-use crate::error::Failure;
+use crate::dialect::{Activity, Session, WatchedWork};
+use crate::error::DbError;
 
 pub(super) struct Reader {
     pub(super) settings: Settings,
-    pub(super) link: Link,
-    pub(super) feeds: Vec<(Feed, Schedule)>,
+    pub(super) connection: ReconnectingSession,
+    pub(super) queriers: Vec<(TableQuerier, Schedule)>,
     /// Whether all that is known of has been sent to `out`.
     pub(super) is_at_end: watch::Sender<bool>,
     pub(super) out: mpsc::Sender<SourceBatch>,
@@ -30,16 +30,16 @@ impl Reader {
             // In this order: the open work is listed after the bounds are observed, and before the
             // rows are read.
             self.observe().await?;
-            self.look().await?;
+            self.check().await?;
             // Also here, because reading may take hours.
             self.report();
             self.read().await?;
             let now = Instant::now();
             let Some(next) =
-                self.feeds.iter().map(|(_, schedule)| schedule.next(&self.settings, now)).min()
+                self.queriers.iter().map(|(_, schedule)| schedule.next(&self.settings, now)).min()
             else {
-                self.link.discard();
-                self.link.note.send_replace(Some(
+                self.connection.discard();
+                self.connection.note.send_replace(Some(
                     "waits for a table that matches the configuration".to_owned(),
                 ));
                 return std::future::pending().await;
@@ -50,69 +50,72 @@ impl Reader {
     }
 
     async fn observe(&mut self) -> Result<(), ConnectError> {
-        for at in 0..self.feeds.len() {
-            let (feed, schedule) = &mut self.feeds[at];
+        for index in 0..self.queriers.len() {
+            let (querier, schedule) = &mut self.queriers[index];
             if !schedule.is_due(Instant::now()) {
                 continue;
             }
-            let session = self.link.session(&self.settings.database).await;
+            let session = self.connection.session(&self.settings.database).await;
             schedule.begin(Instant::now());
-            let found = feed.observe(&self.settings, session).await;
-            match found.inspect(|_| self.link.queries.succeeded()) {
-                Ok(Found::Nothing) => schedule.done(&self.settings, Instant::now()),
-                Ok(Found::Rows(bound)) => schedule.found(&self.settings, bound, Instant::now()),
-                Err(failure) => self.fail(at, self.settings.mask(failure))?,
+            let found = querier.observe(&self.settings, session).await;
+            match found.inspect(|_| self.connection.queries.succeeded()) {
+                Ok(NewRows::Nothing) => schedule.done(&self.settings, Instant::now()),
+                Ok(NewRows::Rows(bound)) => schedule.found(&self.settings, bound, Instant::now()),
+                Err(error) => self.fail(index, self.settings.mask(error))?,
             }
         }
         Ok(())
     }
 
-    /// One list of the open work serves all feeds.
-    async fn look(&mut self) -> Result<(), ConnectError> {
+    /// One list of the open work serves all queriers.
+    async fn check(&mut self) -> Result<(), ConnectError> {
         let waiting: Vec<usize> =
-            (0..self.feeds.len()).filter(|at| self.feeds[*at].1.is_waiting()).collect();
+            (0..self.queriers.len()).filter(|index| self.queriers[*index].1.is_waiting()).collect();
         let Some(watch) = self.settings.watch.filter(|_| !waiting.is_empty()) else {
             return Ok(());
         };
-        let open = open_work(self.link.session(&self.settings.database).await, watch).await;
-        let open = open.inspect(|_| self.link.queries.succeeded());
-        for at in waiting {
+        let open = activity(self.connection.session(&self.settings.database).await, watch).await;
+        let open = open.inspect(|_| self.connection.queries.succeeded());
+        for index in waiting {
             match &open {
-                Ok(open) => self.feeds[at].1.look(open),
-                Err(failure) => self.fail(at, failure.clone())?,
+                Ok(open) => self.queriers[index].1.check(open),
+                Err(error) => self.fail(index, error.clone())?,
             }
         }
         Ok(())
     }
 
     async fn read(&mut self) -> Result<(), ConnectError> {
-        for at in 0..self.feeds.len() {
-            let (feed, schedule) = &mut self.feeds[at];
+        for index in 0..self.queriers.len() {
+            let (querier, schedule) = &mut self.queriers[index];
             let Some(bound) = schedule.ready().cloned() else { continue };
-            let session = self.link.session(&self.settings.database).await;
-            let read = feed.read(&self.settings, session, bound, &self.out).await;
-            match read.inspect(|()| self.link.queries.succeeded()) {
+            let session = self.connection.session(&self.settings.database).await;
+            let read = querier.read(&self.settings, session, bound, &self.out).await;
+            match read.inspect(|()| self.connection.queries.succeeded()) {
                 Ok(()) => schedule.done(&self.settings, Instant::now()),
-                Err(failure) => self.fail(at, self.settings.mask(failure))?,
+                Err(error) => self.fail(index, self.settings.mask(error))?,
             }
         }
         Ok(())
     }
 
     fn report(&self) {
-        let is_at_end = self.feeds.iter().all(|(_, schedule)| schedule.is_at_end());
-        self.is_at_end.send_replace(is_at_end && !self.feeds.is_empty());
+        let is_at_end = self.queriers.iter().all(|(_, schedule)| schedule.is_at_end());
+        self.is_at_end.send_replace(is_at_end && !self.queriers.is_empty());
         let now = Instant::now();
-        let note = self.feeds.iter().find_map(|(feed, schedule)| schedule.note(&feed.origin, now));
-        self.link.note.send_replace(note);
+        let note = self
+            .queriers
+            .iter()
+            .find_map(|(querier, schedule)| schedule.note(&querier.origin, now));
+        self.connection.note.send_replace(note);
     }
 
-    fn fail(&mut self, at: usize, failure: Failure) -> Result<(), ConnectError> {
-        let (feed, schedule) = &mut self.feeds[at];
-        if !matches!(failure, Failure::NoTable(_)) {
-            self.link.discard();
+    fn fail(&mut self, index: usize, failure: DbError) -> Result<(), ConnectError> {
+        let (querier, schedule) = &mut self.queriers[index];
+        if !matches!(failure, DbError::NoTable(_)) {
+            self.connection.discard();
         }
-        let failure = failure.during(format_args!("read {}", feed.origin));
+        let failure = failure.context(format_args!("read {}", querier.origin));
         tracing::warn!(error = %failure, "a query has failed");
         schedule
             .fail(&self.settings, failure, Instant::now())
@@ -120,13 +123,13 @@ impl Reader {
     }
 }
 
-pub(super) async fn open_work(
+pub(super) async fn activity(
     session: &mut dyn Session,
-    watch: Watch,
-) -> Result<OpenWork, Failure> {
-    session.open_work(watch).await.map_err(|failure| {
-        Failure::Passing(format!(
-            "the open transactions cannot be listed ({failure}); with {WAIT}=false the connector \
+    watch: WatchedWork,
+) -> Result<Activity, DbError> {
+    session.activity(watch).await.map_err(|error| {
+        DbError::Retriable(format!(
+            "the open transactions cannot be listed ({error}); with {WAIT}=false the connector \
              does not list them, and skips rows that commit late"
         ))
     })

@@ -1,25 +1,25 @@
-//! Scheduling and failure handling of a feed, without I/O.
+//! Scheduling and failure handling of a querier, without I/O.
 
 use std::time::{Duration, Instant};
 
-use super::feed::MAX_LAG;
-use super::horizon::Horizon;
+use super::barrier::CommitBarrier;
+use super::querier::MAX_LAG;
 use super::settings::Settings;
 use crate::cell::Cell;
-use crate::dialect::OpenWork;
-use crate::error::Failure;
+use crate::dialect::Activity;
+use crate::error::DbError;
 
 /// Longest time between two looks at the open work.
-const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A shorter wait for open work is usual, and not worth a note.
-const NOTABLE_WAIT: Duration = Duration::from_secs(2);
+const REPORTED_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 enum Phase {
     /// Until then.
-    Resting(Instant),
-    Waiting(Option<Cell>, Horizon),
+    Idle(Instant),
+    Waiting(Option<Cell>, CommitBarrier),
     Ready(Option<Cell>),
 }
 
@@ -27,7 +27,7 @@ enum Phase {
 pub(super) struct Schedule {
     phase: Phase,
     /// The last failure, and how many have come in a row.
-    failed: Option<(Failure, usize)>,
+    failed: Option<(DbError, usize)>,
     /// From when on a bound covers all rows that were there at the task's start; none once the
     /// search for such a bound has begun.
     covered_from: Option<Instant>,
@@ -36,7 +36,7 @@ pub(super) struct Schedule {
 impl Schedule {
     pub(super) fn new(settings: &Settings, now: Instant) -> Schedule {
         let lag = if settings.mode.timestamp { MAX_LAG } else { Duration::ZERO };
-        Schedule { phase: Phase::Resting(now), failed: None, covered_from: Some(now + lag) }
+        Schedule { phase: Phase::Idle(now), failed: None, covered_from: Some(now + lag) }
     }
 
     pub(super) fn begin(&mut self, now: Instant) {
@@ -45,11 +45,11 @@ impl Schedule {
 
     /// Whether the rows that were there at the start have been read, and no newer ones are known.
     pub(super) fn is_at_end(&self) -> bool {
-        matches!(self, Schedule { phase: Phase::Resting(_), failed: None, covered_from: None })
+        matches!(self, Schedule { phase: Phase::Idle(_), failed: None, covered_from: None })
     }
 
     pub(super) fn is_due(&self, now: Instant) -> bool {
-        matches!(self.phase, Phase::Resting(until) if until <= now)
+        matches!(self.phase, Phase::Idle(until) if until <= now)
     }
 
     pub(super) fn is_waiting(&self) -> bool {
@@ -59,15 +59,15 @@ impl Schedule {
     /// There are rows up to this bound.
     pub(super) fn found(&mut self, settings: &Settings, bound: Option<Cell>, now: Instant) {
         self.phase = match settings.watch {
-            Some(_) => Phase::Waiting(bound, Horizon::new(now)),
+            Some(_) => Phase::Waiting(bound, CommitBarrier::new(now)),
             None => Phase::Ready(bound),
         };
     }
 
-    pub(super) fn look(&mut self, open: &OpenWork) {
-        if let Phase::Waiting(bound, horizon) = &mut self.phase {
-            horizon.look(open);
-            if horizon.is_clear() {
+    pub(super) fn check(&mut self, open: &Activity) {
+        if let Phase::Waiting(bound, barrier) = &mut self.phase {
+            barrier.check(open);
+            if barrier.is_passed() {
                 self.phase = Phase::Ready(bound.take());
             }
         }
@@ -81,7 +81,7 @@ impl Schedule {
     /// Everything that was found has been read.
     pub(super) fn done(&mut self, settings: &Settings, now: Instant) {
         let next = now + settings.poll_interval;
-        self.phase = Phase::Resting(self.covered_from.map_or(next, |from| from.min(next)));
+        self.phase = Phase::Idle(self.covered_from.map_or(next, |from| from.min(next)));
         self.failed = None;
     }
 
@@ -89,46 +89,46 @@ impl Schedule {
     pub(super) fn fail(
         &mut self,
         settings: &Settings,
-        failure: Failure,
+        error: DbError,
         now: Instant,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), DbError> {
         let (before, count) = self.failed.take().unzip();
         let count = count.unwrap_or(0) + 1;
-        let is_final = match failure {
+        let is_final = match error {
             // The first time, the table may have been altered or dropped between two queries.
-            Failure::Config(_) => matches!(before, Some(Failure::Config(_))),
-            Failure::Row(_) | Failure::Value { .. } => {
-                matches!(before, Some(Failure::Row(_) | Failure::Value { .. }))
+            DbError::Config(_) => matches!(before, Some(DbError::Config(_))),
+            DbError::Row(_) | DbError::Value { .. } => {
+                matches!(before, Some(DbError::Row(_) | DbError::Value { .. }))
             }
             // The connector takes a dropped table away from the task.
-            Failure::NoTable(_) if settings.query.is_none() => false,
+            DbError::NoTable(_) if settings.query.is_none() => false,
             _ => settings.retries.is_some_and(|retries| count > retries),
         };
         if is_final {
-            return Err(failure);
+            return Err(error);
         }
-        self.phase = Phase::Resting(now + settings.poll_interval.min(settings.database.backoff));
-        self.failed = Some((failure, count));
+        self.phase = Phase::Idle(now + settings.poll_interval.min(settings.database.backoff));
+        self.failed = Some((error, count));
         Ok(())
     }
 
     pub(super) fn next(&self, settings: &Settings, now: Instant) -> Instant {
         match self.phase {
-            Phase::Resting(until) => until,
-            _ => now + LOOK_INTERVAL.min(settings.poll_interval),
+            Phase::Idle(until) => until,
+            _ => now + CHECK_INTERVAL.min(settings.poll_interval),
         }
     }
 
-    /// Returns the feed's status message.
+    /// Returns the querier's status message.
     pub(super) fn note(&self, name: &impl std::fmt::Display, now: Instant) -> Option<String> {
         match (&self.phase, &self.failed) {
-            (Phase::Waiting(_, horizon), _) if now >= horizon.observed() + NOTABLE_WAIT => {
+            (Phase::Waiting(_, barrier), _) if now >= barrier.observed() + REPORTED_WAIT => {
                 Some(format!(
                     "{name} waits for the end of {}, which may still commit earlier rows",
-                    horizon.obstacle()?
+                    barrier.blocker()?
                 ))
             }
-            (_, failed) => failed.as_ref().map(|(failure, _)| format!("{failure}; trying again")),
+            (_, failed) => failed.as_ref().map(|(error, _)| format!("{error}; trying again")),
         }
     }
 }
@@ -138,16 +138,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_that_do_not_suit_fail_the_task_only_if_the_table_is_still_there() {
+    fn invalid_columns_fail_task_only_if_table_exists() {
         let config =
             [("connection.url", "jdbc:postgresql://db/shop?user=me"), ("mode", "incrementing")];
         let config = config.map(|(key, value)| (key.to_owned(), value.to_owned()));
         let (settings, now) = (Settings::new(&config.into()).unwrap(), Instant::now());
         let mut schedule = Schedule::new(&settings, now);
-        let (unfit, gone) = (Failure::Config("no column".into()), Failure::NoTable("gone".into()));
-        for failure in [&unfit, &gone, &unfit] {
-            assert_eq!(schedule.fail(&settings, failure.clone(), now), Ok(()));
+        let (invalid, gone) =
+            (DbError::Config("no column".into()), DbError::NoTable("gone".into()));
+        for error in [&invalid, &gone, &invalid] {
+            assert_eq!(schedule.fail(&settings, error.clone(), now), Ok(()));
         }
-        assert_eq!(schedule.fail(&settings, unfit.clone(), now), Err(unfit));
+        assert_eq!(schedule.fail(&settings, invalid.clone(), now), Err(invalid));
     }
 }

@@ -8,10 +8,10 @@ use regex::Regex;
 use super::keys::{BLACKLIST, CATALOG, EXCLUDE, INCLUDE, SCHEMA, TABLE_TYPES, WHITELIST};
 use crate::cell::Cell;
 use crate::dialect::{Dialect, Session};
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::keys::{Values, choose};
 use crate::table::TableName;
-use crate::url::{Product, Url};
+use crate::url::{DatabaseKind, Url};
 
 const KINDS: [&str; 5] =
     ["TABLE", "VIEW", "PARTITIONED TABLE", "MATERIALIZED VIEW", "FOREIGN TABLE"];
@@ -27,20 +27,20 @@ pub(super) struct Selection {
     kinds: Vec<&'static str>,
     /// MySQL lists the tables of all databases; a table that is not asked for by its database has
     /// to be in this one.
-    home: Option<String>,
+    default_database: Option<String>,
 }
 
 impl Selection {
     pub(super) fn new(values: &Values, url: &Url) -> Result<Selection, ConfigProblem> {
-        let given = |key: &str| !values.list(key).is_empty();
-        let mut lists = [WHITELIST, BLACKLIST, INCLUDE].into_iter().filter(|key| given(key));
+        let provided = |key: &str| !values.list(key).is_empty();
+        let mut lists = [WHITELIST, BLACKLIST, INCLUDE].into_iter().filter(|key| provided(key));
         if let (Some(first), Some(second)) = (lists.next(), lists.next()) {
             return Err(ConfigProblem::invalid(
                 second,
                 format!("it cannot be given together with {first}"),
             ));
         }
-        if given(EXCLUDE) && !given(INCLUDE) {
+        if provided(EXCLUDE) && !provided(INCLUDE) {
             return Err(ConfigProblem::invalid(EXCLUDE, format!("it needs {INCLUDE}")));
         }
         let names = |key| {
@@ -52,23 +52,21 @@ impl Selection {
             values.list(key).iter().map(|text| expression(key, text)).collect::<Result<_, _>>()
         };
         let like = |key| {
-            values
-                .text(key)
-                .map(|pattern| expression(key, &like_as_expression(pattern)))
-                .transpose()
+            values.text(key).map(|pattern| expression(key, &like_to_regex(pattern))).transpose()
         };
         let kinds = values.text(TABLE_TYPES).unwrap_or("TABLE").split(',');
         let kinds =
             kinds.map(|kind| choose(TABLE_TYPES, kind.trim(), &KINDS.map(|kind| (kind, kind))));
         let (catalog, schema) = (like(CATALOG)?, like(SCHEMA)?);
-        let keeps_home = url.product == Product::MySql && catalog.is_none() && schema.is_none();
+        let keeps_default_database =
+            url.database_kind == DatabaseKind::MySql && catalog.is_none() && schema.is_none();
         Ok(Selection {
             whitelist: names(WHITELIST)?,
             blacklist: names(BLACKLIST)?,
             include: expressions(INCLUDE)?,
             exclude: expressions(EXCLUDE)?,
             kinds: kinds.collect::<Result<_, _>>()?,
-            home: url.database.clone().filter(|_| keeps_home),
+            default_database: url.database.clone().filter(|_| keeps_default_database),
             catalog,
             schema,
         })
@@ -84,9 +82,9 @@ impl Selection {
         &self,
         dialect: &dyn Dialect,
         session: &mut dyn Session,
-    ) -> Result<Vec<TableName>, Failure> {
+    ) -> Result<Vec<TableName>, DbError> {
         let rows = session.rows(dialect.list_tables(), &[]).await;
-        let rows = rows.map_err(|failure| failure.during("list the tables"))?;
+        let rows = rows.map_err(|error| error.context("list the tables"))?;
         Ok(self.choose(&rows.iter().filter_map(|row| self.candidate(row)).collect::<Vec<_>>()))
     }
 
@@ -103,20 +101,20 @@ impl Selection {
 
     fn choose(&self, all: &[TableName]) -> Vec<TableName> {
         let mut chosen: Vec<&TableName> = if self.whitelist.is_empty() {
-            let unwanted: Vec<_> =
-                self.blacklist.iter().flat_map(|name| self.meant(name, all)).collect();
+            let excluded: Vec<_> =
+                self.blacklist.iter().flat_map(|name| self.resolve_name(name, all)).collect();
             let any =
                 |expressions: &[Regex], name: &str| expressions.iter().any(|e| e.is_match(name));
-            let is_wanted = |table: &&TableName| {
+            let is_selected = |table: &&TableName| {
                 let name = table.to_string();
                 (self.include.is_empty() || any(&self.include, &name)) && !any(&self.exclude, &name)
             };
             all.iter()
-                .filter(|table| self.is_home(table) && !unwanted.contains(table))
-                .filter(is_wanted)
+                .filter(|table| self.is_default_database(table) && !excluded.contains(table))
+                .filter(is_selected)
                 .collect()
         } else {
-            self.whitelist.iter().flat_map(|name| self.meant(name, all)).collect()
+            self.whitelist.iter().flat_map(|name| self.resolve_name(name, all)).collect()
         };
         chosen.sort();
         chosen.dedup();
@@ -124,17 +122,20 @@ impl Selection {
     }
 
     /// The tables of this name, or else those whose name differs in letter case alone.
-    fn meant<'a>(&self, name: &TableName, all: &'a [TableName]) -> Vec<&'a TableName> {
+    fn resolve_name<'a>(&self, name: &TableName, all: &'a [TableName]) -> Vec<&'a TableName> {
         let find = |same: fn(&str, &str) -> bool| -> Vec<&TableName> {
-            let is_in_reach = |table: &TableName| name.parts().len() > 1 || self.is_home(table);
-            all.iter().filter(|table| name.agrees(table, same) && is_in_reach(table)).collect()
+            let is_in_reach =
+                |table: &TableName| name.parts().len() > 1 || self.is_default_database(table);
+            all.iter()
+                .filter(|table| name.matches_suffix(table, same) && is_in_reach(table))
+                .collect()
         };
         let exact = find(|a, b| a == b);
         if exact.is_empty() { find(str::eq_ignore_ascii_case) } else { exact }
     }
 
-    fn is_home(&self, table: &TableName) -> bool {
-        self.home.is_none() || table.parts().first() == self.home.as_ref()
+    fn is_default_database(&self, table: &TableName) -> bool {
+        self.default_database.is_none() || table.parts().first() == self.default_database.as_ref()
     }
 }
 
@@ -157,7 +158,7 @@ pub(super) fn expression(key: &str, text: &str) -> Result<Regex, ConfigProblem> 
     Regex::new(&format!("^(?:{text})$")).map_err(|error| ConfigProblem::invalid(key, error))
 }
 
-fn like_as_expression(pattern: &str) -> String {
+fn like_to_regex(pattern: &str) -> String {
     let (mut expression, mut chars) = (String::new(), pattern.chars());
     while let Some(c) = chars.next() {
         match c {

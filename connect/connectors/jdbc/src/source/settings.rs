@@ -9,8 +9,8 @@ use super::keys::*;
 use super::mapping::Mapping;
 use super::selection::{Selection, expression};
 use crate::database::Database;
-use crate::dialect::{Purpose, Watch};
-use crate::error::Failure;
+use crate::dialect::{Purpose, WatchedWork};
+use crate::error::DbError;
 use crate::keys::Values;
 use crate::table::TableName;
 use crate::url::Secret;
@@ -38,7 +38,7 @@ pub(super) struct Settings {
     pub(super) delay_ms: i64,
     pub(super) non_null: bool,
     /// None when open transactions are not waited for.
-    pub(super) watch: Option<Watch>,
+    pub(super) watch: Option<WatchedWork>,
     pub(super) mapping: Mapping,
     pub(super) poll_interval: Duration,
     pub(super) table_poll_interval: Duration,
@@ -69,16 +69,16 @@ impl Settings {
             ));
         }
         let watch = if timestamp {
-            Some(Watch::Timestamps)
+            Some(WatchedWork::Timestamps)
         } else {
-            incrementing.then_some(Watch::Numbers)
+            incrementing.then_some(WatchedWork::Numbers)
         };
-        let numbered = values.text(INCREMENTING).map(str::to_owned).into_iter().collect();
+        let is_generated = values.text(INCREMENTING).map(str::to_owned).into_iter().collect();
         Ok(Settings {
             mode: Mode { timestamp, incrementing },
             query: query(&values)?,
             selection: Selection::new(&values, &database.url)?,
-            incrementing: ColumnNames::new(numbered, &values, INCREMENTING_MAP)?,
+            incrementing: ColumnNames::new(is_generated, &values, INCREMENTING_MAP)?,
             timestamps: ColumnNames::new(values.list(TIMESTAMP), &values, TIMESTAMP_MAP)?,
             initial_ms: values.int(INITIAL),
             delay_ms: values.int(DELAY).unwrap_or_default(),
@@ -100,13 +100,13 @@ impl Settings {
     }
 
     /// Redacts a read failure, since the server can quote a masked query.
-    pub(super) fn mask(&self, mut failure: Failure) -> Failure {
-        if self.is_masked && !matches!(failure, Failure::Config(_)) {
-            *failure.message() = format!(
+    pub(super) fn mask(&self, mut error: DbError) -> DbError {
+        if self.is_masked && !matches!(error, DbError::Config(_)) {
+            *error.message() = format!(
                 "the cause is hidden, as it may quote {MASKED_QUERY}; use {QUERY} to see it"
             );
         }
-        failure
+        error
     }
 
     pub(super) fn topic(&self, table: Option<&TableName>) -> String {
@@ -140,13 +140,13 @@ pub(super) struct ColumnNames {
 impl ColumnNames {
     fn new(others: Vec<String>, values: &Values, key: &str) -> Result<ColumnNames, ConfigProblem> {
         let entry = |item: &String| {
-            let unfit = || {
+            let invalid = || {
                 ConfigProblem::invalid(
                     key,
                     format!("\"{item}\" needs a colon between tables and columns"),
                 )
             };
-            let (tables, names) = item.rsplit_once(':').ok_or_else(unfit)?;
+            let (tables, names) = item.rsplit_once(':').ok_or_else(invalid)?;
             let names = names.trim().trim_matches(['[', ']']).split('|');
             Ok((
                 expression(key, tables.trim())?,
@@ -159,7 +159,7 @@ impl ColumnNames {
         })
     }
 
-    pub(super) fn of(&self, table: Option<&TableName>) -> &[String] {
+    pub(super) fn for_table(&self, table: Option<&TableName>) -> &[String] {
         let name = table.map(TableName::to_string).unwrap_or_default();
         let found = self.by_table.iter().find(|(tables, _)| tables.is_match(&name));
         found.map_or(&self.others, |(_, names)| names)

@@ -14,11 +14,11 @@ use connect_api::{ConnectError, SourceBatch, SourceRecord, SourceTask, SourceTas
 use futures_util::future::{BoxFuture, FutureExt, MaybeDone};
 use tokio::sync::{mpsc, watch};
 
-use super::feed::Feed;
+use super::connection::{Queries, ReconnectingSession};
 use super::keys::TASK_TABLES;
-use super::link::{Link, Queries};
-use super::origin::Origin;
+use super::querier::TableQuerier;
 use super::reader::Reader;
+use super::row_source::RowSource;
 use super::schedule::Schedule;
 use super::settings::Settings;
 use crate::table::TableName;
@@ -71,20 +71,20 @@ impl SourceTask for JdbcSourceTask {
             let tables = tables.ok_or_else(|| {
                 ConfigProblem::invalid(TASK_TABLES, "this is not a list of tables")
             })?;
-            let mut feeds = Vec::new();
-            for origin in Origin::all(&settings, tables) {
-                feeds.push((
-                    Feed::new(&settings, origin, &*context.offsets)?,
+            let mut queriers = Vec::new();
+            for origin in RowSource::all(&settings, tables) {
+                queriers.push((
+                    TableQuerier::new(&settings, origin, &*context.offsets)?,
                     Schedule::new(&settings, Instant::now()),
                 ));
             }
             let ((out, batches), (noted, note)) =
                 (mpsc::channel(MAX_BATCHES_AHEAD), watch::channel(None));
             // Connect here, because a retriable poll error would not restart the task.
-            let link = Link::open(&settings.database, noted).await?;
+            let connection = ReconnectingSession::open(&settings.database, noted).await?;
             let (reached, is_at_end) = watch::channel(false);
-            let queries = Arc::clone(&link.queries);
-            let reader = Reader { settings, link, feeds, is_at_end: reached, out };
+            let queries = Arc::clone(&connection.queries);
+            let reader = Reader { settings, connection, queriers, is_at_end: reached, out };
             self.0 = Some(Running {
                 batches,
                 note,

@@ -12,7 +12,7 @@ pub(crate) use connect_databases::Secret;
 pub(crate) use connect_databases::tls::{Tls, TlsMode};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Product {
+pub(crate) enum DatabaseKind {
     Postgres,
     /// Also MariaDB.
     MySql,
@@ -42,7 +42,7 @@ pub(crate) enum UrlError {
 /// A database's address and credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Url {
-    pub(crate) product: Product,
+    pub(crate) database_kind: DatabaseKind,
     pub(crate) host: String,
     pub(crate) port: u16,
     pub(crate) database: Option<String>,
@@ -62,9 +62,9 @@ pub(crate) struct Url {
 impl Url {
     pub(crate) fn parse(text: &str) -> Result<Url, UrlError> {
         let (scheme, rest) = text.trim().split_once("://").ok_or(UrlError::Scheme)?;
-        let (product, default_port) = match scheme.to_ascii_lowercase().as_str() {
-            "jdbc:postgresql" => (Product::Postgres, 5432),
-            "jdbc:mysql" | "jdbc:mariadb" => (Product::MySql, 3306),
+        let (database_kind, default_port) = match scheme.to_ascii_lowercase().as_str() {
+            "jdbc:postgresql" => (DatabaseKind::Postgres, 5432),
+            "jdbc:mysql" | "jdbc:mariadb" => (DatabaseKind::MySql, 3306),
             _ => return Err(UrlError::Scheme),
         };
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
@@ -79,7 +79,7 @@ impl Url {
         reject_password_in(user)?;
         let (host, port) = host_and_port(server, default_port).ok_or(UrlError::Server)?;
         let mut url = Url {
-            product,
+            database_kind,
             host: host.to_owned(),
             port,
             database: decode(database)?,

@@ -3,19 +3,22 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn urls_are_read_as_the_drivers_read_them() {
+fn url_parsing_matches_jdbc_drivers() {
     let url =
         Url::parse(" JDBC:PostgreSQL://[::1]:6432/my%20shop?user=a&password=b%26c+d").unwrap();
-    assert_eq!((url.product, url.host.as_str(), url.port), (Product::Postgres, "::1", 6432));
+    assert_eq!(
+        (url.database_kind, url.host.as_str(), url.port),
+        (DatabaseKind::Postgres, "::1", 6432)
+    );
     assert_eq!(url.database.as_deref(), Some("my shop"));
     assert_eq!(url.password, Some(Secret("b&c d".into())));
     let url = Url::parse("jdbc:mariadb://me:p@ss@db/shop?serverTimezone=UTC").unwrap();
-    assert_eq!((url.product, url.host.as_str(), url.port), (Product::MySql, "db", 3306));
+    assert_eq!((url.database_kind, url.host.as_str(), url.port), (DatabaseKind::MySql, "db", 3306));
     assert_eq!(url.password, Some(Secret("p@ss".into())));
 }
 
 #[test]
-fn tls_is_at_least_what_the_url_asks_for() {
+fn tls_mode_is_at_least_as_strict_as_url() {
     for (url, mode) in [
         ("postgresql://h/d", TlsMode::Prefer),
         ("postgresql://h/d?ssl", TlsMode::VerifyHost),
@@ -51,7 +54,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn no_part_of_a_password_shows(password in "(XYZ|12|[/?&=:;%ž ]){1,6}", form in 0..4usize) {
+    fn never_exposes_password(password in "(XYZ|12|[/?&=:;%ž ]){1,6}", form in 0..4usize) {
         let url = [
             format!("jdbc:mysql://me:{password}@h/d"),
             format!("jdbc:mysql://h/d?password={password}&user=me"),
@@ -59,7 +62,7 @@ proptest! {
             format!("jdbc:mysql://h;password={password}"),
         ];
         let read = Url::parse(&url[form]);
-        let shown = format!("{read:?}");
-        prop_assert!(!shown.contains("XYZ"), "{}", shown);
+        let displayed = format!("{read:?}");
+        prop_assert!(!displayed.contains("XYZ"), "{}", displayed);
     }
 }

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use crate::database::Database;
 use crate::worker::{consumed, item};
 
-on_both!(the_source_conforms, the_sink_conforms);
+on_both!(source_conforms, sink_conforms);
 
 impl SourceUnderTest for Database {
     fn connector(&self) -> Box<dyn SourceConnector> {
@@ -68,12 +68,12 @@ impl SinkUnderTest for Database {
     }
 }
 
-async fn the_source_conforms(mut db: Database) {
+async fn source_conforms(mut db: Database) {
     db.run("CREATE TABLE items (id SERIAL_KEY, name text)").await;
     check_source(&mut db).await;
 }
 
-async fn the_sink_conforms(mut db: Database) {
+async fn sink_conforms(mut db: Database) {
     db.run("CREATE TABLE items (id int PRIMARY KEY, name varchar(3))").await;
     check_sink(&mut db).await;
 }

@@ -9,12 +9,12 @@ use crate::database::Database;
 use crate::worker::{Sink, Source, context, item};
 
 on_both!(
-    no_error_quotes_a_masked_query,
-    a_user_needs_only_the_privileges_of_the_docs,
-    certificates_are_checked_as_the_url_asks
+    errors_hide_masked_query,
+    documented_privileges_suffice,
+    verifies_certificates_per_url_mode
 );
 
-async fn a_user_needs_only_the_privileges_of_the_docs(db: Database) {
+async fn documented_privileges_suffice(db: Database) {
     let user = db.either("reader", "reader@'%'");
     db.run("CREATE TABLE items (id SERIAL_KEY)").await;
     db.run(&format!(
@@ -27,11 +27,11 @@ async fn a_user_needs_only_the_privileges_of_the_docs(db: Database) {
         db.config(&format!("mode=incrementing; connection.attempts=1; connection.url={url}"))
     };
     let check = |password| JdbcSourceConnector::default().validate_live(&config(password));
-    let refused = JdbcSourceConnector::default().start(context(), &config("wr0ng")).unwrap_err();
-    let shown = format!("{:?} {refused}", check("wr0ng"));
+    let rejected = JdbcSourceConnector::default().start(context(), &config("wr0ng")).unwrap_err();
+    let displayed = format!("{:?} {rejected}", check("wr0ng"));
     assert!(
-        shown.contains("failed to connect to 127.0.0.1") && !shown.contains("wr0ng"),
-        "{shown}"
+        displayed.contains("failed to connect to 127.0.0.1") && !displayed.contains("wr0ng"),
+        "{displayed}"
     );
     if !db.is_postgres {
         assert!(check("p%26ss")[0].1.contains("PROCESS"));
@@ -47,18 +47,18 @@ async fn a_user_needs_only_the_privileges_of_the_docs(db: Database) {
     assert_eq!(source.ids(2).await, [1, 2]);
 }
 
-async fn no_error_quotes_a_masked_query(db: Database) {
+async fn errors_hide_masked_query(db: Database) {
     let query = db.either("SELECT 's3cret'::int", "SELECT * FORM t WHERE k = 's3cret'");
     let config = db.config(&format!(
         "mode=bulk; topic.prefix=t; query.retry.attempts=0; query.masked={query}"
     ));
     let problem = JdbcSourceConnector::default().validate_live(&config).remove(0).1;
-    for shown in [problem, Source::start(&config).await.failure().await] {
-        assert!(shown.contains("query.masked") && !shown.contains("s3cret"), "{shown}");
+    for displayed in [problem, Source::start(&config).await.failure().await] {
+        assert!(displayed.contains("query.masked") && !displayed.contains("s3cret"), "{displayed}");
     }
 }
 
-async fn certificates_are_checked_as_the_url_asks(db: Database) {
+async fn verifies_certificates_per_url_mode(db: Database) {
     let trusting =
         |mode, file| format!("sslmode={mode}&sslrootcert={}", db.server.dir.join(file).display());
     for (host, parameters, is_taken) in [
@@ -87,13 +87,13 @@ const NO_TLS: [(&str, &[u8]); 2] = [
 ];
 
 #[tokio::test]
-async fn a_server_without_tls_learns_the_user_only_if_tls_is_not_required() {
-    for ((product, greeting), mode) in
+async fn sends_user_in_plaintext_only_if_tls_is_optional() {
+    for ((database_kind, greeting), mode) in
         NO_TLS.into_iter().flat_map(|server| [(server, "require"), (server, "prefer")])
     {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!(
-            "jdbc:{product}://{}/shop?user=somebody&sslmode={mode}",
+            "jdbc:{database_kind}://{}/shop?user=somebody&sslmode={mode}",
             listener.local_addr().unwrap()
         );
         let mut checking = tokio::task::spawn_blocking(|| {
@@ -106,12 +106,13 @@ async fn a_server_without_tls_learns_the_user_only_if_tls_is_not_required() {
                 problems = &mut checking => break problems.unwrap(),
             };
             socket.write_all(greeting).await.unwrap();
-            let mut heard = Vec::new();
-            while !has_learned && socket.read_buf(&mut heard).await.is_ok_and(|count| count > 0) {
-                has_learned = String::from_utf8_lossy(&heard).contains("somebody");
+            let mut received = Vec::new();
+            while !has_learned && socket.read_buf(&mut received).await.is_ok_and(|count| count > 0)
+            {
+                has_learned = String::from_utf8_lossy(&received).contains("somebody");
             }
         };
-        assert_eq!(has_learned, mode == "prefer", "{product} {mode}: {problems:?}");
+        assert_eq!(has_learned, mode == "prefer", "{database_kind} {mode}: {problems:?}");
     }
 }
 

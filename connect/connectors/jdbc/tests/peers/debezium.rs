@@ -3,7 +3,7 @@
 use connect_api::{ConnectRecord, Plugin, Schema, SchemaAndValue, SchemaBuilder, Struct, Value};
 
 use crate::database::Database;
-use crate::worker::{Sink, item, structure};
+use crate::worker::{Sink, build_struct, item};
 
 on_both!(
     applies_change_events,
@@ -35,7 +35,7 @@ fn event(op: &str, id: i32, name: &str) -> ConnectRecord {
     let row = item(id, Some(name));
     let fields = vec![
         ("op", SchemaAndValue::new(Schema::string(), Value::string(op))),
-        ("source", structure(&[("table", Value::string("origin"))])),
+        ("source", build_struct(&[("table", Value::string("origin"))])),
         (if op == "d" { "before" } else { "after" }, row.value),
     ];
     ConnectRecord { topic: "shop.items".into(), key: row.key, ..record("shop.Envelope", fields) }
@@ -109,7 +109,7 @@ async fn converts_semantic_types(db: Database) {
 async fn rejects_numbers_without_a_unit(db: Database) {
     db.run("CREATE TABLE items (at MOMENT)").await;
     let row =
-        ConnectRecord { value: structure(&[("at", Value::Int64(20_010_203))]), ..item(1, None) };
+        ConnectRecord { value: build_struct(&[("at", Value::Int64(20_010_203))]), ..item(1, None) };
     let reported = Sink::start(&db.config("")).await.put([row.clone()]).await;
     assert!(reported[0].1.contains("without a unit"), "{reported:?}");
     assert_eq!(Sink::start(&db.config("timestamp.fields.list=at")).await.put([row]).await, []);

@@ -23,7 +23,7 @@ fn config(db: &Database, properties: &str) -> Config {
 }
 
 #[tokio::test]
-async fn the_example_copies_a_table_with_its_changes() {
+async fn example_replicates_table_and_changes() {
     let (from, to) = (Database::postgres().await, Database::mysql().await);
     let properties: Vec<&str> = blocks("properties").collect();
     from.run(blocks("sql").next().unwrap()).await;

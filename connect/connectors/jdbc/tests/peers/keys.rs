@@ -5,12 +5,12 @@ use connect_api::{ConnectRecord, Schema, SchemaAndValue, Value};
 use crate::database::Database;
 use crate::worker::{Sink, item};
 
-on_both!(a_space_at_the_end_makes_another_key, the_key_0_is_not_renumbered);
+on_both!(trailing_space_is_significant_in_key, zero_key_is_not_auto_incremented);
 
 const BY_KEY: &str =
     "insert.mode=upsert; pk.mode=record_key; delete.enabled=true; auto.create=true";
 
-async fn a_space_at_the_end_makes_another_key(db: Database) {
+async fn trailing_space_is_significant_in_key(db: Database) {
     let records =
         [("a", Some("x")), ("a ", Some("y")), ("a ", None)].map(|(key, name)| ConnectRecord {
             key: SchemaAndValue::new(Schema::string(), Value::string(key)),
@@ -21,7 +21,7 @@ async fn a_space_at_the_end_makes_another_key(db: Database) {
     assert_eq!(db.run("SELECT k, name FROM items").await, ["a|x"]);
 }
 
-async fn the_key_0_is_not_renumbered(db: Database) {
+async fn zero_key_is_not_auto_incremented(db: Database) {
     db.run("CREATE TABLE items (id SERIAL_KEY, name text)").await;
     let mut sink = Sink::start(&db.config(&format!("{BY_KEY}; pk.fields=id"))).await;
     assert_eq!(sink.put([item(0, Some("x")), item(0, Some("y"))]).await, []);

@@ -1,13 +1,13 @@
 //! A row that commits after rows with higher numbers or timestamps is read all the same.
 
 use crate::database::Database;
-use crate::worker::{Source, in_time};
+use crate::worker::{Source, with_timeout};
 
 on_both!(
-    a_long_transaction_is_waited_for,
-    a_timestamp_that_was_taken_before_any_write_is_waited_for,
-    a_prepared_transaction_is_waited_for,
-    without_the_wait_the_row_is_skipped,
+    waits_for_long_transaction,
+    waits_for_timestamp_taken_before_first_write,
+    waits_for_prepared_transaction,
+    skips_row_when_waiting_is_disabled,
 );
 
 const TABLE: &str =
@@ -15,7 +15,7 @@ const TABLE: &str =
 const INSERT: &str = "INSERT INTO items (n) VALUES (0)";
 const WAITS: &str = "waits for the end of";
 
-async fn a_long_transaction_is_waited_for(db: Database) {
+async fn waits_for_long_transaction(db: Database) {
     db.run(TABLE).await;
     let mut long = db.client().await;
     long.run(&format!("BEGIN; {INSERT}")).await;
@@ -37,7 +37,7 @@ async fn a_long_transaction_is_waited_for(db: Database) {
 
 /// PostgreSQL takes the time at `BEGIN`. MySQL takes it when a statement begins, and this one then
 /// waits for a lock.
-async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database) {
+async fn waits_for_timestamp_taken_before_first_write(db: Database) {
     db.run(TABLE).await;
     let (mut slow, mut holder) = (db.client().await, db.client().await);
     let (proceed, may_continue) = tokio::sync::oneshot::channel();
@@ -53,7 +53,7 @@ async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database)
             slow.run("INSERT INTO items (n) VALUES (GET_LOCK(DATABASE(), 600))").await
         });
         let waiting = "SELECT ID FROM information_schema.PROCESSLIST WHERE DB = DATABASE() AND STATE = 'User lock'";
-        in_time(async { while holder.run(waiting).await.is_empty() {} }).await;
+        with_timeout(async { while holder.run(waiting).await.is_empty() {} }).await;
         slow
     };
     db.run(INSERT).await;
@@ -65,7 +65,7 @@ async fn a_timestamp_that_was_taken_before_any_write_is_waited_for(db: Database)
     assert_eq!(source.ids(2).await, [2, 1]);
 }
 
-async fn a_prepared_transaction_is_waited_for(db: Database) {
+async fn waits_for_prepared_transaction(db: Database) {
     db.run(TABLE).await;
     let mut long = db.client().await;
     long.run(&format!("{}; {INSERT}", db.either("BEGIN", "XA START 'x'"))).await;
@@ -79,7 +79,7 @@ async fn a_prepared_transaction_is_waited_for(db: Database) {
 }
 
 /// Shows that the other tests would notice.
-async fn without_the_wait_the_row_is_skipped(db: Database) {
+async fn skips_row_when_waiting_is_disabled(db: Database) {
     db.run(TABLE).await;
     let mut long = db.client().await;
     long.run(&format!("BEGIN; {INSERT}")).await;
@@ -92,7 +92,7 @@ async fn without_the_wait_the_row_is_skipped(db: Database) {
 }
 
 #[tokio::test]
-async fn a_number_that_was_taken_before_any_write_is_waited_for_and_later_work_is_not() {
+async fn waits_for_allocated_sequence_number_but_not_later_work() {
     let db = Database::postgres().await;
     db.run(&format!("{TABLE}; {INSERT}")).await;
     let (mut early, mut later, mut reading) =
@@ -113,9 +113,9 @@ async fn a_number_that_was_taken_before_any_write_is_waited_for_and_later_work_i
     assert_eq!(source.ids(2).await, [4, 5]);
 }
 
-on_both!(no_row_of_many_writers_is_skipped);
+on_both!(skips_no_row_with_concurrent_writers);
 
-async fn no_row_of_many_writers_is_skipped(db: Database) {
+async fn skips_no_row_with_concurrent_writers(db: Database) {
     db.run(TABLE).await;
     let mut source = Source::start(&db.config("mode=incrementing; poll.interval.ms=1")).await;
     let write = async |writer: u64| {

@@ -1,22 +1,22 @@
 //! Values that make odd offsets, and where a source is at its end.
 
 use crate::database::Database;
-use crate::worker::{Offsets, Source, in_time};
+use crate::worker::{Offsets, Source, with_timeout};
 
-on_both!(a_number_beyond_an_offset_fails_the_task, the_end_comes_after_all_rows_of_the_start);
+on_both!(number_beyond_offset_range_fails_task, reports_end_after_all_initial_rows);
 
-async fn a_number_beyond_an_offset_fails_the_task(db: Database) {
+async fn number_beyond_offset_range_fails_task(db: Database) {
     db.run("CREATE TABLE items (n decimal(20,0) NOT NULL); INSERT INTO items VALUES (1), (9223372036854775808)").await;
     let config = db.config("mode=incrementing; incrementing.column.name=n");
-    let failure = Source::start(&config).await.failure().await;
-    assert!(failure.contains("column n does not fit"), "{failure}");
+    let error = Source::start(&config).await.failure().await;
+    assert!(error.contains("column n does not fit"), "{error}");
 }
 
-async fn the_end_comes_after_all_rows_of_the_start(db: Database) {
-    let moment = db.either("timestamptz", "MOMENT");
+async fn reports_end_after_all_initial_rows(db: Database) {
+    let datetime = db.either("timestamptz", "MOMENT");
     for table in ["a", "b"] {
         db.run(&format!(
-            "CREATE TABLE {table} (id SERIAL_KEY, at {moment} NOT NULL DEFAULT CURRENT_TIMESTAMP(6));
+            "CREATE TABLE {table} (id SERIAL_KEY, at {datetime} NOT NULL DEFAULT CURRENT_TIMESTAMP(6));
              INSERT INTO {table} (id) VALUES (1), (2), (3)"
         ))
         .await;
@@ -26,7 +26,7 @@ async fn the_end_comes_after_all_rows_of_the_start(db: Database) {
             "mode={mode}; timestamp.column.name=at; batch.max.rows=1; poll.interval.ms=3600000"
         );
         let (mut task, mut count) = (Source::start(&db.config(&pairs)).await.task, 0);
-        in_time(async {
+        with_timeout(async {
             while !task.at_end() {
                 count += task.poll().await.unwrap().len();
             }
@@ -37,7 +37,7 @@ async fn the_end_comes_after_all_rows_of_the_start(db: Database) {
 }
 
 #[tokio::test]
-async fn mysqls_zero_date_is_ordered_as_null() {
+async fn mysql_zero_date_sorts_as_null() {
     let db = Database::mysql().await;
     db.run(
         "CREATE TABLE items (id int, modified datetime, created datetime NOT NULL);

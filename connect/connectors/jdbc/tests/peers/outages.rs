@@ -7,14 +7,11 @@ use connect_jdbc::JdbcSourceConnector;
 use tokio::net::TcpSocket;
 
 use crate::database::Database;
-use crate::worker::{Offsets, Sink, Source, context, in_time, item};
+use crate::worker::{Offsets, Sink, Source, context, item, with_timeout};
 
-on_both!(
-    a_server_that_is_down_gives_retriable_errors,
-    a_locked_row_does_not_hold_the_sink_for_ever
-);
+on_both!(outage_gives_retriable_errors, sink_times_out_on_locked_row);
 
-async fn a_server_that_is_down_gives_retriable_errors(db: Database) {
+async fn outage_gives_retriable_errors(db: Database) {
     // The port is this test's, and nothing listens on it.
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
@@ -26,9 +23,9 @@ async fn a_server_that_is_down_gives_retriable_errors(db: Database) {
     let config = db.config(&format!("connection.url={url}; mode=bulk; max.retries=0"));
     let mut connector = JdbcSourceConnector::default();
     assert!(connector.start(context(), &config).unwrap_err().is_retriable());
-    let of_task =
+    let task_config =
         SourceTaskContext { connector: context(), task: 0, offsets: Arc::new(Offsets::default()) };
-    assert!(connector.task().start(of_task, &config).await.unwrap_err().is_retriable());
+    assert!(connector.task().start(task_config, &config).await.unwrap_err().is_retriable());
     let mut sink = Sink::start(&config).await;
     let records = sink.consume([item(1, Some("a"))]);
     for _ in 0..4 {
@@ -36,7 +33,7 @@ async fn a_server_that_is_down_gives_retriable_errors(db: Database) {
     }
 }
 
-async fn a_locked_row_does_not_hold_the_sink_for_ever(db: Database) {
+async fn sink_times_out_on_locked_row(db: Database) {
     db.run("CREATE TABLE items (id int PRIMARY KEY, name text); INSERT INTO items VALUES (1, 'a')")
         .await;
     let mut other = db.client().await;
@@ -47,7 +44,7 @@ async fn a_locked_row_does_not_hold_the_sink_for_ever(db: Database) {
     ));
     let mut sink = Sink::start(&config).await;
     let records = sink.consume([item(1, Some("c"))]);
-    let error = in_time(sink.task.put(&records)).await.unwrap_err();
+    let error = with_timeout(sink.task.put(&records)).await.unwrap_err();
     assert!(error.is_retriable() && error.to_string().contains("within 1s"), "{error}");
 }
 
@@ -69,13 +66,13 @@ async fn postgres_server_limit_rejects_no_record() {
 }
 
 #[tokio::test]
-async fn a_source_waits_for_postgres_while_its_table_is_locked() {
-    async fn until_waiting(source: &mut Source, is_waiting: bool) {
+async fn source_waits_while_postgres_table_is_locked() {
+    async fn wait_until_blocked(source: &mut Source, is_waiting: bool) {
         let mut polls_in_a_row = 0;
         while polls_in_a_row < 3 {
             source.task.poll().await.unwrap();
-            let agrees = source.task.is_waiting_for_source() == is_waiting;
-            polls_in_a_row = if agrees { polls_in_a_row + 1 } else { 0 };
+            let matches_suffix = source.task.is_waiting_for_source() == is_waiting;
+            polls_in_a_row = if matches_suffix { polls_in_a_row + 1 } else { 0 };
         }
     }
     let db = Database::postgres().await;
@@ -85,7 +82,7 @@ async fn a_source_waits_for_postgres_while_its_table_is_locked() {
     assert_eq!(source.ids(1).await, [1]);
     let mut other = db.client().await;
     other.run("BEGIN; LOCK TABLE items").await;
-    in_time(until_waiting(&mut source, true)).await;
+    with_timeout(wait_until_blocked(&mut source, true)).await;
     other.run("COMMIT").await;
-    in_time(until_waiting(&mut source, false)).await;
+    with_timeout(wait_until_blocked(&mut source, false)).await;
 }

@@ -5,24 +5,24 @@ use connect_api::{ConnectRecord, Connector, Schema, SchemaAndValue, Value};
 use connect_jdbc::JdbcSinkConnector;
 
 use crate::database::Database;
-use crate::worker::{Sink, item, structure};
+use crate::worker::{Sink, build_struct, item};
 
 on_both!(
-    a_batch_has_the_effect_of_its_records_one_by_one,
-    keys_come_from_kafka_the_key_or_the_value,
-    update_changes_only_rows_that_are_there,
-    columns_are_added_in_the_middle_of_a_batch,
-    bad_rows_are_reported_and_the_rest_is_written,
+    batch_equals_sequential_writes,
+    supports_each_primary_key_mode,
+    update_changes_only_existing_rows,
+    adds_columns_mid_batch,
+    reports_bad_rows_and_writes_the_rest,
     updates_keep_their_order_around_rejected_rows,
-    another_try_writes_nothing_twice,
-    a_widened_column_takes_wider_values,
-    a_missing_table_fails_the_task_and_reports_nothing,
+    retry_writes_no_duplicates,
+    widened_column_accepts_wider_values,
+    missing_table_fails_task_without_dead_letters,
 );
 
 const BY_KEY: &str =
     "insert.mode=upsert; pk.mode=record_key; pk.fields=id; delete.enabled=true; auto.create=true";
 
-async fn a_batch_has_the_effect_of_its_records_one_by_one(db: Database) {
+async fn batch_equals_sequential_writes(db: Database) {
     let mut sink = Sink::start(&db.config(BY_KEY)).await;
     let (mut records, mut expected) = (vec![item(0, None)], std::collections::BTreeMap::new());
     for at in 0..1500 {
@@ -42,9 +42,9 @@ async fn a_batch_has_the_effect_of_its_records_one_by_one(db: Database) {
     );
 }
 
-async fn keys_come_from_kafka_the_key_or_the_value(db: Database) {
+async fn supports_each_primary_key_mode(db: Database) {
     let record = |region: &str, name| {
-        let key = structure(&[("region", Value::string(region)), ("id", Value::Int32(1))]);
+        let key = build_struct(&[("region", Value::string(region)), ("id", Value::Int32(1))]);
         ConnectRecord { key, ..item(1, name) }
     };
     let records = [
@@ -77,7 +77,7 @@ async fn keys_come_from_kafka_the_key_or_the_value(db: Database) {
     }
 }
 
-async fn update_changes_only_rows_that_are_there(db: Database) {
+async fn update_changes_only_existing_rows(db: Database) {
     db.run(r#"CREATE TABLE items ("NAME" text, id int PRIMARY KEY); INSERT INTO items VALUES ('old', 1)"#).await;
     let mut sink =
         Sink::start(&db.config("insert.mode=UPDATE; pk.mode=record_value; pk.fields=id")).await;
@@ -85,9 +85,9 @@ async fn update_changes_only_rows_that_are_there(db: Database) {
     assert_eq!(db.run("SELECT * FROM items").await, ["c|1"]);
 }
 
-async fn columns_are_added_in_the_middle_of_a_batch(db: Database) {
+async fn adds_columns_mid_batch(db: Database) {
     let wider = |id| ConnectRecord {
-        value: structure(&[("name", Value::string("b")), ("age", Value::Int64(7))]),
+        value: build_struct(&[("name", Value::string("b")), ("age", Value::Int64(7))]),
         ..item(id, None)
     };
     let mut fixed = Sink::start(&db.config(BY_KEY)).await;
@@ -102,10 +102,10 @@ async fn columns_are_added_in_the_middle_of_a_batch(db: Database) {
     assert_eq!(db.run("SELECT * FROM items ORDER BY id").await, ["1|a|NULL", "2|c|7", "3|b|7"]);
 }
 
-async fn a_widened_column_takes_wider_values(db: Database) {
+async fn widened_column_accepts_wider_values(db: Database) {
     db.run("CREATE TABLE items (n int, x float4)").await;
     let record = |n, x| ConnectRecord {
-        value: structure(&[("n", Value::Int64(n)), ("x", Value::Float64(x))]),
+        value: build_struct(&[("n", Value::Int64(n)), ("x", Value::Float64(x))]),
         ..item(1, None)
     };
     let mut sink = Sink::start(&db.config("")).await;
@@ -117,7 +117,7 @@ async fn a_widened_column_takes_wider_values(db: Database) {
     assert_eq!(db.run("SELECT * FROM items WHERE n > 1").await, ["3000000000|0.1234567890123"]);
 }
 
-async fn bad_rows_are_reported_and_the_rest_is_written(db: Database) {
+async fn reports_bad_rows_and_writes_the_rest(db: Database) {
     let deferred = db.either("DEFERRABLE INITIALLY DEFERRED", "");
     db.run(&format!(
         "CREATE TABLE items (id int UNIQUE {deferred}, name varchar(3) NOT NULL, CHECK (id < 900))"
@@ -128,9 +128,10 @@ async fn bad_rows_are_reported_and_the_rest_is_written(db: Database) {
     records[70] = item(69, Some("two"));
     records[71] = item(999, Some("ok"));
     records[150].value = SchemaAndValue::new(Schema::string(), Value::string("no struct"));
-    records[200].value = structure(&[("id", Value::string("many")), ("name", Value::string("ok"))]);
-    records[298].value = structure(&[("id", Value::Int32(298))]);
-    records[299].value = structure(&[("id", Value::Int32(299)), ("name", Value::Null)]);
+    records[200].value =
+        build_struct(&[("id", Value::string("many")), ("name", Value::string("ok"))]);
+    records[298].value = build_struct(&[("id", Value::Int32(298))]);
+    records[299].value = build_struct(&[("id", Value::Int32(299)), ("name", Value::Null)]);
     let reported = Sink::start(&db.config("")).await.put(records).await;
     assert_eq!(
         reported.iter().map(|(at, _)| *at).collect::<Vec<_>>(),
@@ -151,7 +152,7 @@ async fn updates_keep_their_order_around_rejected_rows(db: Database) {
     assert_eq!(db.run("SELECT * FROM items ORDER BY id").await, ["0|198", "1|197"]);
 }
 
-async fn another_try_writes_nothing_twice(db: Database) {
+async fn retry_writes_no_duplicates(db: Database) {
     db.run("CREATE TABLE items (id int, name text)").await;
     let mut sink = Sink::start(&db.config("batch.size=2")).await;
     sink.put([item(0, Some("a"))]).await;
@@ -167,7 +168,7 @@ async fn another_try_writes_nothing_twice(db: Database) {
     );
 }
 
-async fn a_missing_table_fails_the_task_and_reports_nothing(db: Database) {
+async fn missing_table_fails_task_without_dead_letters(db: Database) {
     let config = db.config("topics=items; max.retries=2");
     let problem = "there is no table items; create it, or set auto.create to true";
     assert_eq!(

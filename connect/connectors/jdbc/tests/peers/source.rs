@@ -8,24 +8,24 @@ use connect_jdbc::JdbcSourceConnector;
 use tokio::sync::Notify;
 
 use crate::database::Database;
-use crate::worker::{Offsets, Source, context, fields, in_time};
+use crate::worker::{Offsets, Source, context, fields, with_timeout};
 
 on_both!(
-    bulk_reads_all_again_and_follows_the_columns,
-    a_kill_among_equal_timestamps_loses_nothing,
-    it_goes_on_from_confluents_offsets,
-    a_query_may_have_a_where_and_an_outer_join,
-    an_endless_result_is_read_in_batches,
-    new_and_dropped_tables_make_new_tasks,
-    it_reconnects_and_outlives_a_dropped_table,
-    columns_that_do_not_suit_the_mode_are_refused,
+    bulk_mode_rereads_and_follows_column_changes,
+    kill_among_equal_timestamps_loses_nothing,
+    resumes_from_confluent_offsets,
+    supports_query_with_where_and_outer_join,
+    streams_unbounded_result_in_batches,
+    table_changes_reconfigure_tasks,
+    reconnects_and_survives_dropped_table,
+    rejects_columns_invalid_for_mode,
 );
 
 const TIMED: &str = "CREATE TABLE items (id int PRIMARY KEY, at MOMENT NOT NULL, changed MOMENT);
     INSERT INTO items (id, at) VALUES (1, '2020-01-01 01:00:00'), (2, '2020-01-01 01:00:00.000500'),
         (3, '2020-01-01 01:00:00.000500'), (4, '2020-01-01 01:00:00.000500'), (5, '2020-01-01 02:00:00')";
 
-async fn bulk_reads_all_again_and_follows_the_columns(db: Database) {
+async fn bulk_mode_rereads_and_follows_column_changes(db: Database) {
     db.run("CREATE TABLE items (id int NOT NULL, old int); INSERT INTO items VALUES (1, 2)").await;
     let mut source = Source::start(&db.config("mode=Bulk; topic.prefix=shop-")).await;
     let first = source.take(2).await;
@@ -36,10 +36,11 @@ async fn bulk_reads_all_again_and_follows_the_columns(db: Database) {
     );
     db.run("ALTER TABLE items DROP COLUMN old, ADD COLUMN name varchar(9) DEFAULT 'new'").await;
     let expected = [Value::Int32(1), Value::string("new")];
-    in_time(async { while fields(&source.take(1).await[0].record).values() != expected {} }).await;
+    with_timeout(async { while fields(&source.take(1).await[0].record).values() != expected {} })
+        .await;
 }
 
-async fn a_kill_among_equal_timestamps_loses_nothing(db: Database) {
+async fn kill_among_equal_timestamps_loses_nothing(db: Database) {
     db.run(TIMED).await;
     let config = db.config("mode=timestamp; timestamp.column.name=changed,AT; batch.max.rows=2");
     let mut source = Source::start(&config).await;
@@ -54,7 +55,7 @@ async fn a_kill_among_equal_timestamps_loses_nothing(db: Database) {
     assert_eq!(source.ids(1).await, [2]);
 }
 
-async fn it_goes_on_from_confluents_offsets(db: Database) {
+async fn resumes_from_confluent_offsets(db: Database) {
     db.run(TIMED).await;
     let both = "mode=timestamp+incrementing; timestamp.column.name=at; incrementing.column.mapping=.*\\.items:id; db.timezone=Europe/Prague";
     let table = |name: &str| format!(r#"{{"protocol":"1","table":"{name}.items"}}"#);
@@ -68,7 +69,7 @@ async fn it_goes_on_from_confluents_offsets(db: Database) {
         (r#"{"table":"items"}"#, &usual),
         db.either((&long, &long), (&usual, &usual)),
     ] {
-        let next = Source::resume(&db.config(both), Offsets::of(stored, &offset(2)))
+        let next = Source::resume(&db.config(both), Offsets::single(stored, &offset(2)))
             .await
             .take(1)
             .await
@@ -80,7 +81,7 @@ async fn it_goes_on_from_confluents_offsets(db: Database) {
     assert_eq!(Source::start(&initial).await.ids(1).await, [5]);
 }
 
-async fn a_query_may_have_a_where_and_an_outer_join(db: Database) {
+async fn supports_query_with_where_and_outer_join(db: Database) {
     db.run(&format!("{TIMED}; CREATE TABLE notes (item int NOT NULL, note text NOT NULL)")).await;
     let mut config =
         db.config("mode=incrementing; incrementing.column.name=i.id; topic.prefix=joined");
@@ -88,11 +89,12 @@ async fn a_query_may_have_a_where_and_an_outer_join(db: Database) {
     config.insert("query".into(), query.into());
     assert_eq!(JdbcSourceConnector::default().uses(&config).topics_written, ["joined"]);
     let mut source =
-        Source::resume(&config, Offsets::of(r#"{"query":"query"}"#, r#"{"incrementing":1}"#)).await;
+        Source::resume(&config, Offsets::single(r#"{"query":"query"}"#, r#"{"incrementing":1}"#))
+            .await;
     assert_eq!(source.ids(3).await, [2, 4, 5]);
 }
 
-async fn an_endless_result_is_read_in_batches(db: Database) {
+async fn streams_unbounded_result_in_batches(db: Database) {
     db.run(TIMED).await;
     let tables: Vec<String> = (0..20).map(|at| format!("items t{at}")).collect();
     let query = db.either(
@@ -109,7 +111,7 @@ async fn an_endless_result_is_read_in_batches(db: Database) {
         "SELECT ID FROM information_schema.PROCESSLIST WHERE DB = DATABASE() AND INFO LIKE '/* vltava%'",
     );
     let mut client = db.client().await;
-    in_time(async { while !client.run(running).await.is_empty() {} }).await;
+    with_timeout(async { while !client.run(running).await.is_empty() {} }).await;
 }
 
 #[derive(Debug, Default)]
@@ -121,7 +123,7 @@ impl TaskRequest for Requests {
     }
 }
 
-async fn new_and_dropped_tables_make_new_tasks(db: Database) {
+async fn table_changes_reconfigure_tasks(db: Database) {
     db.run("CREATE TABLE a (id int); CREATE TABLE b (id int); CREATE TABLE b_old (id int); CREATE VIEW v AS SELECT 1 AS id").await;
     let schema = db.either("public", &db.name);
     let shares = |connector: &JdbcSourceConnector, config| -> Vec<String> {
@@ -152,12 +154,12 @@ async fn new_and_dropped_tables_make_new_tasks(db: Database) {
     assert_eq!(shares(&connector, &config), ["a", "b"]);
     for (sql, tables) in [("CREATE TABLE c (id int)", ["a,c", "b"]), ("DROP TABLE a", ["b", "c"])] {
         db.run(sql).await;
-        in_time(requests.0.notified()).await;
+        with_timeout(requests.0.notified()).await;
         assert_eq!(shares(&connector, &config), tables);
     }
 }
 
-async fn it_reconnects_and_outlives_a_dropped_table(db: Database) {
+async fn reconnects_and_survives_dropped_table(db: Database) {
     db.run("CREATE TABLE gone (id SERIAL_KEY); CREATE TABLE items (id SERIAL_KEY); INSERT INTO items VALUES (1)").await;
     let mut source = Source::start(&db.config("mode=incrementing")).await;
     assert_eq!(source.ids(1).await, [1]);
@@ -168,7 +170,7 @@ async fn it_reconnects_and_outlives_a_dropped_table(db: Database) {
     assert_eq!(source.ids(1).await, [2]);
 }
 
-async fn columns_that_do_not_suit_the_mode_are_refused(db: Database) {
+async fn rejects_columns_invalid_for_mode(db: Database) {
     db.run(TIMED).await;
     for (pairs, words) in [
         ("mode=incrementing", "no auto-increment column"),
@@ -178,7 +180,7 @@ async fn columns_that_do_not_suit_the_mode_are_refused(db: Database) {
     ] {
         let problems = JdbcSourceConnector::default().validate_live(&db.config(pairs));
         assert!(problems[0].1.contains(words), "{problems:?}");
-        let failure = Source::start(&db.config(pairs)).await.failure().await;
-        assert_eq!(ConfigProblem::invalid(&problems[0].0, failure).message, problems[0].1);
+        let error = Source::start(&db.config(pairs)).await.failure().await;
+        assert_eq!(ConfigProblem::invalid(&problems[0].0, error).message, problems[0].1);
     }
 }

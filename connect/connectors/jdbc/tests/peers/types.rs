@@ -3,13 +3,13 @@
 use connect_api::{ConnectRecord, Schema, SchemaAndValue, SchemaBuilder, Struct, Value, logical};
 
 use crate::database::Database;
-use crate::worker::{Sink, Source, fields, item, structure};
+use crate::worker::{Sink, Source, build_struct, fields, item};
 
 on_both!(
     each_type_is_read_and_written,
-    names_and_values_stay_text,
-    numbers_and_times_take_other_forms,
-    a_value_without_a_form_fails_the_task
+    escapes_names_and_values,
+    applies_numeric_and_timestamp_mappings,
+    unrepresentable_value_fails_task
 );
 
 /// A column's type, a literal, and the value in a record.
@@ -68,8 +68,10 @@ async fn each_type_is_read_and_written(db: Database) {
     let list = |part: &dyn Fn(usize) -> String| {
         (0..columns.len()).map(part).collect::<Vec<_>>().join(", ")
     };
-    let (types, literals) =
-        (list(&|at| format!("c{at} {}", columns[at].0)), list(&|at| columns[at].1.to_owned()));
+    let (types, literals) = (
+        list(&|index| format!("c{index} {}", columns[index].0)),
+        list(&|index| columns[index].1.to_owned()),
+    );
     db.run(&format!("CREATE TABLE items ({types}); CREATE TABLE same ({types})")).await;
     db.run(&format!("INSERT INTO items VALUES ({literals}), ({})", list(&|_| "NULL".to_owned())))
         .await;
@@ -86,23 +88,23 @@ async fn each_type_is_read_and_written(db: Database) {
         assert_eq!(Sink::start(&config).await.put(records.clone()).await, []);
         let again = read(table).await;
         assert!(fields(&again[1]).values().iter().all(Value::is_null));
-        for (at, (type_, _, value)) in columns.iter().enumerate() {
-            assert_eq!(fields(&records[0]).values()[at], *value, "{type_}");
+        for (index, (type_, _, value)) in columns.iter().enumerate() {
+            assert_eq!(fields(&records[0]).values()[index], *value, "{type_}");
             // PostgreSQL's new column declares no scale.
             if !(db.is_postgres && table == "created" && type_.starts_with("decimal")) {
-                assert_eq!(fields(&again[0]).values()[at], *value, "{type_} in {table}");
+                assert_eq!(fields(&again[0]).values()[index], *value, "{type_} in {table}");
             }
         }
     }
 }
 
-async fn names_and_values_stay_text(db: Database) {
+async fn escapes_names_and_values(db: Database) {
     let odd = r#"a"b`c', :d ?$1 \ --"#;
     let mut config =
         db.config("auto.create=true; insert.mode=upsert; pk.mode=record_value; mode=incrementing");
     config.insert("table.name.format".into(), format!("\"{}\"", odd.replace('"', "\"\"")));
     config.insert("incrementing.column.name".into(), odd.into());
-    let value = structure(&[(odd, Value::Int32(1)), ("select", Value::string(odd))]);
+    let value = build_struct(&[(odd, Value::Int32(1)), ("select", Value::string(odd))]);
     assert_eq!(
         Sink::start(&config)
             .await
@@ -114,7 +116,7 @@ async fn names_and_values_stay_text(db: Database) {
     assert_eq!((&*read.topic, fields(&read).get("select")), (odd, Some(&Value::string(odd))));
 }
 
-async fn numbers_and_times_take_other_forms(db: Database) {
+async fn applies_numeric_and_timestamp_mappings(db: Database) {
     db.run(
         "CREATE TABLE items (n decimal(9,0) NOT NULL, price decimal(5,2), at MOMENT);
             INSERT INTO items VALUES (10, 1, NULL), (9, 1.25, '1970-01-01 00:00:01.000002')",
@@ -136,17 +138,17 @@ async fn numbers_and_times_take_other_forms(db: Database) {
     }
 }
 
-async fn a_value_without_a_form_fails_the_task(db: Database) {
+async fn unrepresentable_value_fails_task(db: Database) {
     let (type_, literal) =
         db.either(("numeric", "'NaN'"), ("bigint unsigned", "18446744073709551615"));
     db.run(&format!("CREATE TABLE items (odd {type_}); INSERT INTO items VALUES ({literal})"))
         .await;
-    let failure = Source::start(&db.config("mode=bulk")).await.failure().await;
-    assert!(failure.contains("items") && failure.contains("column odd"), "{failure}");
+    let error = Source::start(&db.config("mode=bulk")).await.failure().await;
+    assert!(error.contains("items") && error.contains("column odd"), "{error}");
 }
 
 #[tokio::test]
-async fn postgres_is_not_given_infinity_for_a_time_in_the_wrong_unit() {
+async fn timestamp_in_wrong_unit_is_not_written_as_infinity() {
     let db = Database::postgres().await;
     let at = SchemaBuilder::new(connect_api::Type::Int64).name(logical::TIMESTAMP).build();
     let schema = SchemaBuilder::structure().field("at", at).build();
@@ -159,7 +161,7 @@ async fn postgres_is_not_given_infinity_for_a_time_in_the_wrong_unit() {
 }
 
 #[tokio::test]
-async fn postgres_takes_arrays_defaults_unquoted_names_and_a_schema() {
+async fn postgres_supports_arrays_defaults_unquoted_names_and_schemas() {
     let db = Database::postgres().await;
     db.run(r#"CREATE SCHEMA "my shop""#).await;
     let schema = SchemaBuilder::structure()

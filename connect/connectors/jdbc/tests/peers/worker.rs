@@ -11,7 +11,7 @@ use connect_testing::PATIENCE;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-pub(crate) async fn in_time<T>(call: impl Future<Output = T>) -> T {
+pub(crate) async fn with_timeout<T>(call: impl Future<Output = T>) -> T {
     tokio::time::timeout(PATIENCE, call).await.expect("it does not end")
 }
 
@@ -32,7 +32,7 @@ impl Offsets {
         )
     }
 
-    pub(crate) fn of(partition: &str, offset: &str) -> Offsets {
+    pub(crate) fn single(partition: &str, offset: &str) -> Offsets {
         Offsets(
             [(
                 canonical(&serde_json::from_str(partition).unwrap()),
@@ -96,7 +96,7 @@ impl Source {
 
     /// Waits until the task's status says this. No record may come meanwhile.
     pub(crate) async fn notes(&mut self, words: &str) {
-        in_time(async {
+        with_timeout(async {
             while !self.task.note().is_some_and(|note| note.contains(words)) {
                 self.polled.extend(self.task.poll().await.unwrap());
                 assert!(self.polled.is_empty(), "a record comes too early: {:?}", self.polled);
@@ -106,7 +106,7 @@ impl Source {
     }
 
     pub(crate) async fn failure(&mut self) -> String {
-        in_time(async {
+        with_timeout(async {
             loop {
                 if let Err(error) = self.task.poll().await {
                     assert!(!error.is_retriable());
@@ -181,7 +181,7 @@ impl Sink {
         records: impl IntoIterator<Item = ConnectRecord>,
     ) -> Vec<(i64, String)> {
         let records = self.consume(records);
-        in_time(self.task.put(&records)).await.unwrap();
+        with_timeout(self.task.put(&records)).await.unwrap();
         std::mem::take(&mut self.reported.0.lock())
     }
 }
@@ -196,7 +196,7 @@ pub(crate) fn consumed(record: ConnectRecord, offset: i64) -> SinkRecord {
 }
 
 /// A struct of optional fields; a null is a string's.
-pub(crate) fn structure(fields: &[(&str, Value)]) -> SchemaAndValue {
+pub(crate) fn build_struct(fields: &[(&str, Value)]) -> SchemaAndValue {
     let field = |value: &Value| {
         SchemaBuilder::new(value.type_().unwrap_or(Type::String)).optional().build()
     };
@@ -211,7 +211,7 @@ pub(crate) fn structure(fields: &[(&str, Value)]) -> SchemaAndValue {
 /// A record of the topic `items` with the key `id`; without a name it has no value.
 pub(crate) fn item(id: i32, name: Option<&str>) -> ConnectRecord {
     let value =
-        name.map(|name| structure(&[("id", Value::Int32(id)), ("name", Value::string(name))]));
+        name.map(|name| build_struct(&[("id", Value::Int32(id)), ("name", Value::string(name))]));
     let key = SchemaAndValue::new(Schema::int32(), Value::Int32(id));
     ConnectRecord {
         topic: "items".into(),

@@ -16,10 +16,10 @@ use serde_amqp::descriptor::Descriptor;
 
 use super::{Connection, unique_name};
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::link::{self, Subscription};
 use crate::message::{Destination, Incoming};
-use crate::socket::Dialed;
+use crate::socket::Connected;
 
 /// The code of `apache.org:selector-filter:string`.
 const SELECTOR_FILTER: u64 = 0x0000_468C_0000_0004;
@@ -35,13 +35,13 @@ pub(crate) struct Consumer {
 impl Consumer {
     pub(crate) async fn open(
         broker: &Broker,
-        dialed: Dialed,
+        connected: Connected,
         subscription: &Subscription,
-    ) -> Result<Consumer, Failure> {
+    ) -> Result<Consumer, JmsError> {
         let mut connection =
-            Connection::open(broker, dialed, subscription.client_id.as_deref()).await?;
+            Connection::open(broker, connected, subscription.client_id.as_deref()).await?;
         if subscription.is_shared && !connection.has_shared_subscriptions {
-            return Err(Failure::Passing(
+            return Err(JmsError::Retriable(
                 "the JMS broker does not offer shared subscriptions; remove \
                  jms.subscription.shared, or read a queue"
                     .to_owned(),
@@ -53,16 +53,16 @@ impl Consumer {
             .sender_settle_mode(SenderSettleMode::Unsettled)
             .credit_mode(CreditMode::Manual)
             .attach(&mut connection.session);
-        let receiver = Box::pin(attaching).await.map_err(Failure::to("subscribe"))?;
+        let receiver = Box::pin(attaching).await.map_err(JmsError::context("subscribe"))?;
         let max_pending = subscription.max_pending;
         let mut consumer = Consumer { connection, receiver, pending: VecDeque::new(), max_pending };
-        consumer.give_credit().await?;
+        consumer.grant_credit().await?;
         Ok(consumer)
     }
 
-    async fn give_credit(&mut self) -> Result<(), Failure> {
+    async fn grant_credit(&mut self) -> Result<(), JmsError> {
         let credit = self.max_pending.saturating_sub(self.pending.len() as u32);
-        self.receiver.set_credit(credit).await.map_err(Failure::to("ask for messages"))
+        self.receiver.set_credit(credit).await.map_err(JmsError::context("ask for messages"))
     }
 }
 
@@ -105,14 +105,14 @@ fn source(destination: &Destination, subscription: &Subscription) -> Source {
 }
 
 impl link::Consumer for Consumer {
-    fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, Failure>> {
+    fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, JmsError>> {
         Box::pin(async {
             let delivery = self.receiver.recv::<u64>().await;
-            let delivery = delivery.map_err(Failure::to("receive from the JMS broker"))?;
+            let delivery = delivery.map_err(JmsError::context("receive from the JMS broker"))?;
             let next = self.connection.messages.try_recv().ok();
             let (_, message) =
                 next.filter(|(number, _)| number == delivery.body()).ok_or_else(|| {
-                    Failure::Passing(
+                    JmsError::Retriable(
                         "the JMS broker has resumed a delivery that never began".to_owned(),
                     )
                 })?;
@@ -122,11 +122,14 @@ impl link::Consumer for Consumer {
         })
     }
 
-    fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), Failure>> {
+    fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async move {
             let done: Vec<_> = self.pending.drain(..count.min(self.pending.len())).collect();
-            self.receiver.accept_all(done).await.map_err(Failure::to("acknowledge messages"))?;
-            self.give_credit().await
+            self.receiver
+                .accept_all(done)
+                .await
+                .map_err(JmsError::context("acknowledge messages"))?;
+            self.grant_credit().await
         })
     }
 

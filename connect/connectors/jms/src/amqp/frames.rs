@@ -14,7 +14,7 @@ use tokio_util::codec::Decoder;
 use super::peer::Peer;
 use super::reader::Reader;
 use super::value::Amqp;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::window::{MAX_MESSAGE_BYTES, too_large};
 
 pub(super) const MAX_FRAME_BYTES: u32 = 256 << 10;
@@ -42,7 +42,7 @@ pub(crate) struct Frame {
     /// For the library.
     pub(crate) bytes: Bytes,
     /// The message that ends in this frame, with its number.
-    pub(crate) message: Option<(u64, Result<Bytes, Failure>)>,
+    pub(crate) message: Option<(u64, Result<Bytes, JmsError>)>,
 }
 
 fn not_amqp() -> io::Error {
@@ -59,7 +59,7 @@ impl Frames {
                 fields
             }
             Some((kind, Amqp::List(fields))) if kind.is_descriptor(0x10, "amqp:open:list") => {
-                self.peer.get_or_init(|| Peer::of_open(&fields));
+                self.peer.get_or_init(|| Peer::from_open_frame(&fields));
                 return Ok(Frame { bytes, message: None });
             }
             _ => return Ok(Frame { bytes, message: None }),
@@ -85,7 +85,7 @@ impl Frames {
     }
 
     /// A copy, so that a small message does not keep a large buffer.
-    fn take_message(&mut self) -> Result<Bytes, Failure> {
+    fn take_message(&mut self) -> Result<Bytes, JmsError> {
         let parts = std::mem::take(&mut self.parts);
         if std::mem::take(&mut self.size) > MAX_MESSAGE_BYTES {
             return Err(too_large("bytes", MAX_MESSAGE_BYTES));

@@ -23,11 +23,11 @@ pub(crate) use producer::Producer;
 pub(crate) use {decode::message, frames::Frames};
 
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::link::CLOSE_TIMEOUT;
 use crate::message::Destination;
-use crate::socket::{Cut, Dialed};
-use inbound::{Inbound, Numbered};
+use crate::socket::{Connected, ShutdownGuard};
+use inbound::{Inbound, SequencedMessage};
 
 /// A broker that is silent for so long is gone. It is asked to send something twice as often.
 const IDLE_TIMEOUT_MS: u32 = 60_000;
@@ -50,11 +50,11 @@ const REPLY_TO_KIND: &str = "x-opt-jms-reply-to";
 /// It must be dropped before its link: a link that is dropped asks the broker to close it, which
 /// deletes a durable subscription.
 pub(crate) struct Connection {
-    cut: Cut,
+    shutdown: ShutdownGuard,
     session: SessionHandle<()>,
     connection: ConnectionHandle<()>,
     /// Each is here before the library delivers its number.
-    messages: UnboundedReceiver<Numbered>,
+    messages: UnboundedReceiver<SequencedMessage>,
     /// The destination, named as this broker expects.
     destination: Destination,
     has_shared_subscriptions: bool,
@@ -63,10 +63,10 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) async fn open(
         broker: &Broker,
-        dialed: Dialed,
+        connected: Connected,
         client_id: Option<&str>,
-    ) -> Result<Connection, Failure> {
-        let Dialed { host, socket, cut, window } = dialed;
+    ) -> Result<Connection, JmsError> {
+        let Connected { host, socket, shutdown, window } = connected;
         let (reader, writer) = tokio::io::split(socket);
         let (inbound, messages) = Inbound::new(reader, window);
         let peer = inbound.peer();
@@ -81,26 +81,27 @@ impl Connection {
             .idle_time_out(IDLE_TIMEOUT_MS)
             .max_frame_size(frames::MAX_FRAME_BYTES)
             .open_with_stream(tokio::io::join(inbound, writer));
-        let mut connection = Box::pin(opening).await.map_err(Failure::to("log in by AMQP"))?;
+        let mut connection =
+            Box::pin(opening).await.map_err(JmsError::context("log in by AMQP"))?;
         let session =
             fe2o3_amqp::Session::builder().buffer_size(SESSION_FRAMES).begin(&mut connection).await;
         let mut destination = broker.destination.clone();
-        if let Some(prefix) = peer.get().and_then(|it| it.missing_prefix(&destination)) {
+        if let Some(prefix) = peer.get().and_then(|item| item.missing_prefix(&destination)) {
             destination.name.insert_str(0, prefix);
         }
         Ok(Connection {
-            cut,
-            session: session.map_err(Failure::to("begin a session"))?,
+            shutdown,
+            session: session.map_err(JmsError::context("begin a session"))?,
             connection,
             messages,
             destination,
-            has_shared_subscriptions: peer.get().is_some_and(|it| it.has_shared_subscriptions),
+            has_shared_subscriptions: peer.get().is_some_and(|item| item.has_shared_subscriptions),
         })
     }
 
     /// Anything that `detaching` owns or returns lives until the socket is closed.
     pub(crate) async fn close<T>(self, detaching: impl Future<Output = T>) {
-        let Connection { cut, mut session, mut connection, messages, .. } = self;
+        let Connection { shutdown, mut session, mut connection, messages, .. } = self;
         drop(messages);
         let closing = pin!(async {
             let link = detaching.await;
@@ -110,7 +111,7 @@ impl Connection {
             link
         });
         // Declared after `closing`, so that it is dropped before.
-        let _cut = cut;
+        let _shutdown = shutdown;
         tokio::time::timeout(CLOSE_TIMEOUT, closing).await.ok();
     }
 }

@@ -19,7 +19,7 @@ pub(super) struct Peer {
 
 impl Peer {
     /// Reads the fields of the broker's `open` frame.
-    pub(super) fn of_open(fields: &[Amqp]) -> Peer {
+    pub(super) fn from_open_frame(fields: &[Amqp]) -> Peer {
         let property = |name| {
             let Amqp::Map(properties) = fields.get(PROPERTIES)? else { return None };
             properties.iter().find(|(key, _)| key.text() == Some(name))?.1.text()
@@ -32,7 +32,7 @@ impl Peer {
             None => &[],
         };
         let has_shared_subscriptions =
-            capabilities.iter().any(|it| it.text() == Some("SHARED-SUBS"));
+            capabilities.iter().any(|item| item.text() == Some("SHARED-SUBS"));
         Peer { queue_prefix, topic_prefix, has_shared_subscriptions }
     }
 

@@ -18,10 +18,10 @@ use tokio::time::timeout;
 use super::encode::encode;
 use super::{Connection, unique_name};
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::link;
 use crate::message::Outgoing;
-use crate::socket::Dialed;
+use crate::socket::Connected;
 
 /// The library can miss credit that arrives as it starts waiting, so the wait is retried.
 const CREDIT_WAIT: Duration = Duration::from_secs(1);
@@ -35,8 +35,8 @@ pub(crate) struct Producer {
 }
 
 impl Producer {
-    pub(crate) async fn open(broker: &Broker, dialed: Dialed) -> Result<Producer, Failure> {
-        let mut connection = Connection::open(broker, dialed, None).await?;
+    pub(crate) async fn open(broker: &Broker, connected: Connected) -> Result<Producer, JmsError> {
+        let mut connection = Connection::open(broker, connected, None).await?;
         let destination = &connection.destination;
         let target = Target::builder()
             .address(destination.name.as_str())
@@ -46,15 +46,16 @@ impl Producer {
             .target(target.build())
             .sender_settle_mode(SenderSettleMode::Unsettled)
             .attach(&mut connection.session);
-        let sender = Box::pin(attaching).await.map_err(Failure::to("open the destination"))?;
+        let sender =
+            Box::pin(attaching).await.map_err(JmsError::context("open the destination"))?;
         Ok(Producer { connection, sender, sent: 0, outcomes: VecDeque::new() })
     }
 }
 
 /// A broker also rejects messages while it is full. Only some reasons are the message's own fault.
-fn rejection(error: Option<Error>) -> Failure {
+fn rejection(error: Option<Error>) -> JmsError {
     let Some(Error { condition, description, .. }) = error else {
-        return Failure::Passing("the JMS broker rejects a message without a reason".to_owned());
+        return JmsError::Retriable("the JMS broker rejects a message without a reason".to_owned());
     };
     let text = format!(
         "the JMS broker rejects a message: {} ({condition:?})",
@@ -62,13 +63,13 @@ fn rejection(error: Option<Error>) -> Failure {
     );
     match condition {
         ErrorCondition::AmqpError(AmqpError::DecodeError | AmqpError::InvalidField)
-        | ErrorCondition::LinkError(LinkError::MessageSizeExceeded) => Failure::Message(text),
-        _ => Failure::Passing(text),
+        | ErrorCondition::LinkError(LinkError::MessageSizeExceeded) => JmsError::Message(text),
+        _ => JmsError::Retriable(text),
     }
 }
 
 impl link::Producer for Producer {
-    fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), Failure>> {
+    fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async {
             self.sent += 1;
             let id = format!("ID:{}:{}", self.sender.name(), self.sent);
@@ -83,29 +84,29 @@ impl link::Producer for Producer {
             };
             let outcome = sent.map_err(|error| match error {
                 SendError::MessageSizeExceeded(_) | SendError::MessageEncodeError => {
-                    Failure::Message(error.to_string())
+                    JmsError::Message(error.to_string())
                 }
-                _ => Failure::to("send to the JMS broker")(error),
+                _ => JmsError::context("send to the JMS broker")(error),
             })?;
             self.outcomes.push_back(outcome);
             Ok(())
         })
     }
 
-    fn accepted(&mut self) -> BoxFuture<'_, Result<(), Failure>> {
+    fn accepted(&mut self) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async {
             let outcome = self.outcomes.pop_front();
             let outcome =
-                outcome.ok_or_else(|| Failure::Passing("no message was sent".to_owned()))?;
+                outcome.ok_or_else(|| JmsError::Retriable("no message was sent".to_owned()))?;
             let outcome = tokio::select! {
                 biased;
-                outcome = outcome => outcome.map_err(Failure::to("send to the JMS broker"))?,
-                error = self.sender.on_detach() => return Err(Failure::to("send to the JMS broker")(error)),
+                outcome = outcome => outcome.map_err(JmsError::context("send to the JMS broker"))?,
+                error = self.sender.on_detach() => return Err(JmsError::context("send to the JMS broker")(error)),
             };
             match outcome {
                 Outcome::Accepted(_) => Ok(()),
                 Outcome::Rejected(rejected) => Err(rejection(rejected.error)),
-                _ => Err(Failure::Passing("the JMS broker has given a message back".to_owned())),
+                _ => Err(JmsError::Retriable("the JMS broker has given a message back".to_owned())),
             }
         })
     }

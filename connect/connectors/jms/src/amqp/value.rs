@@ -54,7 +54,7 @@ pub(super) fn entry((name, item): (Amqp, Amqp)) -> (String, Value) {
 pub(super) fn primitive(amqp: Amqp) -> Value {
     match value(amqp) {
         nested @ (Value::Array(_) | Value::Map(_)) => {
-            Value::String(json::of(None, &nested).to_string().into())
+            Value::String(json::to_json(None, &nested).to_string().into())
         }
         primitive => primitive,
     }

@@ -7,7 +7,7 @@ use connect_formats::avro::Avro;
 use connect_formats::format::{Definition, Encoder, Fit, Format as _, FormatError};
 
 use super::settings::FORMAT;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::json;
 use crate::message::{Outgoing, Payload, Properties};
 
@@ -43,7 +43,7 @@ impl Layout {
         &mut self,
         record: &SinkRecord,
         now_ms: i64,
-    ) -> Result<Outgoing, Failure> {
+    ) -> Result<Outgoing, JmsError> {
         Ok(Outgoing {
             timestamp: self.has_timestamp.then_some(now_ms),
             expiry: self.time_to_live_ms.map(|time| (time, now_ms + i64::from(time))),
@@ -69,23 +69,23 @@ impl Layout {
         properties.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 
-    fn payload(&mut self, of: &SchemaAndValue) -> Result<Payload, Failure> {
+    fn payload(&mut self, of: &SchemaAndValue) -> Result<Payload, JmsError> {
         Ok(match (self.format, &of.value) {
             (Format::String | Format::Json, Value::Null) => Payload::Text(None),
             (Format::Bytes | Format::Avro, Value::Null) => Payload::Bytes(bytes::Bytes::new()),
             (Format::String, _) => Payload::Text(text(of)),
             (Format::Json, value) => {
-                Payload::Text(Some(json::of(of.schema.as_ref(), value).to_string()))
+                Payload::Text(Some(json::to_json(of.schema.as_ref(), value).to_string()))
             }
             (Format::Bytes, Value::Bytes(bytes)) => Payload::Bytes(bytes.clone()),
             (Format::Bytes, _) => {
-                return Err(Failure::Message(format!(
+                return Err(JmsError::Message(format!(
                     "{FORMAT}=bytes needs values that are bytes; use ByteArrayConverter"
                 )));
             }
             (Format::Avro, _) => {
                 let bytes = self.avro(of).map_err(|error| {
-                    Failure::Message(format!("the value cannot be Avro: {error}"))
+                    JmsError::Message(format!("the value cannot be Avro: {error}"))
                 })?;
                 Payload::Bytes(bytes.into())
             }

@@ -2,19 +2,19 @@
 
 mod format;
 mod progress;
-mod sending;
 mod settings;
 mod task;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
 
-use crate::keys::{FILES, Names};
+use crate::keys::{FILES, KeyNames};
 use settings::Settings;
 
-pub(crate) struct JmsSinkConnector(pub(crate) &'static Names);
+pub(crate) struct JmsSinkConnector(pub(crate) &'static KeyNames);
 
 impl Connector for JmsSinkConnector {
     fn config_def(&self) -> ConfigDef {

@@ -3,12 +3,12 @@
 use connect_api::{RawRecord, SinkRecord, TopicPartition};
 
 /// An offset alone would also fit a record of a topic that was created again.
-type Identity = (TopicPartition, i64, Option<i64>, RawRecord);
+type RecordId = (TopicPartition, i64, Option<i64>, RawRecord);
 
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     /// The number of the records, and the first and the last of them.
-    records: (usize, [Option<Identity>; 2]),
+    records: (usize, [Option<RecordId>; 2]),
     /// Number of leading records that are accepted or reported.
     pub(super) done: usize,
 }
@@ -20,10 +20,10 @@ impl Progress {
             (of.original.clone(), of.offset, of.record.timestamp_ms, of.raw.clone())
         };
         let records = (records.len(), [records.first(), records.last()].map(|of| of.map(identity)));
-        let is_again = self.records == records;
-        if !is_again {
+        let is_retry = self.records == records;
+        if !is_retry {
             *self = Progress { records, done: 0 };
         }
-        is_again
+        is_retry
     }
 }

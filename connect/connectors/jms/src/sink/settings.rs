@@ -5,7 +5,7 @@ use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use super::format::{Format, Layout};
 use crate::broker::Broker;
 use crate::keys::Values;
-use crate::keys::{self, Names, flag, number, text};
+use crate::keys::{self, KeyNames, flag, number, text};
 
 pub(super) const FORMAT: &str = "jms.message.format";
 const KEY: &str = "jms.forward.kafka.key";
@@ -15,7 +15,7 @@ const MODE: &str = "jms.producer.delivery.mode";
 const TIME_TO_LIVE: &str = "jms.producer.time.to.live.ms";
 const NO_TIMESTAMP: &str = "jms.producer.disable.message.timestamp";
 
-pub(super) fn def(names: &Names) -> ConfigDef {
+pub(super) fn def(names: &KeyNames) -> ConfigDef {
     let own = [
         text(
             FORMAT,
@@ -53,7 +53,10 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn new(names: &'static Names, config: &Config) -> Result<Settings, ConfigProblem> {
+    pub(super) fn new(
+        names: &'static KeyNames,
+        config: &Config,
+    ) -> Result<Settings, ConfigProblem> {
         let values = Values::read(&def(names), config)?;
         let formats = [
             ("string", Format::String),

@@ -7,17 +7,17 @@ use connect_api::{
 use futures_util::future::BoxFuture;
 
 use super::progress::Progress;
-use super::sending::Sending;
 use super::settings::Settings;
-use crate::keys::Names;
+use super::writer::SinkWriter;
+use crate::keys::KeyNames;
 
 pub(super) struct JmsSinkTask {
-    names: &'static Names,
-    running: Option<Sending>,
+    names: &'static KeyNames,
+    running: Option<SinkWriter>,
 }
 
 impl JmsSinkTask {
-    pub(super) fn new(names: &'static Names) -> JmsSinkTask {
+    pub(super) fn new(names: &'static KeyNames) -> JmsSinkTask {
         JmsSinkTask { names, running: None }
     }
 }
@@ -31,7 +31,7 @@ impl SinkTask for JmsSinkTask {
         Box::pin(async move {
             let mut settings = Settings::new(self.names, config)?;
             settings.broker.load_stores(&context.connector)?;
-            self.running = Some(Sending {
+            self.running = Some(SinkWriter {
                 settings,
                 errant: context.errant,
                 producer: None,

@@ -1,12 +1,12 @@
 //! The source: messages become records. The broker keeps the position, so records have no offsets.
 //!
 //! ```text
-//! broker ▶ pump (one for each connection) ▶ task ▶ record ▶ worker ▶ Kafka
-//! broker ◀ pump ◀ ledger (which connection a record came on) ◀ task ◀ worker
+//! broker ▶ receiver task (one for each connection) ▶ task ▶ record ▶ worker ▶ Kafka
+//! broker ◀ receiver task ◀ ack_tracker (which connection a record came on) ◀ task ◀ worker
 //! ```
 
-mod ledger;
-mod pump;
+mod ack_tracker;
+mod receiver_task;
 mod record;
 mod settings;
 mod task;
@@ -16,10 +16,10 @@ use connect_api::{
     ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask, Uses,
 };
 
-use crate::keys::{FILES, Names};
+use crate::keys::{FILES, KeyNames};
 use settings::Settings;
 
-pub(crate) struct JmsSourceConnector(pub(crate) &'static Names);
+pub(crate) struct JmsSourceConnector(pub(crate) &'static KeyNames);
 
 impl Connector for JmsSourceConnector {
     fn config_def(&self) -> ConfigDef {
@@ -46,7 +46,8 @@ impl Connector for JmsSourceConnector {
     }
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
-        let tasks = if Settings::new(self.0, config)?.can_be_split() { max_tasks } else { 1 };
+        let tasks =
+            if Settings::new(self.0, config)?.supports_multiple_tasks() { max_tasks } else { 1 };
         Ok(vec![config.clone(); tasks as usize])
     }
 

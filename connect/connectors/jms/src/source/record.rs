@@ -23,7 +23,7 @@ const PROPERTY_FIELDS: [(&str, Type); 9] = [
     ("bytes", Type::Bytes),
 ];
 
-pub(super) struct Records {
+pub(super) struct RecordBuilder {
     topic: Str,
     /// For messages that name none.
     read_from: Destination,
@@ -34,7 +34,7 @@ pub(super) struct Records {
     property: Schema,
 }
 
-fn structure(name: &str) -> SchemaBuilder {
+fn struct_schema(name: &str) -> SchemaBuilder {
     SchemaBuilder::structure().name(format!("io.confluent.connect.jms.{name}"))
 }
 
@@ -42,19 +42,19 @@ fn optional_text(text: Option<String>) -> Value {
     text.map_or(Value::Null, |text| Value::String(text.into()))
 }
 
-impl Records {
-    pub(super) fn new(topic: Str, read_from: Destination) -> Records {
-        let destination = structure("Destination")
+impl RecordBuilder {
+    pub(super) fn new(topic: Str, read_from: Destination) -> RecordBuilder {
+        let destination = struct_schema("Destination")
             .field("destinationType", Schema::string())
             .field("name", Schema::string());
         let destination = destination.optional().build();
-        let mut property = structure("PropertyValue").field("propertyType", Schema::string());
+        let mut property = struct_schema("PropertyValue").field("propertyType", Schema::string());
         for (name, type_) in PROPERTY_FIELDS {
             property = property.field(name, SchemaBuilder::new(type_).optional().build());
         }
         let property = property.build();
         let properties = SchemaBuilder::map(Schema::string(), property.clone());
-        let value = structure("Value")
+        let value = struct_schema("Value")
             .field("messageID", Schema::string())
             .field("messageType", Schema::string())
             .field("timestamp", Schema::int64())
@@ -71,11 +71,19 @@ impl Records {
             .field("map", properties.optional().build())
             .field("text", Schema::optional_string())
             .build();
-        let key = structure("Key").field("messageID", Schema::string()).build();
-        Records { topic, read_from, partition: Arc::default(), key, value, destination, property }
+        let key = struct_schema("Key").field("messageID", Schema::string()).build();
+        RecordBuilder {
+            topic,
+            read_from,
+            partition: Arc::default(),
+            key,
+            value,
+            destination,
+            property,
+        }
     }
 
-    pub(super) fn of(&self, message: Incoming) -> Result<SourceRecord, DataError> {
+    pub(super) fn build(&self, message: Incoming) -> Result<SourceRecord, DataError> {
         let (type_, bytes, map, text) = match message.body {
             Body::None => ("message", Value::Null, Value::Null, None),
             Body::Text(text) => ("text", Value::Null, Value::Null, text),
@@ -127,10 +135,11 @@ impl Records {
         let entries = properties.into_iter().map(|(name, value)| {
             let mut fields = vec![Value::Null; 1 + PROPERTY_FIELDS.len()];
             fields[0] = Value::String("null-value".into());
-            if let Some(at) =
+            if let Some(index) =
                 PROPERTY_FIELDS.iter().position(|(_, type_)| value.type_() == Some(*type_))
             {
-                (fields[0], fields[1 + at]) = (Value::String(PROPERTY_FIELDS[at].0.into()), value);
+                (fields[0], fields[1 + index]) =
+                    (Value::String(PROPERTY_FIELDS[index].0.into()), value);
             }
             Ok((Value::String(name.into()), filled(&self.property, fields)?))
         });

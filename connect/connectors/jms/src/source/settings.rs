@@ -5,7 +5,7 @@ use protocol::Str;
 
 use crate::broker::Broker;
 use crate::keys::Values;
-use crate::keys::{self, KIND, Names, flag, missing, number, optional, required, text};
+use crate::keys::{self, KIND, KeyNames, flag, number, optional, required, text, unsupported_flag};
 use crate::link::Subscription;
 use crate::message::Kind;
 use crate::url::Protocol;
@@ -22,7 +22,7 @@ const PENDING: &str = "max.pending.messages";
 
 const MAX_MESSAGES: i64 = 1_000_000;
 
-pub(super) fn def(names: &Names) -> ConfigDef {
+pub(super) fn def(names: &KeyNames) -> ConfigDef {
     let own = [
         required(TOPIC, "The topic in Kafka."),
         optional(
@@ -52,7 +52,7 @@ pub(super) fn def(names: &Names) -> ConfigDef {
             "The maximum number of unacknowledged messages per task. Differs: they are also \
              limited to about 16 MiB.",
         ),
-        missing("use.permissive.schema", "the fields that JMS always gives are required."),
+        unsupported_flag("use.permissive.schema", "the fields that JMS always gives are required."),
     ];
     keys::define(names, own)
 }
@@ -65,7 +65,10 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn new(names: &'static Names, config: &Config) -> Result<Settings, ConfigProblem> {
+    pub(super) fn new(
+        names: &'static KeyNames,
+        config: &Config,
+    ) -> Result<Settings, ConfigProblem> {
         let values = Values::read(&def(names), config)?;
         values.choice(ACKNOWLEDGE, &[("client", ()), ("auto", ()), ("dups_ok", ())])?;
         let broker = Broker::new(names, &values, config)?;
@@ -78,7 +81,7 @@ impl Settings {
     }
 
     /// Whether several tasks get each message once between them.
-    pub(super) fn can_be_split(&self) -> bool {
+    pub(super) fn supports_multiple_tasks(&self) -> bool {
         self.broker.destination.kind == Kind::Queue || self.subscription.is_shared
     }
 

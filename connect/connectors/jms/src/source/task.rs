@@ -1,5 +1,5 @@
-//! A source task: it makes records of what its pump delivers, and starts another pump when the
-//! connection is lost.
+//! A source task: it makes records of what its receiver task delivers, and starts another receiver
+//! task when the connection is lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,36 +9,36 @@ use connect_api::config::Config;
 use connect_api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
 use futures_util::future::BoxFuture;
 
-use super::ledger::Ledger;
-use super::pump::Pump;
-use super::record::Records;
+use super::ack_tracker::AckTracker;
+use super::receiver_task::ReceiverTask;
+use super::record::RecordBuilder;
 use super::settings::Settings;
-use crate::error::Failure;
-use crate::keys::Names;
+use crate::error::JmsError;
+use crate::keys::KeyNames;
 
 const POLL_WAIT: Duration = Duration::from_millis(100);
 /// The wait before a connection doubles between these.
 const BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
 
 pub(super) struct JmsSourceTask {
-    names: &'static Names,
+    names: &'static KeyNames,
     running: Option<Running>,
 }
 
 struct Running {
     settings: Arc<Settings>,
-    records: Records,
-    pump: Pump,
-    ledger: Ledger,
+    records: RecordBuilder,
+    receiver_task: ReceiverTask,
+    ack_tracker: AckTracker,
     /// The error that ended the last poll, handled by the next.
-    failure: Option<Failure>,
+    failure: Option<JmsError>,
     /// Why the last connection ended or could not be made.
     reason: Option<String>,
     backoff: Backoff,
 }
 
 impl JmsSourceTask {
-    pub(super) fn new(names: &'static Names) -> JmsSourceTask {
+    pub(super) fn new(names: &'static KeyNames) -> JmsSourceTask {
         JmsSourceTask { names, running: None }
     }
 }
@@ -48,43 +48,48 @@ impl Running {
     async fn poll(&mut self) -> Result<Vec<SourceRecord>, ConnectError> {
         let mut records = Vec::new();
         if self.failure.is_none() {
-            let Ok(first) = tokio::time::timeout(POLL_WAIT, self.pump.deliveries.recv()).await
+            let Ok(first) =
+                tokio::time::timeout(POLL_WAIT, self.receiver_task.deliveries.recv()).await
             else {
                 return Ok(records);
             };
             // Messages from a closed connection are redelivered.
-            let come_again = self.pump.deliveries.is_closed() && self.settings.redelivers();
-            let ended =
-                || Err(Failure::Passing("the connection to the JMS broker has ended".to_owned()));
+            let will_be_redelivered =
+                self.receiver_task.deliveries.is_closed() && self.settings.redelivers();
+            let ended = || {
+                Err(JmsError::Retriable("the connection to the JMS broker has ended".to_owned()))
+            };
             let mut next = Some(first.unwrap_or_else(ended));
             while let Some(delivery) = next {
                 match delivery {
-                    Ok(_) if come_again => {}
-                    Ok(message) => records.push(self.records.of(message)?),
-                    Err(failure) => self.failure = Some(failure),
+                    Ok(_) if will_be_redelivered => {}
+                    Ok(message) => records.push(self.records.build(message)?),
+                    Err(error) => self.failure = Some(error),
                 }
                 let has_capacity = self.failure.is_none() && records.len() < self.settings.batch;
-                next = has_capacity.then(|| self.pump.deliveries.try_recv().ok()).flatten();
+                next =
+                    has_capacity.then(|| self.receiver_task.deliveries.try_recv().ok()).flatten();
             }
         }
         if records.is_empty() {
-            return self.failure.take().map_or(Ok(records), |failure| Err(self.recover(failure)));
+            return self.failure.take().map_or(Ok(records), |error| Err(self.recover(error)));
         }
         self.backoff.reset();
-        self.ledger.polled(records.len());
+        self.ack_tracker.polled(records.len());
         Ok(records)
     }
 
-    fn recover(&mut self, failure: Failure) -> ConnectError {
-        match failure {
-            Failure::Message(why) => ConnectError::fatal(format!(
-                "{why}; remove it from the JMS broker, and restart the task"
+    fn recover(&mut self, error: JmsError) -> ConnectError {
+        match error {
+            JmsError::Message(reason) => ConnectError::fatal(format!(
+                "{reason}; remove it from the JMS broker, and restart the task"
             )),
-            Failure::Passing(why) => {
-                self.ledger.connection_lost();
-                self.pump = Pump::start(Arc::clone(&self.settings), self.backoff.next_delay());
-                self.reason = Some(why.clone());
-                ConnectError::retriable(why)
+            JmsError::Retriable(reason) => {
+                self.ack_tracker.connection_lost();
+                self.receiver_task =
+                    ReceiverTask::start(Arc::clone(&self.settings), self.backoff.next_delay());
+                self.reason = Some(reason.clone());
+                ConnectError::retriable(reason)
             }
         }
     }
@@ -105,10 +110,13 @@ impl SourceTask for JmsSourceTask {
             }
             let settings = Arc::new(settings);
             self.running = Some(Running {
-                records: Records::new(settings.topic.clone(), settings.broker.destination.clone()),
-                pump: Pump::start(Arc::clone(&settings), Duration::ZERO),
+                records: RecordBuilder::new(
+                    settings.topic.clone(),
+                    settings.broker.destination.clone(),
+                ),
+                receiver_task: ReceiverTask::start(Arc::clone(&settings), Duration::ZERO),
                 settings,
-                ledger: Ledger::default(),
+                ack_tracker: AckTracker::default(),
                 failure: None,
                 reason: None,
                 backoff: BACKOFF,
@@ -133,12 +141,12 @@ impl SourceTask for JmsSourceTask {
 
     fn acknowledged(&mut self, offsets: &[Option<i64>]) {
         if let Some(running) = &mut self.running {
-            running.pump.acknowledge(running.ledger.acknowledged(offsets.len()));
+            running.receiver_task.acknowledge(running.ack_tracker.acknowledged(offsets.len()));
         }
     }
 
     fn is_waiting_for_source(&self) -> bool {
-        self.running.as_ref().is_some_and(|running| !running.pump.has_subscribed())
+        self.running.as_ref().is_some_and(|running| !running.receiver_task.has_subscribed())
     }
 
     fn note(&self) -> Option<String> {
@@ -150,7 +158,7 @@ impl SourceTask for JmsSourceTask {
     fn stop(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             if let Some(running) = self.running.take() {
-                running.pump.close().await;
+                running.receiver_task.close().await;
             }
         })
     }

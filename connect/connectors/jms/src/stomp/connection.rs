@@ -11,69 +11,72 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::codec::Codec;
 use super::frame::Frame;
-use super::socket_task::{HEART_BEAT, run};
+use super::socket_task::{HEARTBEAT_INTERVAL, run};
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::link::CLOSE_TIMEOUT;
 use crate::message::{Destination, Kind};
-use crate::socket::{Cut, Dialed};
+use crate::socket::{Connected, ShutdownGuard};
 
 /// Missed heartbeats that are tolerated.
-const TOLERANCE: u32 = 3;
+const HEARTBEAT_TOLERANCE: u32 = 3;
 const READ_AHEAD_FRAMES: usize = 32;
 const MAX_ERROR_CHARS: usize = 500;
 
 pub(crate) struct Connection {
     /// Its callers limit how much waits here.
     outgoing: mpsc::UnboundedSender<Vec<u8>>,
-    incoming: mpsc::Receiver<Result<Frame, Failure>>,
+    incoming: mpsc::Receiver<Result<Frame, JmsError>>,
     pub(super) is_artemis: bool,
     _task: AbortOnDropHandle<()>,
-    _cut: Cut,
+    _shutdown: ShutdownGuard,
 }
 
 impl Connection {
     pub(crate) async fn open(
         broker: &Broker,
-        dialed: Dialed,
+        connected: Connected,
         client_id: Option<&str>,
-    ) -> Result<Connection, Failure> {
-        let Dialed { host, mut socket, cut, window } = dialed;
+    ) -> Result<Connection, JmsError> {
+        let Connected { host, mut socket, shutdown, window } = connected;
         let hello = Frame::new("CONNECT")
             .with("accept-version", "1.2")
             .with("host", broker.url.virtual_host.as_ref().unwrap_or(&host))
-            .with("heart-beat", format!("{0},{0}", HEART_BEAT.as_millis()))
-            .with_some("login", broker.login.as_ref().map(|(user, _)| user))
-            .with_some("passcode", broker.login.as_ref().map(|(_, password)| password))
-            .with_some("client-id", client_id);
+            .with("heart-beat", format!("{0},{0}", HEARTBEAT_INTERVAL.as_millis()))
+            .with_optional("login", broker.login.as_ref().map(|(user, _)| user))
+            .with_optional("passcode", broker.login.as_ref().map(|(_, password)| password))
+            .with_optional("client-id", client_id);
         socket
-            .write_all(&hello.encode().map_err(|error| Failure::Passing(error.to_string()))?)
+            .write_all(&hello.encode().map_err(|error| JmsError::Retriable(error.to_string()))?)
             .await?;
         socket.flush().await?;
         let mut reader = FramedRead::new(&mut socket, Codec::default());
-        let answer = checked(reader.next().await).map_err(Failure::to("log in by STOMP"))?;
-        if answer.command != "CONNECTED" || answer.header("version") != Some("1.2") {
-            return Err(Failure::Passing("the broker does not speak STOMP 1.2".to_owned()));
+        let response =
+            checked(reader.next().await).map_err(JmsError::context("log in by STOMP"))?;
+        if response.command != "CONNECTED" || response.header("version") != Some("1.2") {
+            return Err(JmsError::Retriable("the broker does not speak STOMP 1.2".to_owned()));
         }
         let unread = reader.read_buffer_mut().split();
-        let beats = answer
+        let heartbeats = response
             .header("heart-beat")
             .and_then(|text| text.split(',').next()?.trim().parse().ok());
-        if let Some(millis @ 1_u32..) = beats {
-            socket.limit_silence(Duration::from_millis(millis.into()).max(HEART_BEAT) * TOLERANCE);
+        if let Some(millis @ 1_u32..) = heartbeats {
+            socket.set_read_timeout(
+                Duration::from_millis(millis.into()).max(HEARTBEAT_INTERVAL) * HEARTBEAT_TOLERANCE,
+            );
         }
         let (outgoing, to_write) = mpsc::unbounded_channel();
         let (read, incoming) = mpsc::channel(READ_AHEAD_FRAMES);
         Ok(Connection {
             outgoing,
             incoming,
-            is_artemis: answer
+            is_artemis: response
                 .header("server")
                 .is_some_and(|name| name.to_lowercase().contains("artemis")),
             _task: AbortOnDropHandle::new(tokio::spawn(run(
                 socket, unread, window, to_write, read,
             ))),
-            _cut: cut,
+            _shutdown: shutdown,
         })
     }
 
@@ -96,16 +99,16 @@ impl Connection {
         }
     }
 
-    pub(super) fn send(&self, frame: &Frame) -> Result<(), Failure> {
+    pub(super) fn send(&self, frame: &Frame) -> Result<(), JmsError> {
         // If the connection is closed, `receive` reports the cause.
         self.outgoing
-            .send(frame.encode().map_err(|error| Failure::Message(error.to_string()))?)
+            .send(frame.encode().map_err(|error| JmsError::Message(error.to_string()))?)
             .ok();
         Ok(())
     }
 
     /// Cancel safe.
-    pub(super) async fn receive(&mut self) -> Result<Frame, Failure> {
+    pub(super) async fn receive(&mut self) -> Result<Frame, JmsError> {
         checked(self.incoming.recv().await)
     }
 
@@ -116,14 +119,15 @@ impl Connection {
     }
 }
 
-fn checked(read: Option<Result<Frame, Failure>>) -> Result<Frame, Failure> {
-    let frame = read
-        .ok_or_else(|| Failure::Passing("the JMS broker has closed the connection".to_owned()))??;
+fn checked(read: Option<Result<Frame, JmsError>>) -> Result<Frame, JmsError> {
+    let frame = read.ok_or_else(|| {
+        JmsError::Retriable("the JMS broker has closed the connection".to_owned())
+    })??;
     if frame.command != "ERROR" {
         return Ok(frame);
     }
     // The body can echo the rejected frame, including its password.
     let text: String =
         frame.header("message").unwrap_or("no reason").chars().take(MAX_ERROR_CHARS).collect();
-    Err(Failure::Passing(format!("the JMS broker reports an error: {text}")))
+    Err(JmsError::Retriable(format!("the JMS broker reports an error: {text}")))
 }

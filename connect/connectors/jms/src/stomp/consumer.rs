@@ -10,10 +10,10 @@ use super::Connection;
 use super::frame::{CONTENT_LENGTH, Frame};
 use super::producer::is_reserved;
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::link::{self, Subscription};
 use crate::message::{Body, DEFAULT_PRIORITY, Destination, Incoming, Kind};
-use crate::socket::Dialed;
+use crate::socket::Connected;
 
 /// Artemis counts what is unacknowledged in bytes, and other brokers in messages.
 const ARTEMIS_WINDOW_BYTES: usize = 1 << 20;
@@ -22,7 +22,7 @@ pub(crate) struct Consumer {
     connection: Connection,
     kind: Kind,
     /// The receipt for the subscription, or a message that came before it.
-    first: Option<Result<Frame, Failure>>,
+    first: Option<Result<Frame, JmsError>>,
     /// The ids by which messages are acknowledged.
     pending: VecDeque<String>,
 }
@@ -30,30 +30,32 @@ pub(crate) struct Consumer {
 impl Consumer {
     pub(crate) async fn open(
         broker: &Broker,
-        dialed: Dialed,
+        connected: Connected,
         subscription: &Subscription,
-    ) -> Result<Consumer, Failure> {
+    ) -> Result<Consumer, JmsError> {
         let mut connection =
-            Connection::open(broker, dialed, subscription.client_id.as_deref()).await?;
+            Connection::open(broker, connected, subscription.client_id.as_deref()).await?;
         let name = subscription.name.as_deref();
         let mut frame = connection
             .address(Frame::new("SUBSCRIBE"), &broker.destination, "subscription-type")
             .with("id", name.unwrap_or("0"))
             .with("ack", "client-individual")
             .with("receipt", "subscribed")
-            .with_some("selector", subscription.selector.as_ref());
+            .with_optional("selector", subscription.selector.as_ref());
         frame = if connection.is_artemis {
             frame
                 .with("consumer-window-size", ARTEMIS_WINDOW_BYTES)
-                .with_some("durable-subscription-name", name)
+                .with_optional("durable-subscription-name", name)
         } else {
             frame
                 .with("activemq.prefetchSize", subscription.max_pending)
-                .with_some("activemq.subscriptionName", name)
+                .with_optional("activemq.subscriptionName", name)
         };
         connection.send(&frame)?;
         let first = match connection.receive().await {
-            Err(failure @ Failure::Passing(_)) => return Err(Failure::to("subscribe")(failure)),
+            Err(error @ JmsError::Retriable(_)) => {
+                return Err(JmsError::context("subscribe")(error));
+            }
             first => Some(first),
         };
         Ok(Consumer { connection, kind: broker.destination.kind, first, pending: VecDeque::new() })
@@ -84,10 +86,10 @@ impl Consumer {
                 .unwrap_or(DEFAULT_PRIORITY),
             correlation_id: text("correlation-id"),
             type_: text("type"),
-            reply_to: frame.header("reply-to").map(|to| Destination::of_address(to, Kind::Queue)),
+            reply_to: frame.header("reply-to").map(|to| Destination::from_address(to, Kind::Queue)),
             destination: frame
                 .header("destination")
-                .map(|to| Destination::of_address(to, self.kind)),
+                .map(|to| Destination::from_address(to, self.kind)),
             properties: own.map(|(name, value)| (name.clone(), Value::string(value))).collect(),
             body: body(&frame, self.connection.is_artemis),
         }
@@ -110,7 +112,7 @@ fn body(frame: &Frame, is_artemis: bool) -> Body {
 }
 
 impl link::Consumer for Consumer {
-    fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, Failure>> {
+    fn receive(&mut self) -> BoxFuture<'_, Result<Incoming, JmsError>> {
         Box::pin(async {
             loop {
                 let frame = match self.first.take() {
@@ -121,7 +123,8 @@ impl link::Consumer for Consumer {
                     // Artemis has the same id in both, but writes a property with the name `ack`
                     // before its own header.
                     let name = if self.connection.is_artemis { "message-id" } else { "ack" };
-                    let missing = || Failure::Passing(format!("a message has no header {name:?}"));
+                    let missing =
+                        || JmsError::Retriable(format!("a message has no header {name:?}"));
                     self.pending.push_back(frame.header(name).ok_or_else(missing)?.to_owned());
                     return Ok(self.decode(frame));
                 }
@@ -129,7 +132,7 @@ impl link::Consumer for Consumer {
         })
     }
 
-    fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), Failure>> {
+    fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async move {
             let mut ids = self.pending.drain(..count.min(self.pending.len()));
             ids.try_for_each(|id| self.connection.send(&Frame::new("ACK").with("id", id)))

@@ -37,7 +37,7 @@ impl Frame {
         self
     }
 
-    pub(super) fn with_some(self, name: &str, value: Option<impl ToString>) -> Frame {
+    pub(super) fn with_optional(self, name: &str, value: Option<impl ToString>) -> Frame {
         match value {
             Some(value) => self.with(name, value),
             None => self,

@@ -7,9 +7,9 @@ use futures_util::future::BoxFuture;
 use super::Connection;
 use super::frame::{CONTENT_LENGTH, Frame};
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::message::{Destination, Outgoing, Payload};
-use crate::socket::Dialed;
+use crate::socket::Connected;
 use crate::{json, link};
 
 /// The headers that mean something to STOMP or to a broker, and so are no properties.
@@ -53,9 +53,9 @@ pub(crate) struct Producer {
 }
 
 impl Producer {
-    pub(crate) async fn open(broker: &Broker, dialed: Dialed) -> Result<Producer, Failure> {
+    pub(crate) async fn open(broker: &Broker, connected: Connected) -> Result<Producer, JmsError> {
         let (connection, destination) =
-            (Connection::open(broker, dialed, None).await?, broker.destination.clone());
+            (Connection::open(broker, connected, None).await?, broker.destination.clone());
         Ok(Producer { connection, destination, sent: 0, accepted: 0, receipts: BTreeSet::new() })
     }
 }
@@ -63,11 +63,11 @@ impl Producer {
 fn encode(start: Frame, message: Outgoing) -> Frame {
     let mut frame = start
         .with("persistent", message.is_persistent)
-        .with_some("expires", message.expiry.map(|(_, at)| at))
-        .with_some("correlation-id", message.correlation_id);
+        .with_optional("expires", message.expiry.map(|(_, at)| at))
+        .with_optional("correlation-id", message.correlation_id);
     for (name, value) in message.properties {
         let name = if is_reserved(&name) { format!("kafka_{name}") } else { name };
-        frame = frame.with_some(&name, json::text(None, &value));
+        frame = frame.with_optional(&name, json::text(None, &value));
     }
     // A broker makes a BytesMessage of a frame with a length.
     let has_length = match &message.payload {
@@ -79,11 +79,11 @@ fn encode(start: Frame, message: Outgoing) -> Frame {
         Payload::Bytes(bytes) => bytes,
     };
     let length = has_length.then_some(frame.body.len());
-    frame.with_some(CONTENT_LENGTH, length)
+    frame.with_optional(CONTENT_LENGTH, length)
 }
 
 impl link::Producer for Producer {
-    fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), Failure>> {
+    fn send(&mut self, message: Outgoing) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async {
             let start =
                 self.connection.address(Frame::new("SEND"), &self.destination, "destination-type");
@@ -93,11 +93,11 @@ impl link::Producer for Producer {
         })
     }
 
-    fn accepted(&mut self) -> BoxFuture<'_, Result<(), Failure>> {
+    fn accepted(&mut self) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async {
             while !self.receipts.remove(&(self.accepted + 1)) {
                 let frame = self.connection.receive().await;
-                let frame = frame.map_err(Failure::to("send to the JMS broker"))?;
+                let frame = frame.map_err(JmsError::context("send to the JMS broker"))?;
                 let number = frame.header("receipt-id").and_then(|id| id.parse().ok());
                 self.receipts.extend(
                     number.filter(|number| (self.accepted + 1..=self.sent).contains(number)),

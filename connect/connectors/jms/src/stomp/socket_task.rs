@@ -12,20 +12,20 @@ use tokio_util::codec::FramedRead;
 
 use super::codec::Codec;
 use super::frame::Frame;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::link::CLOSE_TIMEOUT;
 use crate::socket::Socket;
 use crate::window::Window;
 
 /// How often each side is to show that it is there. The broker may ask for less.
-pub(super) const HEART_BEAT: Duration = Duration::from_secs(10);
+pub(super) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(
     socket: Socket,
     unread: BytesMut,
     window: Arc<Window>,
     to_write: mpsc::UnboundedReceiver<Vec<u8>>,
-    incoming: mpsc::Sender<Result<Frame, Failure>>,
+    incoming: mpsc::Sender<Result<Frame, JmsError>>,
 ) {
     let (reader, writer) = tokio::io::split(socket);
     let mut frames = FramedRead::new(reader, Codec::default());
@@ -41,22 +41,22 @@ pub(super) async fn run(
 async fn read(
     mut frames: FramedRead<impl AsyncRead + Unpin, Codec>,
     window: &Window,
-    incoming: mpsc::Sender<Result<Frame, Failure>>,
+    incoming: mpsc::Sender<Result<Frame, JmsError>>,
 ) {
     while let Some(frame) = frames.next().await {
-        let failure = frame.as_ref().err().cloned();
+        let error = frame.as_ref().err().cloned();
         if let Some(message) = frame.as_ref().ok().filter(|frame| frame.command == "MESSAGE") {
             window.hold(message.size());
         }
         if incoming.send(frame).await.is_err() {
             return;
         }
-        match failure {
+        match error {
             None => std::future::poll_fn(|context| window.poll_space(context)).await,
-            Some(Failure::Passing(_)) => return,
+            Some(JmsError::Retriable(_)) => return,
             // The connection stays until the broker ends it, so that the messages before this one
             // are still acknowledged.
-            Some(Failure::Message(_)) => {
+            Some(JmsError::Message(_)) => {
                 let mut socket = frames.into_inner();
                 tokio::io::copy(&mut socket, &mut tokio::io::sink()).await.ok();
                 return;
@@ -71,7 +71,7 @@ async fn write(
 ) -> std::io::Result<()> {
     let mut writer = BufWriter::new(writer);
     while let Some(bytes) =
-        timeout(HEART_BEAT / 2, frames.recv()).await.unwrap_or_else(|_| Some(b"\n".into()))
+        timeout(HEARTBEAT_INTERVAL / 2, frames.recv()).await.unwrap_or_else(|_| Some(b"\n".into()))
     {
         writer.write_all(&bytes).await?;
         if frames.is_empty() {

@@ -4,7 +4,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
 use crate::broker::Broker;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::keys::Values;
 use crate::keys::{self, JNDI};
 use crate::link::{self, Subscription};
@@ -13,9 +13,9 @@ use crate::link::{self, Subscription};
 /// has got.
 async fn serve(listener: TcpListener, server: &str, messages: &str) -> String {
     let (mut socket, mut got) = (BufReader::new(listener.accept().await.unwrap().0), Vec::new());
-    for answer in [&format!("CONNECTED\nversion:1.2\nserver:{server}\n\n\0"), messages] {
+    for response in [&format!("CONNECTED\nversion:1.2\nserver:{server}\n\n\0"), messages] {
         socket.read_until(0, &mut got).await.unwrap();
-        socket.write_all(answer.as_bytes()).await.unwrap();
+        socket.write_all(response.as_bytes()).await.unwrap();
     }
     while !got.ends_with(b"receipt:end\n\n\0") && socket.read_until(0, &mut got).await.unwrap() > 0
     {
@@ -33,14 +33,15 @@ async fn acknowledged(server: &str, good: &str) -> Vec<String> {
     let messages = format!("{good}MESSAGE\nack:bad\ncontent-length:99999999\n\n");
     let consuming = async {
         let subscription = Subscription::default();
-        let connecting = broker.connect(|dialed| link::consumer(&broker, dialed, &subscription));
+        let connecting =
+            broker.connect(|connected| link::consumer(&broker, connected, &subscription));
         let mut consumer = connecting.await.unwrap();
-        let failure = loop {
-            if let Err(failure) = consumer.receive().await {
-                break failure;
+        let error = loop {
+            if let Err(error) = consumer.receive().await {
+                break error;
             }
         };
-        assert!(matches!(failure, Failure::Message(_)), "{failure}");
+        assert!(matches!(error, JmsError::Message(_)), "{error}");
         consumer.acknowledge(usize::MAX).await.unwrap();
         consumer.close().await;
     };
@@ -58,7 +59,7 @@ async fn rejects_oversized_message_and_acknowledges_earlier_ones() {
 }
 
 #[tokio::test]
-async fn a_property_with_the_name_ack_is_not_the_id() {
+async fn property_named_ack_does_not_override_ack_id() {
     let message = "MESSAGE\nmessage-id:0,7\nack:yes\nack:0,7\n\nhi\0";
     assert_eq!(acknowledged("ActiveMQ-Artemis/2", message).await, ["0,7"]);
 }

@@ -15,7 +15,7 @@ pub(super) fn read_scheme(scheme: &str) -> Result<(Protocol, bool, u16), UrlErro
     }
 }
 
-pub(super) fn read_endpoint(authority: &str, usual_port: u16) -> Result<Endpoint, UrlError> {
+pub(super) fn read_endpoint(authority: &str, default_port: u16) -> Result<Endpoint, UrlError> {
     if authority.contains('@') {
         return Err(UrlError::Credentials);
     }
@@ -25,7 +25,7 @@ pub(super) fn read_endpoint(authority: &str, usual_port: u16) -> Result<Endpoint
     }
     let (host, port) = match authority.rsplit_once(':') {
         Some((host, port)) if !port.contains(']') => (host, port.parse().ok()),
-        _ => (authority, Some(usual_port)),
+        _ => (authority, Some(default_port)),
     };
     let port = port.filter(|port| *port > 0).ok_or(UrlError::InvalidPort)?;
     let inner = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));

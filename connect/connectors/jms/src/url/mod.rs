@@ -62,18 +62,18 @@ impl Url {
                 return Err(UrlError::MixedSchemes);
             }
             url.endpoints.push(read_endpoint(authority, port)?);
-            url.take_options(options)?;
+            url.apply_options(options)?;
         }
         let mut url = url.ok_or(UrlError::NoBrokers)?;
         if url.endpoints.len() > MAX_ENDPOINTS {
             return Err(UrlError::TooManyBrokers);
         }
-        url.take_options(options)?;
+        url.apply_options(options)?;
         Ok(url)
     }
 
     /// All other options tune a Java client. Artemis has `;` between them.
-    fn take_options(&mut self, options: &str) -> Result<(), UrlError> {
+    fn apply_options(&mut self, options: &str) -> Result<(), UrlError> {
         for (name, value) in options.split(['&', ';']).filter_map(|option| option.split_once('=')) {
             let name = name.trim().to_ascii_lowercase();
             let value = percent_encoding::percent_decode_str(value.trim()).decode_utf8_lossy();

@@ -7,7 +7,7 @@ fn endpoints(text: &str) -> Vec<(String, u16)> {
 }
 
 #[test]
-fn the_scheme_chooses_the_protocol_and_the_port() {
+fn scheme_selects_protocol_and_port() {
     for (text, protocol, has_tls, port) in [
         ("amqp://mq", Protocol::Amqp, false, 5672),
         ("\u{feff} AMQPS://mq/ ", Protocol::Amqp, true, 5671),
@@ -20,7 +20,7 @@ fn the_scheme_chooses_the_protocol_and_the_port() {
 }
 
 #[test]
-fn lists_are_read_as_each_client_writes_them() {
+fn parses_failover_lists_of_each_client() {
     for text in [
         "failover:(amqp://a:1,amqp://[::1])?failover.maxReconnectAttempts=20",
         "Failover://( amqp://a:1?amqp.idleTimeout=5 , amqp://[::1]:5672 )",
@@ -59,14 +59,14 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn any_text_is_an_error_or_has_brokers(text in "(failover:)?[(]?(amqp://|[a-zé0-9:,?&=%@)\\[\\]/ ]){0,12}") {
+    fn parsed_url_has_at_least_one_broker(text in "(failover:)?[(]?(amqp://|[a-zé0-9:,?&=%@)\\[\\]/ ]){0,12}") {
         if let Ok(url) = Url::parse(&text) {
             prop_assert!(!url.endpoints.is_empty() && url.endpoints.iter().all(|at| !at.host.is_empty()));
         }
     }
 
     #[test]
-    fn a_list_keeps_its_brokers(list in prop::collection::vec(("[a-z][a-z0-9.-]{0,9}", 1..=u16::MAX), 1..5)) {
+    fn broker_list_round_trips(list in prop::collection::vec(("[a-z][a-z0-9.-]{0,9}", 1..=u16::MAX), 1..5)) {
         let items: Vec<_> = list.iter().map(|(host, port)| format!("stomp://{host}:{port}")).collect();
         prop_assert_eq!(endpoints(&format!("failover:({})", items.join(","))), list);
     }

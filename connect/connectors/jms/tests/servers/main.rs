@@ -6,12 +6,12 @@ macro_rules! by_both {
         mod $name {
             #[tokio::test]
             async fn amqp() {
-                crate::in_time(super::$name("amqp")).await;
+                crate::with_timeout(super::$name("amqp")).await;
             }
 
             #[tokio::test]
             async fn stomp() {
-                crate::in_time(super::$name("stomp")).await;
+                crate::with_timeout(super::$name("stomp")).await;
             }
         }
     )*};
@@ -19,7 +19,7 @@ macro_rules! by_both {
 
 mod jms;
 
-async fn in_time(test: impl Future<Output = anyhow::Result<()>>) {
+async fn with_timeout(test: impl Future<Output = anyhow::Result<()>>) {
     let ended = tokio::time::timeout(2 * e2e::platform::DEADLINE, test).await;
     ended.expect("the test does not end").unwrap();
 }

@@ -6,13 +6,13 @@ use client::TopicPartition;
 use connect_api::Gauge;
 
 use super::round::Outcome;
-use super::translation::Place;
+use super::translation::GroupPosition;
 use crate::formats::Checkpoint;
 
 #[derive(Default)]
 pub(super) struct Group {
     /// The last checkpoints.
-    places: BTreeMap<TopicPartition, Place>,
+    positions: BTreeMap<TopicPartition, GroupPosition>,
     repeated: i64,
     committed_as_of: Option<i64>,
 }
@@ -23,14 +23,14 @@ impl Group {
         self.repeated = outcome.translation.untranslated;
         self.committed_as_of = outcome.committed_as_of.or(self.committed_as_of);
         let mut checkpoints = Vec::new();
-        for (partition, place) in outcome.translation.places {
-            let last = self.places.get(&partition).filter(|last| !place.replaces(**last));
+        for (partition, position) in outcome.translation.positions {
+            let last = self.positions.get(&partition).filter(|last| !position.replaces(**last));
             // The syncs may have forgotten the run by which the same offset was translated before.
-            let same = last.filter(|last| last.source_offset == place.source_offset);
-            self.repeated = self.repeated.saturating_add(same.unwrap_or(&place).repeated);
+            let same = last.filter(|last| last.source_offset == position.source_offset);
+            self.repeated = self.repeated.saturating_add(same.unwrap_or(&position).repeated);
             if last.is_none() {
-                self.places.insert(partition.clone(), place);
-                let Place { source_offset, target_offset, .. } = place;
+                self.positions.insert(partition.clone(), position);
+                let GroupPosition { source_offset, target_offset, .. } = position;
                 let group = name.to_owned();
                 checkpoints.push(Checkpoint { group, partition, source_offset, target_offset });
             }
@@ -46,7 +46,7 @@ impl Group {
         let help =
             "Time at which a group's current offsets on the target were read from the source";
         let as_of = self.committed_as_of.map(|ms| ms as f64 / 1000.0);
-        let synced = as_of.map(|it| gauge("mirror_group_synced_timestamp_seconds", help, it));
+        let synced = as_of.map(|item| gauge("mirror_group_synced_timestamp_seconds", help, item));
         [repeated].into_iter().chain(synced)
     }
 }

@@ -4,8 +4,8 @@
 //! `round` reads them, `translation` decides, and `task` hands the checkpoints to the worker. One
 //! task does all groups.
 
+mod foreign_records;
 mod group;
-mod others;
 pub(crate) mod requests;
 mod round;
 mod task;
@@ -21,7 +21,7 @@ use connect_api::{ConnectError, Connector, ConnectorContext, SourceConnector, So
 use crate::cluster::Cluster;
 use crate::filter::Filter;
 use crate::flow::Flow;
-use crate::internal_topics::create_internal_now;
+use crate::internal_topics::create_internal_blocking;
 use crate::keys::clients::{FILE_KEYS, SOURCE, TARGET};
 use crate::keys::{self, mirror};
 
@@ -79,7 +79,8 @@ impl Connector for CheckpointConnector {
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
         ConfigProblem::list(
-            Settings::new(config).and_then(|it| it.source.check().and_then(|()| it.target.check())),
+            Settings::new(config)
+                .and_then(|item| item.source.check().and_then(|()| item.target.check())),
         )
     }
 
@@ -93,7 +94,11 @@ impl Connector for CheckpointConnector {
         else {
             return Ok(());
         };
-        Ok(create_internal_now(&target.client(&context)?, &flow.checkpoints_topic(), replicas)?)
+        Ok(create_internal_blocking(
+            &target.client(&context)?,
+            &flow.checkpoints_topic(),
+            replicas,
+        )?)
     }
 
     fn task_configs(&self, config: &Config, _: u32) -> Result<Vec<Config>, ConnectError> {

@@ -26,13 +26,13 @@ pub(super) async fn topics(admin: &Admin) -> Result<Topics, ClientError> {
 pub(super) async fn others(target: &Admin, topics: &Topics, flow: &Flow, log: &SyncLog) -> Offsets {
     let mut ends = Offsets::new();
     for (original, mark) in &log.marks {
-        let copy = flow.copy_name(&original.topic);
-        if topics.get(&copy).is_some_and(|id| !is_other_topic(*id, mark.copy_id)) {
+        let copy = flow.target_name(&original.topic);
+        if topics.get(&copy).is_some_and(|id| !is_other_topic(*id, mark.target_topic_id)) {
             ends.insert(TopicPartition::new(copy, original.partition), mark.end);
         }
     }
-    let wanted = Vec::from_iter(ends.keys().map(|copy| (copy.clone(), OffsetSpec::Earliest)));
-    for (copy, start) in target.list_offsets(&wanted).await {
+    let desired = Vec::from_iter(ends.keys().map(|copy| (copy.clone(), OffsetSpec::Earliest)));
+    for (copy, start) in target.list_offsets(&desired).await {
         if start.is_ok_and(|start| ends.get(&copy) <= Some(&start.offset)) {
             ends.remove(&copy);
         }
@@ -48,10 +48,12 @@ pub(super) async fn commit(
     translation: &Translation,
     present: &Offsets,
 ) -> Result<bool, ClientError> {
-    let places =
-        translation.places.iter().map(|(partition, it)| (partition.clone(), it.target_offset));
+    let positions = translation
+        .positions
+        .iter()
+        .map(|(partition, item)| (partition.clone(), item.target_offset));
     let later: Vec<_> =
-        places.filter(|(partition, offset)| present.get(partition) < Some(offset)).collect();
+        positions.filter(|(partition, offset)| present.get(partition) < Some(offset)).collect();
     if later.is_empty() {
         return Ok(true);
     }

@@ -11,15 +11,15 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::Settings;
 use super::group::Group;
-use super::round::{Outcome, Rounds};
-use crate::error::{Failure, summary};
+use super::round::{Checkpointer, Outcome};
+use crate::error::{ClusterError, summary};
 use crate::formats::Checkpoint;
 use crate::{POLL_WAIT, RETRY_WAIT};
 
 const MAX_POLL_RECORDS: usize = 2000;
 
 /// Each group's outcome, and any reason that translation is impossible.
-type Report = Result<(Vec<(String, Result<Outcome, Failure>)>, Option<String>), Failure>;
+type Report = Result<(Vec<(String, Result<Outcome, ClusterError>)>, Option<String>), ClusterError>;
 
 #[derive(Default)]
 pub(super) struct CheckpointTask {
@@ -33,12 +33,12 @@ pub(super) struct CheckpointTask {
 }
 
 /// Reserves a channel slot before each round, so it pauses when the task is not polled.
-async fn run(mut rounds: Rounds, reports: mpsc::Sender<Report>) {
-    while let Ok(place) = reports.reserve().await {
-        let report = rounds.next().await.map(|groups| (groups, rounds.lack()));
+async fn run(mut rounds: Checkpointer, reports: mpsc::Sender<Report>) {
+    while let Ok(position) = reports.reserve().await {
+        let report = rounds.next().await.map(|groups| (groups, rounds.untranslatable_reason()));
         let interval = rounds.settings.interval.unwrap_or(RETRY_WAIT);
         let wait = if report.is_ok() { interval } else { interval.min(RETRY_WAIT) };
-        place.send(report);
+        position.send(report);
         tokio::time::sleep(wait).await;
     }
 }
@@ -55,16 +55,16 @@ impl CheckpointTask {
                     match outcome {
                         Ok(outcome) => {
                             let others = outcome.translation.others.iter();
-                            failures.extend(others.map(|(copy, it)| it.note(&name, copy)));
+                            failures.extend(others.map(|(copy, item)| item.note(&name, copy)));
                             self.unsent.extend(group.update(&name, outcome));
                         }
-                        Err(failure) => failures.push(failure.to_string()),
+                        Err(error) => failures.push(error.to_string()),
                     }
                     self.groups.insert(name, group);
                 }
                 failures.extend(lack);
             }
-            Err(failure) => failures.push(failure.to_string()),
+            Err(error) => failures.push(error.to_string()),
         }
         let note = summary(&failures);
         if note != self.note {
@@ -87,7 +87,7 @@ impl SourceTask for CheckpointTask {
             self.topic =
                 settings.emits_checkpoints.then(|| settings.flow.checkpoints_topic().into());
             let (rounds, (reports, reported)) =
-                (Rounds::new(settings, &context.connector)?, mpsc::channel(1));
+                (Checkpointer::new(settings, &context.connector)?, mpsc::channel(1));
             self.rounds =
                 Some((reported, AbortOnDropHandle::new(tokio::spawn(run(rounds, reports)))));
             Ok(())

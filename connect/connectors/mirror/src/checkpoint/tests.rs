@@ -24,14 +24,16 @@ fn translate(
     topic: &'static str,
     offset: i64,
 ) -> Option<(String, i64)> {
-    let mut places = translation(lines, syncs, &BTreeMap::new(), topic, offset).places;
-    places.pop_first().map(|(partition, place)| (partition.topic.to_string(), place.target_offset))
+    let mut positions = translation(lines, syncs, &BTreeMap::new(), topic, offset).positions;
+    positions
+        .pop_first()
+        .map(|(partition, position)| (partition.topic.to_string(), position.target_offset))
 }
 
 /// From `a` to `b`.
 fn translation(
     lines: &str,
-    (own, opposite): (&Syncs, &Syncs),
+    (own, reverse): (&Syncs, &Syncs),
     others: &BTreeMap<TopicPartition, i64>,
     topic: &'static str,
     offset: i64,
@@ -45,16 +47,16 @@ fn translation(
         source,
         target,
         own,
-        opposite,
+        reverse,
         others,
     };
     translator.translate(&BTreeMap::from([(TopicPartition::new(topic, 0), offset)]))
 }
 
 #[test]
-fn offsets_go_to_the_copy_and_back_to_the_original() {
-    let (own, opposite) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30));
-    let both = (&own, &opposite);
+fn translates_offsets_in_both_directions() {
+    let (own, reverse) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30));
+    let both = (&own, &reverse);
     assert_eq!(translate("topics=orders", both, "orders", 40), Some(("a.orders".into(), 530)));
     assert_eq!(translate("topics=orders", both, "b.orders", 40), Some(("orders".into(), 20)));
     assert_eq!(translate("topics=other", both, "orders", 40), None);
@@ -76,32 +78,32 @@ fn ignores_syncs_of_recreated_topic() {
 }
 
 #[test]
-fn a_group_passes_records_of_other_producers_only_when_it_has_read_them() {
+fn group_passes_foreign_records_only_after_reading_them() {
     let at = |offset| BTreeMap::from([(TopicPartition::new("orders", 0), offset)]);
-    let (own, opposite, none) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30), Syncs::new());
+    let (own, reverse, none) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30), Syncs::new());
     let identity = "replication.policy.class=IdentityReplicationPolicy";
-    for (opposite, present, is_moved) in [
+    for (reverse, present, is_moved) in [
         (&none, BTreeMap::new(), false),
         (&none, at(499), false),
         (&none, at(500), true),
         // It has read their copies on the source.
-        (&opposite, BTreeMap::new(), true),
+        (&reverse, BTreeMap::new(), true),
     ] {
-        let mut translation = translation(identity, (&own, opposite), &at(500), "orders", 40);
-        translation.hold_back(&present);
-        let Translation { places, untranslated, others } = translation;
+        let mut translation = translation(identity, (&own, reverse), &at(500), "orders", 40);
+        translation.remove_unsafe(&present);
+        let Translation { positions, untranslated, others } = translation;
         let expected = if is_moved { (1, 0, 0) } else { (0, 40, 1) };
-        assert_eq!((places.len(), untranslated, others.len()), expected, "{present:?}");
+        assert_eq!((positions.len(), untranslated, others.len()), expected, "{present:?}");
     }
 }
 
 #[test]
-fn a_commit_is_offered_only_when_it_skips_no_unread_copy() {
+fn suggests_commit_only_if_no_unread_record_is_skipped() {
     let (own, copy) = (syncs((ON_A, ON_B), 500), TopicPartition::new("a.orders", 0));
     let ends = BTreeMap::from([(copy.clone(), 530)]);
     for (offset, is_offered) in [(39, false), (40, true), (41, true)] {
         let mut translation = translation("", (&own, &Syncs::new()), &ends, "orders", offset);
-        translation.hold_back(&BTreeMap::new());
+        translation.remove_unsafe(&BTreeMap::new());
         let note = translation.others[&copy].note("billing", &copy);
         assert!(note.contains("producers before the offset 530:"), "{note}");
         assert_eq!(note.contains("or commit that offset"), is_offered, "{note}");

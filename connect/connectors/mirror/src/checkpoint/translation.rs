@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use client::TopicPartition;
 use protocol::{Str, Uuid};
 
-use super::others::Others;
+use super::foreign_records::ForeignRecords;
 use crate::filter::Filter;
 use crate::flow::Flow;
 use crate::offsets::{Direction, Syncs, TopicIds, Translated};
@@ -20,7 +20,7 @@ pub(super) struct Translator<'a> {
     pub(super) target: &'a Topics,
     /// Of the topics that are copied to the target, and of those that are copied from it.
     pub(super) own: &'a Syncs,
-    pub(super) opposite: &'a Syncs,
+    pub(super) reverse: &'a Syncs,
     /// The partitions of the target that have records of other producers, and the offsets before
     /// which those are.
     pub(super) others: &'a BTreeMap<TopicPartition, i64>,
@@ -28,7 +28,7 @@ pub(super) struct Translator<'a> {
 
 /// A group's position in a target partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct GroupPosition {
     pub(super) source_offset: i64,
     pub(super) target_offset: i64,
     pub(super) ids: TopicIds,
@@ -36,10 +36,10 @@ pub(super) struct Place {
     pub(super) repeated: i64,
 }
 
-impl Place {
+impl GroupPosition {
     /// Returns whether to checkpoint after `last`. It rewinds only with the group or a new topic
     /// id.
-    pub(super) fn replaces(self, last: Place) -> bool {
+    pub(super) fn replaces(self, last: GroupPosition) -> bool {
         self.ids != last.ids
             || self.source_offset < last.source_offset
             || self.target_offset > last.target_offset
@@ -49,60 +49,67 @@ impl Place {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Translation {
     /// By the partitions of the target.
-    pub(super) places: BTreeMap<TopicPartition, Place>,
+    pub(super) positions: BTreeMap<TopicPartition, GroupPosition>,
     /// The sum of the offsets that cannot be translated.
     pub(super) untranslated: i64,
     /// Places that may lie behind records of other producers.
-    pub(super) others: BTreeMap<TopicPartition, Others>,
+    pub(super) others: BTreeMap<TopicPartition, ForeignRecords>,
 }
 
 impl Translation {
     /// Takes the places out where the group, by its offsets on the target, has not read the records
     /// of other producers. Only those stay in `others`.
-    pub(super) fn hold_back(&mut self, present: &BTreeMap<TopicPartition, i64>) {
-        self.others.retain(|partition, it| present.get(partition) < Some(&it.end));
-        for place in self.others.keys().filter_map(|partition| self.places.remove(partition)) {
-            self.untranslated = self.untranslated.saturating_add(place.source_offset);
+    pub(super) fn remove_unsafe(&mut self, present: &BTreeMap<TopicPartition, i64>) {
+        self.others.retain(|partition, item| present.get(partition) < Some(&item.end));
+        for position in self.others.keys().filter_map(|partition| self.positions.remove(partition))
+        {
+            self.untranslated = self.untranslated.saturating_add(position.source_offset);
         }
     }
 }
 
 impl Translator<'_> {
     pub(super) fn translate(&self, committed: &BTreeMap<TopicPartition, i64>) -> Translation {
-        let (mut translation, opposite) = (Translation::default(), self.flow.opposite());
+        let (mut translation, reverse) = (Translation::default(), self.flow.reverse());
         for (partition, &offset) in committed.iter().filter(|(_, offset)| **offset >= 0) {
             let Some(&source) = self.source.get(partition.topic.as_str()) else { continue };
-            let original = opposite.original_name(&partition.topic);
+            let original = reverse.source_name(&partition.topic);
             let is_named = self.filter.accepts(&partition.topic);
-            if !is_named && !original.is_some_and(|it| self.filter.accepts(it)) {
+            if !is_named && !original.is_some_and(|item| self.filter.accepts(item)) {
                 continue;
             }
             let on_target = |name: &str| TopicPartition::new(Str::copy(name), partition.partition);
             let copy = (is_named && !self.flow.is_from_target(&partition.topic))
-                .then(|| on_target(&self.flow.copy_name(&partition.topic)));
-            let ways =
-                [(copy, Direction::ToCopy), (original.map(on_target), Direction::ToOriginal)];
+                .then(|| on_target(&self.flow.target_name(&partition.topic)));
+            let options = [
+                (copy, Direction::SourceToTarget),
+                (original.map(on_target), Direction::TargetToSource),
+            ];
             let mut found = Vec::new();
             let mut is_on_target = false;
-            for (other, direction) in ways.into_iter().filter_map(|(it, way)| Some((it?, way))) {
+            for (other, direction) in
+                options.into_iter().filter_map(|(item, way)| Some((item?, way)))
+            {
                 let Some(&target) = self.target.get(other.topic.as_str()) else { continue };
                 is_on_target = true;
                 let ids = TopicIds { source, target };
-                let translated = self.by_syncs((partition, &other), ids, offset, direction);
+                let translated =
+                    self.translate_with_syncs((partition, &other), ids, offset, direction);
                 found.extend(translated.map(|translated| (translated, other, ids)));
             }
             // A topic that is copied in both directions has records of both clusters, and the group
             // has to read on in each.
             let is_copied_back = found.len() > 1;
-            match found.into_iter().min_by_key(|(it, ..)| it.map(|it| it.offset)) {
+            match found.into_iter().min_by_key(|(item, ..)| item.map(|item| item.offset)) {
                 Some((Some(translated), other, ids)) => {
                     let Translated { offset: target_offset, repeated } = translated;
-                    let place = Place { source_offset: offset, target_offset, ids, repeated };
+                    let position =
+                        GroupPosition { source_offset: offset, target_offset, ids, repeated };
                     if let Some(&end) = self.others.get(&other).filter(|_| !is_copied_back) {
-                        let others = Others { end, translated: target_offset };
+                        let others = ForeignRecords { end, translated: target_offset };
                         translation.others.insert(other.clone(), others);
                     }
-                    translation.places.insert(other, place);
+                    translation.positions.insert(other, position);
                 }
                 _ if is_named || is_on_target => {
                     translation.untranslated = translation.untranslated.saturating_add(offset);
@@ -115,7 +122,7 @@ impl Translator<'_> {
 
     /// `None` when nothing is copied in this direction, and `Some(None)` when the syncs do not
     /// reach back to the offset.
-    fn by_syncs(
+    fn translate_with_syncs(
         &self,
         (on_source, on_target): (&TopicPartition, &TopicPartition),
         ids: TopicIds,
@@ -123,9 +130,9 @@ impl Translator<'_> {
         direction: Direction,
     ) -> Option<Option<Translated>> {
         let (runs, ids) = match direction {
-            Direction::ToCopy => (self.own.get(on_source)?, ids),
-            Direction::ToOriginal => {
-                (self.opposite.get(on_target)?, TopicIds { source: ids.target, target: ids.source })
+            Direction::SourceToTarget => (self.own.get(on_source)?, ids),
+            Direction::TargetToSource => {
+                (self.reverse.get(on_target)?, TopicIds { source: ids.target, target: ids.source })
             }
         };
         (!runs.ids.differ_from(ids)).then(|| runs.translate(offset, direction))

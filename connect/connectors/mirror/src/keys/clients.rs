@@ -2,7 +2,7 @@
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
-use super::{def_of, key, one_of, optional};
+use super::{define_all, key, one_of, optional};
 
 pub(crate) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(crate) const JAAS: &str = "sasl.jaas.config";
@@ -76,7 +76,7 @@ fn cluster(prefixes: Prefixes, doc: &str) -> ConfigDef {
         ConfigKey::optional(name(BOOTSTRAP), ConfigType::List).doc(Importance::High, doc);
     let security =
         SECURITY.map(|(key, type_)| optional(&name(key), type_, "As for Kafka's clients."));
-    def_of([bootstrap].into_iter().chain(security))
+    define_all([bootstrap].into_iter().chain(security))
 }
 
 /// The keys of the source's consumer, under this prefix.
@@ -87,7 +87,7 @@ pub(crate) fn consumer(prefix: &str) -> ConfigDef {
         key(name, ConfigType::Int, default, "As for Kafka's consumer.")
             .check(Validator::at_least(1))
     };
-    def_of([
+    define_all([
         key(
             "auto.offset.reset",
             ConfigType::String,

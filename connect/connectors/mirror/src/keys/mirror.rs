@@ -6,7 +6,7 @@ use connect_api::config::ConfigType::{Boolean, Class, List, String as Text};
 use connect_api::config::{ConfigDef, ConfigKey, Importance, Validator};
 
 use super::clients::{self, SOURCE, TARGET};
-use super::{converters, def_of, key, one_of, optional};
+use super::{converters, define_all, key, one_of, optional};
 pub(crate) use connectors::{checkpoint, heartbeat, source};
 
 pub(crate) const ENABLED: &str = "enabled";
@@ -24,31 +24,31 @@ pub(crate) const LOCAL_CONFIGS: &str = ".*\\.replication\\.throttled\\.replicas,
 fn policy(class: &str) -> Result<(), String> {
     let names = ["Default", "Identity", "Legacy"].map(|name| format!("{name}ReplicationPolicy"));
     let is_known = names.iter().any(|name| class.rsplit('.').next() == Some(name));
-    let why = "this worker loads no Java classes; name DefaultReplicationPolicy or IdentityReplicationPolicy";
-    if is_known { Ok(()) } else { Err(why.to_owned()) }
+    let reason = "this worker loads no Java classes; name DefaultReplicationPolicy or IdentityReplicationPolicy";
+    if is_known { Ok(()) } else { Err(reason.to_owned()) }
 }
 
 /// Defines a key that names a custom Java class.
-fn own_class(name: &str) -> ConfigKey {
+fn custom_class_key(name: &str) -> ConfigKey {
     let check = |class: &str| {
-        let is_kafkas = class.starts_with("org.apache.kafka.connect.mirror.Default")
+        let is_upstream = class.starts_with("org.apache.kafka.connect.mirror.Default")
             || class == "org.apache.kafka.clients.admin.ForwardingAdmin";
-        if is_kafkas { Ok(()) } else { Err("this worker loads no Java classes".to_owned()) }
+        if is_upstream { Ok(()) } else { Err("this worker loads no Java classes".to_owned()) }
     };
     optional(name, Class, "Only Kafka's default class is possible.").check(Validator::Custom(check))
 }
 
-/// The keys that [`crate::filter::Names::excluded`] reads.
+/// The keys that [`crate::filter::NameSet::excluded`] reads.
 fn excluded(subject: &str, default: &str, doc: &str) -> ConfigDef {
     let name = format!("{subject}.exclude");
     let old = optional(&format!("{subject}.blacklist"), List, &format!("An older name of {name}."));
-    def_of([key(&name, List, default, doc), old])
+    define_all([key(&name, List, default, doc), old])
 }
 
 fn common() -> ConfigDef {
     let default_policy = "org.apache.kafka.connect.mirror.DefaultReplicationPolicy";
     let policies = "DefaultReplicationPolicy puts the source's alias before the name of each copy; IdentityReplicationPolicy keeps the name.";
-    def_of([
+    define_all([
         ConfigKey::required(SOURCE_ALIAS, Text)
             .doc(Importance::High, "A name for the source cluster."),
         key(TARGET_ALIAS, Text, "target", "A name for the worker's cluster."),
@@ -61,17 +61,17 @@ fn common() -> ConfigDef {
             "true",
             "Use that separator in the names of internal topics, too.",
         ),
-        own_class("forwarding.admin.class"),
+        custom_class_key("forwarding.admin.class"),
     ])
     .extend(clients::target(TARGET))
     .extend(converters())
 }
 
-fn of_topics() -> ConfigDef {
+fn topic_keys() -> ConfigDef {
     let location = "Which cluster has the topic of offset syncs: source or target. All connectors between two clusters need the same.";
-    let keys = def_of([
+    let keys = define_all([
         key("topics", List, ".*", "Regular expressions for the topics to copy."),
-        own_class("topic.filter.class"),
+        custom_class_key("topic.filter.class"),
         key(SYNCS_LOCATION, Text, "source", location)
             .check(Validator::Custom(|value| one_of(value, &["source", "target"]))),
     ]);

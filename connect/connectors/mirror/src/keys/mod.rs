@@ -36,7 +36,7 @@ fn optional(name: &str, type_: ConfigType, doc: &str) -> ConfigKey {
     ConfigKey::optional(name, type_).doc(Importance::Low, doc)
 }
 
-fn def_of(keys: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
+fn define_all(keys: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
     keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)
 }
 
@@ -44,7 +44,7 @@ fn def_of(keys: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
 fn periodic(subject: &str, is_on: bool, seconds: &str, doc: &str) -> ConfigDef {
     let enabled = format!("{subject}.enabled");
     let between = format!("Seconds between two rounds of {enabled}.");
-    def_of([
+    define_all([
         key(&enabled, ConfigType::Boolean, &is_on.to_string(), doc),
         key(&format!("{subject}.interval.seconds"), ConfigType::Long, seconds, &between),
     ])
@@ -60,21 +60,20 @@ fn one_of(value: &str, words: &[&str]) -> Result<(), String> {
     if is_known { Ok(()) } else { Err(format!("write {}", words.join(" or "))) }
 }
 
-fn only_bytes(class: &str) -> Result<(), String> {
+fn require_byte_array_converter(class: &str) -> Result<(), String> {
     let is_bytes = class.trim_end_matches("Converter").ends_with("ByteArray");
-    let why = "records are copied byte for byte; leave the key out, or name ByteArrayConverter";
-    if is_bytes { Ok(()) } else { Err(why.to_owned()) }
+    let reason = "records are copied byte for byte; leave the key out, or name ByteArrayConverter";
+    if is_bytes { Ok(()) } else { Err(reason.to_owned()) }
 }
 
 /// The worker takes these defaults in place of its own converters.
 fn converters() -> ConfigDef {
     let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter";
     let doc = "Only ByteArrayConverter is supported, regardless of the worker's default.";
-    def_of(
-        ["key.converter", "value.converter", "header.converter"].map(|name| {
-            key(name, ConfigType::Class, bytes, doc).check(Validator::Custom(only_bytes))
-        }),
-    )
+    define_all(["key.converter", "value.converter", "header.converter"].map(|name| {
+        key(name, ConfigType::Class, bytes, doc)
+            .check(Validator::Custom(require_byte_array_converter))
+    }))
 }
 
 fn provenance() -> ConfigKey {

@@ -5,7 +5,8 @@ use connect_api::config::{ConfigDef, ConfigKey, Validator};
 
 use super::clients::{self, DEST, SRC};
 use super::{
-    converters, def_of, key, one_of, only_bytes, optional, provenance, replication_factor,
+    converters, define_all, key, one_of, optional, provenance, replication_factor,
+    require_byte_array_converter,
 };
 
 /// The placeholder for the source name in `topic.rename.format`.
@@ -18,7 +19,7 @@ pub(crate) const TRANSLATE: &str = "this class does not translate group offsets;
 
 pub(crate) fn def() -> ConfigDef {
     let interval = |name, doc| key(name, Long, "120000", doc).check(Validator::at_least(0));
-    let keys = def_of([
+    let keys = define_all([
         key("topic.whitelist", List, "", "Names of topics to copy."),
         optional("topic.regex", Text, "A regular expression for more topics to copy."),
         key("topic.blacklist", List, "", "Names of topics that are not copied."),
@@ -61,17 +62,19 @@ pub(crate) fn def() -> ConfigDef {
         .extend(keys)
         .extend(clients::consumer("src.consumer."))
         .extend(converters())
-        .extend(def_of(unsupported()))
+        .extend(define_all(unsupported()))
 }
 
 fn unsupported() -> [ConfigKey; 11] {
     const NO_SCHEMAS: &str = "schemas are not translated; copy the registry's topic as it is";
-    fn only(value: &str, allowed: &str, why: &str) -> Result<(), String> {
-        if value.eq_ignore_ascii_case(allowed) { Ok(()) } else { Err(why.to_owned()) }
+    fn only(value: &str, allowed: &str, reason: &str) -> Result<(), String> {
+        if value.eq_ignore_ascii_case(allowed) { Ok(()) } else { Err(reason.to_owned()) }
     }
     let limited =
         |name, type_, doc, check| optional(name, type_, doc).check(Validator::Custom(check));
-    let bytes = |name| limited(name, Class, "Only ByteArrayConverter is supported.", only_bytes);
+    let bytes = |name| {
+        limited(name, Class, "Only ByteArrayConverter is supported.", require_byte_array_converter)
+    };
     [
         bytes("src.key.converter"),
         bytes("src.value.converter"),

@@ -7,25 +7,25 @@ use security::acl::AclFilter;
 use security::quota::{Entity, Filter};
 
 use super::Migration;
-use crate::error::Failure;
+use crate::error::ClusterError;
 use crate::source::acls::{create_missing, matching};
 
 impl Migration {
     /// Creates all of the source's ACLs on the target, and deletes none. Returns the omission.
-    pub(super) async fn sync_acls(&self) -> Result<Option<String>, Failure> {
+    pub(super) async fn sync_acls(&self) -> Result<Option<String>, ClusterError> {
         if !self.options.copies_acls {
             return Ok(Some("ACLs: skipped on request".to_owned()));
         }
         let (all, target) = (AclFilter::any(), self.target.admin());
-        let Some(wanted) = matching(&self.source.admin(), &all, "source").await? else {
+        let Some(desired) = matching(&self.source.admin(), &all, "source").await? else {
             return Ok(None);
         };
         let Some(present) = matching(&target, &all, "target").await? else {
-            let omission = format!("{} ACLs: the target has no authorizer", wanted.len());
-            return Ok((!wanted.is_empty()).then_some(omission));
+            let omission = format!("{} ACLs: the target has no authorizer", desired.len());
+            return Ok((!desired.is_empty()).then_some(omission));
         };
-        create_missing(&target, &wanted, &present).await?;
-        let extra = present.difference(&wanted).count();
+        create_missing(&target, &desired, &present).await?;
+        let extra = present.difference(&desired).count();
         Ok((extra > 0).then(|| {
             format!("ACL deletions: review the {extra} ACLs that exist only on the target")
         }))

@@ -4,21 +4,21 @@ use std::time::{Duration, Instant};
 
 use client::TopicPartition;
 
+use super::change_tracker::ChangeTracker;
 use super::groups::Positions;
-use super::stillness::Stillness;
 use super::topics::Topic;
 use super::{Blocker, MigrateError, Migration, Status};
 
 /// Recent changes on the source.
 #[derive(Debug)]
 pub(super) struct Activity {
-    pub(super) ends: Stillness<TopicPartition, i64>,
-    groups: Stillness<String, Positions>,
+    pub(super) ends: ChangeTracker<TopicPartition, i64>,
+    groups: ChangeTracker<String, Positions>,
 }
 
 impl Activity {
     pub(super) fn new(quiet_period: Duration) -> Self {
-        Self { ends: Stillness::new(quiet_period), groups: Stillness::new(quiet_period) }
+        Self { ends: ChangeTracker::new(quiet_period), groups: ChangeTracker::new(quiet_period) }
     }
 }
 
@@ -35,8 +35,8 @@ impl Migration {
         status.omissions.extend(self.orphans(topics).await?.iter().map(|name| {
             format!("deletion of topic {name}: its copy is read-only; delete it on the target")
         }));
-        let missing = topics.iter().filter(|it| !it.is_complete());
-        status.blockers.extend(missing.map(|it| Blocker::TopicMissing(it.name.clone())));
+        let missing = topics.iter().filter(|item| !item.is_complete());
+        status.blockers.extend(missing.map(|item| Blocker::TopicMissing(item.name.clone())));
 
         let logs = self.logs(topics).await?;
         let ends = logs.iter().map(|(partition, log)| (partition.clone(), log.source.end));

@@ -40,7 +40,7 @@ pub enum DifferenceKind {
 }
 
 /// The offset and kind of a difference.
-pub(super) type Found = (i64, DifferenceKind);
+pub(super) type Mismatch = (i64, DifferenceKind);
 
 #[derive(Debug, Default)]
 pub(super) struct Comparison {
@@ -48,7 +48,7 @@ pub(super) struct Comparison {
     /// Number of records that are identical on both sides.
     pub(super) matched: u64,
     /// One-sided records that no later record has superseded yet, by the hash of their key.
-    unexplained: HashMap<u64, Found>,
+    unexplained: HashMap<u64, Mismatch>,
     hasher: RandomState,
 }
 
@@ -62,7 +62,7 @@ impl Comparison {
         &mut self,
         source: Option<&ConsumerRecord>,
         target: Option<&ConsumerRecord>,
-    ) -> Option<Found> {
+    ) -> Option<Mismatch> {
         let (record, kind) = match (source, target) {
             (Some(source), Some(target)) => {
                 self.supersede(source);
@@ -96,7 +96,7 @@ impl Comparison {
         self.unexplained.len()
     }
 
-    pub(super) fn first_unexplained(&self) -> Option<Found> {
+    pub(super) fn first_unexplained(&self) -> Option<Mismatch> {
         self.unexplained.values().copied().min_by_key(|(offset, _)| *offset)
     }
 }

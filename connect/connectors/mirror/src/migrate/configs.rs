@@ -6,21 +6,24 @@ use client::{ConfigEntry, same_config_value};
 
 use super::Migration;
 use super::topics::Topic;
-use crate::error::Failure;
+use crate::error::ClusterError;
 use crate::source::config_sync::apply;
 
 impl Migration {
     /// Updates the topics that are in import mode. Returns the omissions.
-    pub(super) async fn sync_configs(&self, topics: &[Topic]) -> Result<BTreeSet<String>, Failure> {
+    pub(super) async fn sync_configs(
+        &self,
+        topics: &[Topic],
+    ) -> Result<BTreeSet<String>, ClusterError> {
         let (mut omissions, admin) = (BTreeSet::new(), self.target.admin());
-        for topic in topics.iter().filter(|it| it.is_importing()) {
+        for topic in topics.iter().filter(|item| item.is_importing()) {
             let (Some(target), name) = (&topic.target, &topic.name) else { continue };
             let changes = self.config_rules.changes(&topic.source.configs, &target.configs);
             let changed: BTreeSet<String> = changes.iter().map(|(key, _)| key.clone()).collect();
             for (key, error) in apply(&admin, name, changes).await? {
                 omissions.insert(format!("config {key} of topic {name}: {error}"));
             }
-            for entry in topic.source.configs.iter().filter(|it| !changed.contains(&it.name)) {
+            for entry in topic.source.configs.iter().filter(|item| !changed.contains(&item.name)) {
                 omissions.extend(self.omission(name, entry, target.config(&entry.name)));
             }
         }

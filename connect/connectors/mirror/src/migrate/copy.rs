@@ -67,6 +67,6 @@ impl Migration {
 
 /// Returns the properties of a topic that must not change while its records are copied.
 fn shape(topic: &Topic) -> (&str, &str, usize, Option<Uuid>) {
-    let target_id = topic.target.as_ref().map(|it| it.description.topic_id);
+    let target_id = topic.target.as_ref().map(|item| item.description.topic_id);
     (&topic.name, &topic.origin, topic.source.partition_count(), target_id)
 }

@@ -87,7 +87,8 @@ mod tests {
             builder.append(100 - offset, Some(b"key"), value, &headers).unwrap();
         }
         let batch = Batch::parse(&builder.build().unwrap()).unwrap();
-        let Ok(Retained::Some(bytes)) = batch.retain(|it| kept.contains(&it.offset), 9_000) else {
+        let Ok(Retained::Some(bytes)) = batch.retain(|item| kept.contains(&item.offset), 9_000)
+        else {
             panic!("some records are removed");
         };
         Batch::parse(&bytes).unwrap().records().unwrap().next_encoded(5).unwrap().unwrap()
@@ -106,7 +107,7 @@ mod tests {
                 next = batch.header().next_offset();
                 found.extend(batch.records().unwrap().map(Result::unwrap));
             }
-            assert_eq!((next, found), (20, polled[0].iter().map(|it| it.decode()).collect()));
+            assert_eq!((next, found), (20, polled[0].iter().map(|item| item.decode()).collect()));
         }
     }
 

@@ -4,9 +4,9 @@ use client::{ConsumeError, TopicPartition};
 use protocol::records::{IMPORT_CONFIG, RecordsError};
 
 use super::{Blocker, Difference};
-use crate::error::Failure;
+use crate::error::ClusterError;
 
-const START_OVER: &str = "delete the topic on the target to copy it again, or exclude it";
+const RESTART_HINT: &str = "delete the topic on the target to copy it again, or exclude it";
 
 /// An error that stops a step of a migration.
 #[derive(Debug, thiserror::Error)]
@@ -38,7 +38,7 @@ pub enum MigrateError {
     /// The target topic holds other data, or its `import.source` was removed.
     #[error(
         "topic {topic} is in use on the target: it has no {IMPORT_CONFIG} config. If it holds other \
-         data, {START_OVER}. If the config was removed by mistake, set it to {origin}. After \
+         data, {RESTART_HINT}. If the config was removed by mistake, set it to {origin}. After \
          `vltava migrate finish`, there is nothing left to copy"
     )]
     #[non_exhaustive]
@@ -46,26 +46,26 @@ pub enum MigrateError {
     /// The source topic was recreated, or the target topic is a copy from another cluster.
     #[error(
         "topic {topic} on the target is a copy of {found}, not of {origin} (cluster id/topic id): \
-         the source topic was recreated, or the source is another cluster; {START_OVER}"
+         the source topic was recreated, or the source is another cluster; {RESTART_HINT}"
     )]
     #[non_exhaustive]
     OtherSource { topic: String, origin: String, found: String },
     /// The target topic has more partitions than the source topic.
     #[error(
         "topic {topic} has {on_target} partitions on the target but {on_source} on the source; \
-         {START_OVER}"
+         {RESTART_HINT}"
     )]
     #[non_exhaustive]
     TooManyPartitions { topic: String, on_source: usize, on_target: usize },
     /// The source no longer has offsets that were copied.
     #[error(
         "{partition} was truncated on the source: it was copied up to offset {copied}, but now \
-         continues at {offset}; {START_OVER}"
+         continues at {offset}; {RESTART_HINT}"
     )]
     #[non_exhaustive]
     Truncated { partition: TopicPartition, copied: i64, offset: i64 },
     /// The last copied records differ from the source's.
-    #[error("{0}. The source was truncated, or the target holds other data; {START_OVER}")]
+    #[error("{0}. The source was truncated, or the target holds other data; {RESTART_HINT}")]
     Diverged(Difference),
     /// A batch of the source cannot be encoded for the target.
     #[error("cannot copy {partition} from offset {offset}: {error}")]
@@ -101,18 +101,18 @@ impl MigrateError {
     }
 }
 
-impl From<Failure> for MigrateError {
-    fn from(failure: Failure) -> Self {
+impl From<ClusterError> for MigrateError {
+    fn from(failure: ClusterError) -> Self {
         let is_retriable = match &failure {
-            Failure::Request { error, .. } => match &**error {
+            ClusterError::Request { error, .. } => match &**error {
                 ConsumeError::Client(error) => error.is_retriable(),
                 ConsumeError::Refused { error, .. } => error.code.is_retriable(),
                 // The next attempt finds out whether the log was trimmed, truncated or recreated.
                 ConsumeError::NoPosition { .. } => true,
                 _ => false,
             },
-            Failure::Late(_) => true,
-            Failure::Claim(_) | Failure::Thread(_) => false,
+            ClusterError::Timeout(_) => true,
+            ClusterError::Claim(_) | ClusterError::Thread(_) => false,
         };
         Self::Request { reason: failure.to_string(), is_retriable }
     }

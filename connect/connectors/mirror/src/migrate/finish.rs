@@ -6,12 +6,12 @@ use tokio::time::Instant;
 
 use super::assess::Activity;
 use super::import::Importer;
-use super::logs::bounds_of;
+use super::logs::offset_bounds;
 use super::topics::Topic;
 use super::{Blocker, MigrateError, Migration, Status};
 use crate::POLL_WAIT;
-use crate::error::{During, Failure};
-use crate::source::copies::VISIBLE_WITHIN;
+use crate::error::{ClusterError, ErrorContext};
+use crate::source::target_topics::VISIBILITY_TIMEOUT;
 
 impl Migration {
     /// Observes the source for the quiet period, and copies its final configs, ACLs and group
@@ -36,10 +36,10 @@ impl Migration {
         if let Some((partition, _)) = self.advanced(&topics, &activity).await? {
             return Err(MigrateError::NotReady(vec![Blocker::Advancing(partition)]));
         }
-        for topic in topics.iter().filter(|it| it.is_importing()) {
+        for topic in topics.iter().filter(|item| item.is_importing()) {
             let change = vec![(IMPORT_CONFIG.to_owned(), ConfigOp::Delete)];
             let result = self.target.admin().alter_topic_configs(&topic.name, change).await;
-            result.during(format_args!("make topic {} writable", topic.name))?;
+            result.context(format_args!("make topic {} writable", topic.name))?;
         }
         if let Some((partition, offset)) = self.advanced(&topics, &activity).await? {
             return Err(MigrateError::WrittenDuringCutOver { partition, offset });
@@ -53,9 +53,9 @@ impl Migration {
         &self,
         topics: &[Topic],
         activity: &Activity,
-    ) -> Result<Option<(TopicPartition, i64)>, Failure> {
+    ) -> Result<Option<(TopicPartition, i64)>, ClusterError> {
         let partitions = Vec::from_iter(topics.iter().flat_map(Topic::partitions));
-        let bounds = bounds_of(&self.source.admin(), &partitions, "source").await?;
+        let bounds = offset_bounds(&self.source.admin(), &partitions, "source").await?;
         Ok(bounds.into_iter().find_map(|(partition, offsets)| {
             let observed = *activity.ends.get(&partition)?;
             (observed < offsets.end).then_some((partition, observed))
@@ -64,11 +64,11 @@ impl Migration {
 
     /// Waits for the leaders, because producers do not retry a write that import mode rejects.
     async fn wait_until_writable(&self) -> Result<(), MigrateError> {
-        let deadline = Instant::now() + VISIBLE_WITHIN;
+        let deadline = Instant::now() + VISIBILITY_TIMEOUT;
         while !Importer::new(self.target.clone(), &self.topics().await?).is_released().await? {
             if Instant::now() > deadline {
                 let action = "confirm that the topics are writable".to_owned();
-                return Err(Failure::Late(action).into());
+                return Err(ClusterError::Timeout(action).into());
             }
             tokio::time::sleep(POLL_WAIT).await;
         }

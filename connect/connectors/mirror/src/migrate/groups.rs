@@ -7,7 +7,7 @@ use protocol::{ErrorCode, Str};
 
 use super::logs::Logs;
 use super::{Blocker, Migration, Status};
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 
 /// Each offset with its metadata. Leader epochs are left out, because the target has its own.
 pub(super) type Positions = BTreeMap<TopicPartition, (i64, Str)>;
@@ -18,9 +18,9 @@ impl Migration {
         &self,
         logs: &Logs,
         status: &mut Status,
-    ) -> Result<BTreeMap<String, Positions>, Failure> {
+    ) -> Result<BTreeMap<String, Positions>, ClusterError> {
         let (source, mut all) = (self.source.admin(), BTreeMap::new());
-        for group in source.list_groups().await.during("list the groups of the source")? {
+        for group in source.list_groups().await.context("list the groups of the source")? {
             let id = &group.group_id;
             if self.excluded_groups.has(id) {
                 continue;
@@ -31,18 +31,18 @@ impl Migration {
             }
             // Members are read first: a member commits before it leaves.
             let assigned = assigned_partitions(&source, &group).await?;
-            let mut wanted = positions(&source, id, assigned.is_none(), "source").await?;
-            wanted.retain(|partition, _| logs.contains_key(partition));
+            let mut desired = positions(&source, id, assigned.is_none(), "source").await?;
+            desired.retain(|partition, _| logs.contains_key(partition));
             // Connect workers and schema registries write to topics that they are not assigned.
             let is_active = assigned.is_some_and(|assigned| {
                 group.protocol_type != "consumer"
-                    || !wanted.is_empty()
-                    || assigned.iter().any(|it| logs.contains_key(it))
+                    || !desired.is_empty()
+                    || assigned.iter().any(|item| logs.contains_key(item))
             });
             status.blockers.extend(is_active.then(|| Blocker::SourceMembers(id.clone())));
-            if !wanted.is_empty() {
-                status.blockers.extend(self.commit(id, &wanted, logs).await?);
-                all.insert(group.group_id, wanted);
+            if !desired.is_empty() {
+                status.blockers.extend(self.commit(id, &desired, logs).await?);
+                all.insert(group.group_id, desired);
             }
         }
         Ok(all)
@@ -51,11 +51,11 @@ impl Migration {
     async fn commit(
         &self,
         group: &str,
-        wanted: &Positions,
+        desired: &Positions,
         logs: &Logs,
-    ) -> Result<Option<Blocker>, Failure> {
+    ) -> Result<Option<Blocker>, ClusterError> {
         let target = self.target.admin();
-        let changes = changes(wanted, &positions(&target, group, false, "target").await?, logs);
+        let changes = changes(desired, &positions(&target, group, false, "target").await?, logs);
         if changes.is_empty() {
             return Ok(None);
         }
@@ -64,7 +64,7 @@ impl Migration {
                 Ok(Some(Blocker::TargetMembers(group.to_owned())))
             }
             result => result
-                .during(format_args!("commit the positions of group {group} on the target"))
+                .context(format_args!("commit the positions of group {group} on the target"))
                 .map(|()| None),
         }
     }
@@ -72,7 +72,7 @@ impl Migration {
 
 /// Returns the positions to commit on the target.
 fn changes(
-    wanted: &Positions,
+    desired: &Positions,
     present: &Positions,
     logs: &Logs,
 ) -> Vec<(TopicPartition, i64, Str)> {
@@ -83,10 +83,10 @@ fn changes(
         // A position past the end of a partial copy would be out of range.
         let is_valid = position.0 <= log.target.end || !log.is_behind();
         // Once a topic is writable, its consumers may have advanced on the target.
-        let may_change = log.is_importing || present.is_none_or(|it| it.0 < position.0);
+        let may_change = log.is_importing || present.is_none_or(|item| item.0 < position.0);
         is_valid && may_change && present != Some(*position)
     };
-    let due = wanted.iter().filter(is_due);
+    let due = desired.iter().filter(is_due);
     due.map(|(partition, (offset, metadata))| (partition.clone(), *offset, metadata.clone()))
         .collect()
 }
@@ -95,7 +95,7 @@ fn changes(
 async fn assigned_partitions(
     source: &Admin,
     group: &GroupListing,
-) -> Result<Option<Vec<TopicPartition>>, Failure> {
+) -> Result<Option<Vec<TopicPartition>>, ClusterError> {
     if group.state == "Empty" {
         return Ok(None);
     }
@@ -106,7 +106,7 @@ async fn assigned_partitions(
     let id = &group.group_id;
     let members = match source.describe_group(id).await {
         Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => return Ok(None),
-        result => result.during(format_args!("describe group {id} on the source"))?.members,
+        result => result.context(format_args!("describe group {id} on the source"))?.members,
     };
     let partitions = members.iter().flat_map(|member| member.assigned_partitions());
     Ok((!members.is_empty()).then(|| partitions.collect()))
@@ -117,12 +117,15 @@ async fn positions(
     group: &str,
     require_stable: bool,
     side: &str,
-) -> Result<Positions, Failure> {
+) -> Result<Positions, ClusterError> {
     let committed = match admin.committed_offsets_with_metadata(group, require_stable).await {
         Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => BTreeMap::new(),
-        result => result.during(format_args!("read the positions of {group} on the {side}"))?,
+        result => result.context(format_args!("read the positions of {group} on the {side}"))?,
     };
-    Ok(committed.into_iter().map(|(partition, it)| (partition, (it.offset, it.metadata))).collect())
+    Ok(committed
+        .into_iter()
+        .map(|(partition, item)| (partition, (item.offset, item.metadata)))
+        .collect())
 }
 
 #[cfg(test)]
@@ -134,7 +137,7 @@ mod tests {
     fn commits_valid_positions_and_never_rewinds_a_writable_topic() {
         let partition = TopicPartition::new("t", 0);
         let at = |offset| Positions::from([(partition.clone(), (offset, Str::EMPTY))]);
-        for (wanted, present, copied, is_importing, is_committed) in [
+        for (desired, present, copied, is_importing, is_committed) in [
             (5, 2, 5, true, true),
             (6, 2, 5, true, false),
             (5, 5, 9, true, false),
@@ -149,8 +152,9 @@ mod tests {
                 is_importing,
                 is_compacted: false,
             };
-            let found = changes(&at(wanted), &at(present), &Logs::from([(partition.clone(), log)]));
-            assert_eq!(!found.is_empty(), is_committed, "{wanted} {present} {copied}");
+            let found =
+                changes(&at(desired), &at(present), &Logs::from([(partition.clone(), log)]));
+            assert_eq!(!found.is_empty(), is_committed, "{desired} {present} {copied}");
         }
     }
 }

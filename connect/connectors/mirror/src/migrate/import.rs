@@ -12,7 +12,7 @@ use protocol::{ErrorCode, Str, Uuid};
 
 use super::MigrateError;
 use super::topics::Topic;
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 
 /// Time that a leader waits for its followers. It is below the default request timeout.
 const REPLICATION_TIMEOUT_MS: i32 = 20_000;
@@ -26,9 +26,10 @@ pub(super) struct Importer<'a> {
 
 impl<'a> Importer<'a> {
     pub(super) fn new(client: Client, topics: &'a [Topic]) -> Self {
-        let name = |it: &'a Topic| Some((it.target.as_ref()?.description.topic_id, &*it.name));
+        let name =
+            |item: &'a Topic| Some((item.target.as_ref()?.description.topic_id, &*item.name));
         let names = topics.iter().filter_map(name).collect();
-        Self { client, topics: topics.iter().map(|it| (&*it.name, it)).collect(), names }
+        Self { client, topics: topics.iter().map(|item| (&*item.name, item)).collect(), names }
     }
 
     /// Appends the batches, and waits until they are committed.
@@ -46,9 +47,9 @@ impl<'a> Importer<'a> {
     }
 
     /// Returns whether every leader has left import mode. The request for this has no batches.
-    pub(super) async fn is_released(&self) -> Result<bool, Failure> {
+    pub(super) async fn is_released(&self) -> Result<bool, ClusterError> {
         let partitions = self.topics.values().flat_map(|topic| topic.partitions());
-        let errors = self.send(partitions.map(|it| (it, Bytes::new())).collect()).await?;
+        let errors = self.send(partitions.map(|item| (item, Bytes::new())).collect()).await?;
         Ok(errors.iter().all(|(_, error)| error.code == ErrorCode::POLICY_VIOLATION))
     }
 
@@ -56,19 +57,19 @@ impl<'a> Importer<'a> {
     async fn send(
         &self,
         writes: Vec<(TopicPartition, Bytes)>,
-    ) -> Result<Vec<(TopicPartition, ApiError)>, Failure> {
+    ) -> Result<Vec<(TopicPartition, ApiError)>, ClusterError> {
         let (admin, action) = (self.client.admin(), "write to the target");
-        let requests = self.requests(writes).during(action)?;
+        let requests = self.requests(writes).context(action)?;
         let sent = requests.iter().map(|(leader, request)| admin.request(Some(*leader), request));
-        let responses = try_join_all(sent).await.during(action)?;
+        let responses = try_join_all(sent).await.context(action)?;
         let mut errors = Vec::new();
-        for topic in responses.into_iter().flat_map(|it| it.responses) {
+        for topic in responses.into_iter().flat_map(|item| item.responses) {
             let name = self.names.get(&topic.topic_id).map_or(topic.name, |name| Str::copy(name));
-            for it in topic.partition_responses {
-                if let Err(code) = ErrorCode(it.error_code).ok() {
+            for item in topic.partition_responses {
+                if let Err(code) = ErrorCode(item.error_code).ok() {
                     let error =
-                        ApiError { code, message: it.error_message.map(|it| it.to_string()) };
-                    errors.push((TopicPartition::new(name.clone(), it.index), error));
+                        ApiError { code, message: item.error_message.map(|item| item.to_string()) };
+                    errors.push((TopicPartition::new(name.clone(), item.index), error));
                 }
             }
         }

@@ -7,7 +7,7 @@ use client::{Admin, ClientError, TopicPartition};
 
 use super::topics::Topic;
 use super::{MigrateError, Migration};
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 use crate::source::connection::bounds;
 
 /// One partition on both clusters.
@@ -44,32 +44,32 @@ impl Log {
 
 impl Migration {
     pub(super) async fn logs(&self, topics: &[Topic]) -> Result<Logs, MigrateError> {
-        let all = topics.iter().flat_map(|topic| topic.partitions().map(move |it| (it, topic)));
-        self.logs_of(all.collect()).await
+        let all = topics.iter().flat_map(|topic| topic.partitions().map(move |item| (item, topic)));
+        self.partition_logs(all.collect()).await
     }
 
     /// Reads the offsets in an order in which none can legitimately exceed the next: the target's
     /// end, the source's last stable offset, and the source's end.
-    pub(super) async fn logs_of(
+    pub(super) async fn partition_logs(
         &self,
         partitions: Vec<(TopicPartition, &Topic)>,
     ) -> Result<Logs, MigrateError> {
-        let ids: Vec<TopicPartition> = partitions.iter().map(|(it, _)| it.clone()).collect();
-        let mut targets = bounds_of(&self.target.admin(), &ids, "target").await?;
+        let ids: Vec<TopicPartition> = partitions.iter().map(|(item, _)| item.clone()).collect();
+        let mut targets = offset_bounds(&self.target.admin(), &ids, "target").await?;
         let stable = self.source.admin().last_stable_offsets(&ids).await;
-        let mut sources = bounds_of(&self.source.admin(), &ids, "source").await?;
+        let mut sources = offset_bounds(&self.source.admin(), &ids, "source").await?;
         let mut logs = Logs::new();
         for ((partition, topic), (_, stable)) in partitions.into_iter().zip(stable) {
             let action = format!("list the offsets of {partition}");
             let both = sources.remove(&partition).zip(targets.remove(&partition));
             let (source, target) =
-                both.ok_or(ClientError::Incomplete("the partition")).during(&action)?;
+                both.ok_or(ClientError::Incomplete("the partition")).context(&action)?;
             let (is_importing, is_compacted) = (topic.is_importing(), topic.is_compacted());
             if is_importing && target.end > source.end {
                 let (copied, offset) = (target.end, source.end);
                 return Err(MigrateError::Truncated { partition, copied, offset });
             }
-            let stable = stable.during(&action)?;
+            let stable = stable.context(&action)?;
             logs.insert(partition, Log { source, stable, target, is_importing, is_compacted });
         }
         Ok(logs)
@@ -77,34 +77,35 @@ impl Migration {
 
     /// Deletes the records from the target that the source has deleted. This replaces retention,
     /// which is suspended during an import.
-    pub(super) async fn trim(&self, topics: &[Topic], logs: &Logs) -> Result<(), Failure> {
+    pub(super) async fn trim(&self, topics: &[Topic], logs: &Logs) -> Result<(), ClusterError> {
         // Brokers reject DeleteRecords under any other policy.
-        let deletes = |it: &&Topic| it.target.as_ref().is_some_and(|it| it.has_policy("delete"));
+        let deletes =
+            |item: &&Topic| item.target.as_ref().is_some_and(|item| item.has_policy("delete"));
         let moved = |partition: TopicPartition| {
             let log = logs.get(&partition).filter(|log| log.is_importing)?;
             let start = log.source.start.min(log.target.end);
             (start > log.target.start).then_some((partition, start))
         };
         let partitions = topics.iter().filter(deletes).flat_map(Topic::partitions);
-        let wanted: Vec<_> = partitions.filter_map(moved).collect();
-        let results = self.target.admin().delete_records(&wanted).await;
-        for (partition, result) in results.during("advance log start offsets on the target")? {
+        let desired: Vec<_> = partitions.filter_map(moved).collect();
+        let results = self.target.admin().delete_records(&desired).await;
+        for (partition, result) in results.context("advance log start offsets on the target")? {
             let action = format!("advance the log start offset of {partition} on the target");
-            result.map_err(ClientError::from).during(action)?;
+            result.map_err(ClientError::from).context(action)?;
         }
         Ok(())
     }
 }
 
 /// Returns the offsets from the log start to the high watermark.
-pub(super) async fn bounds_of(
+pub(super) async fn offset_bounds(
     admin: &Admin,
     partitions: &[TopicPartition],
     side: &str,
-) -> Result<BTreeMap<TopicPartition, Range<i64>>, Failure> {
+) -> Result<BTreeMap<TopicPartition, Range<i64>>, ClusterError> {
     let range = |(partition, found): (TopicPartition, Result<(i64, i64), ClientError>)| {
         let action = format!("list the offsets of {partition} on the {side}");
-        found.during(action).map(|(start, end)| (partition, start..end))
+        found.context(action).map(|(start, end)| (partition, start..end))
     };
     bounds(admin, &Vec::from_iter(partitions)).await.into_iter().map(range).collect()
 }

@@ -16,6 +16,7 @@
 
 mod access;
 mod assess;
+mod change_tracker;
 mod comparison;
 mod configs;
 mod copy;
@@ -29,7 +30,6 @@ mod prepare;
 mod reader;
 mod records;
 mod status;
-mod stillness;
 mod topics;
 mod verify;
 
@@ -37,10 +37,10 @@ use std::time::Duration;
 
 use client::Client;
 
-use crate::error::During;
-use crate::filter::{Filter, Names};
+use crate::error::ErrorContext;
+use crate::filter::{Filter, NameSet};
 use crate::source::configs::ConfigRules;
-use crate::source::survey::cluster_id;
+use crate::source::discovery::cluster_id;
 
 pub use comparison::{Difference, DifferenceKind};
 pub use error::MigrateError;
@@ -62,7 +62,8 @@ pub struct MigrateOptions {
     pub excluded_groups: Vec<String>,
     /// Whether to copy ACLs. Defaults to `true`.
     pub copies_acls: bool,
-    /// Replication factor of new topics. Defaults to the source's, limited to the number of brokers.
+    /// Replication factor of new topics. Defaults to the source's, limited to the number of
+    /// brokers.
     pub replication_factor: Option<i16>,
     /// Time for which the source must be unchanged before a cut-over. Defaults to 10 seconds.
     pub quiet_period: Duration,
@@ -92,7 +93,7 @@ pub struct Migration {
     target: Client,
     source_id: String,
     topic_filter: Filter,
-    excluded_groups: Names,
+    excluded_groups: NameSet,
     config_rules: ConfigRules,
     options: MigrateOptions,
 }
@@ -115,8 +116,8 @@ impl Migration {
         let excluded_groups = names("excluded groups", &options.excluded_groups)?;
         let excluded = names("configs", &LOCAL_CONFIGS)?;
         let config_rules = ConfigRules { excluded, has_defaults: false, has_append_time: false };
-        let source_id = cluster_id(&source).await.during("reach the source")?;
-        if cluster_id(&target).await.during("reach the target")? == source_id {
+        let source_id = cluster_id(&source).await.context("reach the source")?;
+        if cluster_id(&target).await.context("reach the target")? == source_id {
             return Err(MigrateError::SameCluster { cluster_id: source_id });
         }
         let migration = Self {
@@ -133,8 +134,9 @@ impl Migration {
     }
 }
 
-fn names(subject: &str, patterns: &[impl AsRef<str>]) -> Result<Names, MigrateError> {
-    Names::matching(subject, patterns).map_err(|it| MigrateError::Pattern { reason: it.message })
+fn names(subject: &str, patterns: &[impl AsRef<str>]) -> Result<NameSet, MigrateError> {
+    NameSet::matching(subject, patterns)
+        .map_err(|item| MigrateError::Pattern { reason: item.message })
 }
 
 /// Returns a client with separate connections and no cached metadata.

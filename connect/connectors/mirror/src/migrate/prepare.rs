@@ -7,12 +7,12 @@ use protocol::records::IMPORT_CONFIG;
 use protocol::{ErrorCode, Uuid};
 use tokio::time::Instant;
 
-use super::logs::bounds_of;
+use super::logs::offset_bounds;
 use super::topics::Topic;
 use super::{MigrateError, Migration};
 use crate::POLL_WAIT;
-use crate::error::{During, Failure};
-use crate::source::copies::{CHUNK, VISIBLE_WITHIN, number};
+use crate::error::{ClusterError, ErrorContext};
+use crate::source::target_topics::{CHUNK, VISIBILITY_TIMEOUT, number};
 
 impl Migration {
     /// Returns the selected topics once each is complete and in import mode on the target.
@@ -25,35 +25,41 @@ impl Migration {
     ) -> Result<Vec<Topic>, MigrateError> {
         let mut topics = self.topics().await?;
         // All topics are checked before any is changed.
-        for topic in topics.iter().filter(|it| !it.is_importing()) {
+        for topic in topics.iter().filter(|item| !item.is_importing()) {
             self.check_unused(topic, known).await?;
         }
-        let missing: Vec<&Topic> = topics.iter().filter(|it| it.target.is_none()).collect();
+        let missing: Vec<&Topic> = topics.iter().filter(|item| item.target.is_none()).collect();
         for missing in missing.chunks(CHUNK) {
             self.create(missing).await?;
         }
-        for topic in topics.iter().filter(|it| it.target.is_some()) {
+        for topic in topics.iter().filter(|item| item.target.is_some()) {
             self.adopt(topic).await?;
         }
-        let deadline = Instant::now() + VISIBLE_WITHIN;
-        while let Some(topic) = topics.iter().find(|it| !it.is_importing() || !it.is_complete()) {
+        let deadline = Instant::now() + VISIBILITY_TIMEOUT;
+        while let Some(topic) =
+            topics.iter().find(|item| !item.is_importing() || !item.is_complete())
+        {
             if Instant::now() > deadline {
                 let action = format!("prepare topic {} on the target", topic.name);
-                return Err(Failure::Late(action).into());
+                return Err(ClusterError::Timeout(action).into());
             }
             tokio::time::sleep(POLL_WAIT).await;
             topics = self.topics().await?;
         }
-        *known =
-            topics.iter().flat_map(|it| &it.target).map(|it| it.description.topic_id).collect();
+        *known = topics
+            .iter()
+            .flat_map(|item| &item.target)
+            .map(|item| item.description.topic_id)
+            .collect();
         Ok(topics)
     }
 
     async fn check_unused(&self, topic: &Topic, known: &HashSet<Uuid>) -> Result<(), MigrateError> {
         let Some(target) = &topic.target else { return Ok(()) };
         let partitions = Vec::from_iter(topic.partitions());
-        let bounds = bounds_of(&self.target.admin(), &partitions, "target").await?;
-        if known.contains(&target.description.topic_id) || bounds.values().any(|it| it.end > 0) {
+        let bounds = offset_bounds(&self.target.admin(), &partitions, "target").await?;
+        if known.contains(&target.description.topic_id) || bounds.values().any(|item| item.end > 0)
+        {
             let (topic, origin) = (topic.name.clone(), topic.origin.clone());
             return Err(MigrateError::TargetInUse { topic, origin });
         }
@@ -70,12 +76,12 @@ impl Migration {
         }
         if !topic.is_complete() {
             let action = format!("add partitions to topic {name} on the target");
-            let wanted = [(name.clone(), number(topic.source.partition_count()))];
-            for (_, result) in target.create_partitions(&wanted).await.during(&action)? {
+            let desired = [(name.clone(), number(topic.source.partition_count()))];
+            for (_, result) in target.create_partitions(&desired).await.context(&action)? {
                 match result {
                     // Another process has added them.
                     Err(error) if error.code == ErrorCode::INVALID_PARTITIONS => {}
-                    result => result.map_err(ClientError::from).during(&action)?,
+                    result => result.map_err(ClientError::from).context(&action)?,
                 }
             }
         }
@@ -84,9 +90,10 @@ impl Migration {
 
     async fn create(&self, topics: &[&Topic]) -> Result<(), MigrateError> {
         let (target, action) = (self.target.admin(), "create topics on the target");
-        let brokers = target.describe_cluster().await.during(action)?.brokers.len();
+        let brokers = target.describe_cluster().await.context(action)?.brokers.len();
         let new_topic = |topic: &Topic, mut configs: BTreeMap<String, String>| {
-            let replicas = topic.source.description.partitions.iter().map(|it| it.replicas.len());
+            let replicas =
+                topic.source.description.partitions.iter().map(|item| item.replicas.len());
             let replicas = i16::try_from(replicas.min().unwrap_or(1).min(brokers)).unwrap_or(-1);
             configs.insert(IMPORT_CONFIG.to_owned(), topic.origin.clone());
             NewTopic {
@@ -96,18 +103,19 @@ impl Migration {
                 configs,
             }
         };
-        let wanted =
-            topics.iter().map(|it| new_topic(it, self.config_rules.wanted(&it.source.configs)));
-        let mut results = target.create_topics(wanted.collect()).await.during(action)?;
+        let desired = topics
+            .iter()
+            .map(|item| new_topic(item, self.config_rules.desired_configs(&item.source.configs)));
+        let mut results = target.create_topics(desired.collect()).await.context(action)?;
         // These topics get their configs one by one later, which reports the rejected ones.
         let rejected = results.extract_if(.., |(_, result)| {
             result.as_ref().is_err_and(|error| error.code == ErrorCode::INVALID_CONFIG)
         });
         let rejected: HashSet<String> = rejected.map(|(name, _)| name).collect();
         if !rejected.is_empty() {
-            let again = topics.iter().filter(|it| rejected.contains(&it.name));
-            let again = again.map(|it| new_topic(it, BTreeMap::new())).collect();
-            results.extend(target.create_topics(again).await.during(action)?);
+            let again = topics.iter().filter(|item| rejected.contains(&item.name));
+            let again = again.map(|item| new_topic(item, BTreeMap::new())).collect();
+            results.extend(target.create_topics(again).await.context(action)?);
         }
         results
             .into_iter()
@@ -122,6 +130,6 @@ fn check_import_mode(result: Result<(), ClientError>, topic: &str) -> Result<(),
         Err(error) if error.code() == Some(ErrorCode::INVALID_CONFIG) => {
             Err(MigrateError::Unsupported { reason: error.to_string() })
         }
-        result => Ok(result.during(format_args!("prepare topic {topic} on the target"))?),
+        result => Ok(result.context(format_args!("prepare topic {topic} on the target"))?),
     }
 }

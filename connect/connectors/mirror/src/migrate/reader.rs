@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use client::{Client, ConsumeError, Consumer, ConsumerConfig, ConsumerRecord, TopicPartition};
 
 use super::records::consumer_config;
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 
 /// Short, because a wait at the end of one range delays the next.
 const FETCH_WAIT_MS: u32 = 10;
@@ -33,12 +33,12 @@ impl Reader {
         &'a mut self,
         partition: &'a TopicPartition,
         offsets: Range<i64>,
-    ) -> Result<Records<'a>, Failure> {
+    ) -> Result<Records<'a>, ClusterError> {
         let action = format!("read {partition} on the {}", self.side);
         self.consumer.assign(Vec::new());
         if !offsets.is_empty() {
             self.consumer.assign(vec![partition.clone()]);
-            self.consumer.seek(partition, offsets.start).during(&action)?;
+            self.consumer.seek(partition, offsets.start).context(&action)?;
         }
         let (consumer, polled) = (&self.consumer, VecDeque::new());
         Ok(Records { consumer, partition, unread: offsets, polled, action })
@@ -56,11 +56,11 @@ pub(super) struct Records<'a> {
 
 impl Records<'_> {
     /// Returns the offset of the next record, or `None` at the end of the range.
-    pub(super) async fn next_offset(&mut self) -> Result<Option<i64>, Failure> {
+    pub(super) async fn next_offset(&mut self) -> Result<Option<i64>, ClusterError> {
         let mut progressed = None;
         while self.polled.is_empty() && !self.unread.is_empty() {
             if progressed.get_or_insert_with(Instant::now).elapsed() > STALL_TIMEOUT {
-                return Err(Failure::Late(self.action.clone()));
+                return Err(ClusterError::Timeout(self.action.clone()));
             }
             self.polled = match self.consumer.poll(POLL_TIMEOUT).await {
                 // The consumer's background task can raise this between `assign` and `seek`.
@@ -69,11 +69,11 @@ impl Records<'_> {
                 {
                     continue;
                 }
-                polled => polled.during(&self.action)?.into(),
+                polled => polled.context(&self.action)?.into(),
             };
             self.polled.retain(|record| self.unread.contains(&record.offset));
             let position = self.consumer.position(self.partition);
-            if let Some(position) = position.filter(|it| *it > self.unread.start) {
+            if let Some(position) = position.filter(|item| *item > self.unread.start) {
                 (self.unread.start, progressed) = (position, None);
             }
         }

@@ -9,11 +9,11 @@ use client::{AutoOffsetReset, ConsumeError, Consumer, ConsumerConfig, Isolation,
 
 use super::cursor::Cursor;
 use super::import::Importer;
-use super::logs::{Logs, bounds_of};
+use super::logs::{Logs, offset_bounds};
 use super::topics::Topic;
 use super::{MigrateError, Migration, reconnect};
 use crate::POLL_WAIT;
-use crate::error::During;
+use crate::error::ErrorContext;
 use crate::offsets::is_other_topic;
 use crate::source::copying::BUFFER_BYTES;
 
@@ -41,7 +41,7 @@ impl Migration {
         logs: &Logs,
     ) -> Result<Infallible, MigrateError> {
         let importer = Importer::new(reconnect(&self.target), topics);
-        let ids = topics.iter().map(|it| (it.name.as_str(), it.source.description.topic_id));
+        let ids = topics.iter().map(|item| (item.name.as_str(), item.source.description.topic_id));
         let ids: HashMap<_, _> = ids.collect();
         let consumer = Consumer::new(&reconnect(&self.source), consumer_config());
         consumer.limit_buffer(BUFFER_BYTES);
@@ -54,8 +54,8 @@ impl Migration {
                     due.insert(partition, Vec::new());
                 }
                 polled => {
-                    for it in polled.during("read from the source")? {
-                        due.entry(it.partition).or_default().extend(it.batches);
+                    for item in polled.context("read from the source")? {
+                        due.entry(item.partition).or_default().extend(item.batches);
                     }
                 }
             }
@@ -84,15 +84,16 @@ impl Migration {
         }
     }
 
-    /// Moves one partition to the source's log start, if that has passed `from`. Restarting the whole
-    /// copy instead might never finish, since Streams apps delete records continuously.
+    /// Moves one partition to the source's log start, if that has passed `from`. Restarting the
+    /// whole copy instead might never finish, since Streams apps delete records continuously.
     async fn skip_deleted(
         &self,
         consumer: &Consumer,
         partition: &TopicPartition,
         from: i64,
     ) -> Result<(), MigrateError> {
-        let bounds = bounds_of(&self.source.admin(), slice::from_ref(partition), "source").await?;
+        let bounds =
+            offset_bounds(&self.source.admin(), slice::from_ref(partition), "source").await?;
         match bounds.get(partition) {
             Some(offsets) if offsets.start > from => seek(consumer, partition, from, offsets.start),
             _ => Err(lost_position(partition)),
@@ -114,7 +115,7 @@ fn seek(
     if 0 < from && from < start {
         tracing::warn!(%partition, from, to = start, "the source deleted offsets before they were copied");
     }
-    Ok(consumer.seek(partition, from.max(start)).during("read from the source")?)
+    Ok(consumer.seek(partition, from.max(start)).context("read from the source")?)
 }
 
 /// Positions the consumer at the target's log end offsets.

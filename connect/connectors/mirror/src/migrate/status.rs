@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use client::TopicPartition;
 
 /// Number of blockers that a summary names.
-const SHOWN_BLOCKERS: usize = 4;
+const MAX_LISTED_BLOCKERS: usize = 4;
 
 /// The state of a migration at one time.
 #[derive(Clone, Debug, Default)]
@@ -64,8 +64,8 @@ pub enum Blocker {
 impl Blocker {
     /// Describes the first few blockers in one line.
     pub fn summary(blockers: &[Blocker]) -> String {
-        let (shown, rest) = blockers.split_at(blockers.len().min(SHOWN_BLOCKERS));
+        let (displayed, rest) = blockers.split_at(blockers.len().min(MAX_LISTED_BLOCKERS));
         let rest = (!rest.is_empty()).then(|| format!("and {} more", rest.len()));
-        Vec::from_iter(shown.iter().map(ToString::to_string).chain(rest)).join("; ")
+        Vec::from_iter(displayed.iter().map(ToString::to_string).chain(rest)).join("; ")
     }
 }

@@ -7,25 +7,25 @@ use protocol::records::IMPORT_CONFIG;
 use protocol::{ErrorCode, Str};
 
 use super::{MigrateError, Migration, names};
-use crate::error::{During, Failure};
-use crate::source::copies::{CHUNK, number};
+use crate::error::{ClusterError, ErrorContext};
+use crate::source::target_topics::{CHUNK, number};
 
 /// A topic on one cluster.
 #[derive(Debug)]
-pub(super) struct Described {
+pub(super) struct DescribedTopic {
     pub(super) description: TopicDescription,
     pub(super) configs: Vec<ConfigEntry>,
 }
 
-impl Described {
+impl DescribedTopic {
     /// Returns the effective value of a config, or an empty string.
     pub(super) fn config(&self, name: &str) -> &str {
-        let entry = self.configs.iter().find(|it| it.name == name);
-        entry.and_then(|it| it.value.as_deref()).unwrap_or_default().trim()
+        let entry = self.configs.iter().find(|item| item.name == name);
+        entry.and_then(|item| item.value.as_deref()).unwrap_or_default().trim()
     }
 
     pub(super) fn has_policy(&self, policy: &str) -> bool {
-        self.config("cleanup.policy").split(',').any(|it| it.trim() == policy)
+        self.config("cleanup.policy").split(',').any(|item| item.trim() == policy)
     }
 
     pub(super) fn partition_count(&self) -> usize {
@@ -39,27 +39,28 @@ pub(super) struct Topic {
     pub(super) name: String,
     /// The value of `import.source` that identifies the source topic.
     pub(super) origin: String,
-    pub(super) source: Described,
-    pub(super) target: Option<Described>,
+    pub(super) source: DescribedTopic,
+    pub(super) target: Option<DescribedTopic>,
 }
 
 impl Topic {
     pub(super) fn is_importing(&self) -> bool {
-        self.target.as_ref().is_some_and(|it| it.config(IMPORT_CONFIG) == self.origin)
+        self.target.as_ref().is_some_and(|item| item.config(IMPORT_CONFIG) == self.origin)
     }
 
     /// Returns whether the target has all partitions.
     pub(super) fn is_complete(&self) -> bool {
-        self.target.as_ref().map(Described::partition_count) >= Some(self.source.partition_count())
+        self.target.as_ref().map(DescribedTopic::partition_count)
+            >= Some(self.source.partition_count())
     }
 
     pub(super) fn is_compacted(&self) -> bool {
-        self.target.iter().chain([&self.source]).any(|it| it.has_policy("compact"))
+        self.target.iter().chain([&self.source]).any(|item| item.has_policy("compact"))
     }
 
     /// Returns the partitions that exist on both clusters.
     pub(super) fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
-        let on_target = self.target.as_ref().map_or(0, Described::partition_count);
+        let on_target = self.target.as_ref().map_or(0, DescribedTopic::partition_count);
         let name = Str::copy(&self.name);
         (0..number(on_target.min(self.source.partition_count())))
             .map(move |index| TopicPartition::new(name.clone(), index))
@@ -87,7 +88,7 @@ impl Migration {
         // The target is read first, since partitions are added to the source first.
         let mut targets = describe(&self.target.admin(), &names, "target").await?;
         let sources = describe(&self.source.admin(), &names, "source").await?;
-        let pair = |(name, source): (String, Described)| {
+        let pair = |(name, source): (String, DescribedTopic)| {
             let origin = format!("{}/{}", self.source_id, source.description.topic_id);
             let topic = Topic { target: targets.remove(&name), name, origin, source };
             topic.check().map(|()| topic)
@@ -95,7 +96,8 @@ impl Migration {
         sources.into_iter().map(pair).collect()
     }
 
-    /// Rejects a pattern that selects no topic, because an empty copy would be reported as complete.
+    /// Rejects a pattern that selects no topic, because an empty copy would be reported as
+    /// complete.
     pub(super) async fn check_selection(&self) -> Result<(), MigrateError> {
         let selected = self.selected(&self.source.admin(), "source").await?;
         for pattern in &self.options.topics {
@@ -111,20 +113,20 @@ impl Migration {
     }
 
     /// Returns the copies whose source topic no longer exists.
-    pub(super) async fn orphans(&self, topics: &[Topic]) -> Result<Vec<String>, Failure> {
+    pub(super) async fn orphans(&self, topics: &[Topic]) -> Result<Vec<String>, ClusterError> {
         let target = self.target.admin();
         let mut names = self.selected(&target, "target").await?;
-        names.retain(|name| topics.binary_search_by(|it| it.name.cmp(name)).is_err());
+        names.retain(|name| topics.binary_search_by(|item| item.name.cmp(name)).is_err());
         let prefix = format!("{}/", self.source_id);
         let mut others = describe(&target, &names, "target").await?;
         others.retain(|_, topic| topic.config(IMPORT_CONFIG).starts_with(&prefix));
         Ok(others.into_keys().collect())
     }
 
-    async fn selected(&self, admin: &Admin, side: &str) -> Result<Vec<String>, Failure> {
+    async fn selected(&self, admin: &Admin, side: &str) -> Result<Vec<String>, ClusterError> {
         let all =
-            admin.list_topics().await.during(format_args!("list the topics of the {side}"))?;
-        let selected = all.into_iter().filter(|it| !it.is_internal).map(|it| it.name);
+            admin.list_topics().await.context(format_args!("list the topics of the {side}"))?;
+        let selected = all.into_iter().filter(|item| !item.is_internal).map(|item| item.name);
         Ok(selected.filter(|name| self.topic_filter.accepts(name)).collect())
     }
 }
@@ -134,11 +136,11 @@ async fn describe(
     admin: &Admin,
     names: &[String],
     side: &str,
-) -> Result<BTreeMap<String, Described>, Failure> {
+) -> Result<BTreeMap<String, DescribedTopic>, ClusterError> {
     let (mut found, action) = (BTreeMap::new(), format!("describe the topics of the {side}"));
     for names in names.chunks(CHUNK) {
-        let descriptions = admin.describe_topics(names).await.during(&action)?;
-        let configs = admin.describe_topic_configs(names).await.during(&action)?;
+        let descriptions = admin.describe_topics(names).await.context(&action)?;
+        let configs = admin.describe_topic_configs(names).await.context(&action)?;
         let mut configs = BTreeMap::from_iter(configs);
         for description in descriptions {
             let name = description.name.clone();
@@ -148,8 +150,8 @@ async fn describe(
                 (None, Some(configs)) => configs.map_err(ClientError::from),
                 (None, None) => Err(ClientError::Incomplete("the configs")),
             };
-            let configs = configs.during(format_args!("describe topic {name} on the {side}"))?;
-            found.insert(name, Described { description, configs });
+            let configs = configs.context(format_args!("describe topic {name} on the {side}"))?;
+            found.insert(name, DescribedTopic { description, configs });
         }
     }
     Ok(found)

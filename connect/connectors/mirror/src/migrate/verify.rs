@@ -6,7 +6,7 @@ use client::TopicPartition;
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 
-use super::comparison::{Comparison, Found};
+use super::comparison::{Comparison, Mismatch};
 use super::logs::Logs;
 use super::reader::Reader;
 use super::topics::Topic;
@@ -45,7 +45,7 @@ impl Migration {
     /// If a cluster cannot be read, or a source topic was recreated or truncated.
     pub async fn verify(&self) -> Result<Verification, MigrateError> {
         let topics = self.topics().await?;
-        let all = topics.iter().flat_map(|topic| topic.partitions().map(move |it| (it, topic)));
+        let all = topics.iter().flat_map(|topic| topic.partitions().map(move |item| (item, topic)));
         let (queue, total) = (Mutex::new(all), Mutex::new(Verification::default()));
         let next = || queue.lock().next();
         let workers = self.readers().map(async |mut readers| {
@@ -68,8 +68,8 @@ impl Migration {
         try_join_all(workers).await?;
         let mut total = total.into_inner();
         total.differences.sort_by(|a, b| a.partition.cmp(&b.partition));
-        let missing = topics.iter().filter(|it| !it.is_complete());
-        total.missing_topics = missing.map(|it| it.name.clone()).collect();
+        let missing = topics.iter().filter(|item| !item.is_complete());
+        total.missing_topics = missing.map(|item| item.name.clone()).collect();
         Ok(total)
     }
 
@@ -98,7 +98,7 @@ impl Migration {
         topic: &Topic,
     ) -> Result<Verification, MigrateError> {
         let mut result = Verification::default();
-        let current = || self.logs_of(vec![(partition.clone(), topic)]);
+        let current = || self.partition_logs(vec![(partition.clone(), topic)]);
         for log in current().await?.into_values() {
             let (shared, mut comparison) = (log.shared(), Comparison::new(log.is_compacted));
             // Retention is suspended during an import, so it cannot explain a later start.
@@ -146,7 +146,7 @@ impl Readers {
         partition: &TopicPartition,
         offsets: Range<i64>,
         comparison: &mut Comparison,
-    ) -> Result<Option<Found>, MigrateError> {
+    ) -> Result<Option<Mismatch>, MigrateError> {
         let mut source = self.source.read(partition, offsets.clone())?;
         let mut target = self.target.read(partition, offsets)?;
         loop {
@@ -173,13 +173,13 @@ async fn explain(
 ) -> Result<(), MigrateError> {
     let mut records = reader.read(partition, offsets)?;
     while comparison.unexplained_keys() > 0
-        && let Some(record) = records.next_offset().await?.and_then(|it| records.take(it))
+        && let Some(record) = records.next_offset().await?.and_then(|item| records.take(item))
     {
         comparison.supersede(&record);
     }
     Ok(())
 }
 
-fn difference(partition: &TopicPartition, (offset, kind): Found) -> Difference {
+fn difference(partition: &TopicPartition, (offset, kind): Mismatch) -> Difference {
     Difference { partition: partition.clone(), offset, kind }
 }

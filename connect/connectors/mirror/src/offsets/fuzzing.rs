@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use client::ConsumerRecord;
 
-use super::{Direction, Mark, Runs};
+use super::{Direction, ForeignWriteMarker, Runs};
 use crate::formats::{RUN_HEADER, read_sync};
 
 /// Reads the bytes as keys, values and headers of records, each with a byte of length before it,
@@ -20,8 +20,8 @@ pub fn offset_syncs(mut data: &[u8]) -> usize {
     };
     let (mut runs, mut count) = (Runs::default(), 0);
     while let (key @ Some(_), value, header) = (part(), part(), part()) {
-        let header = header.filter(|it| !it.is_empty());
-        let headers = Vec::from_iter(header.map(|it| (RUN_HEADER.into(), Some(it))));
+        let header = header.filter(|item| !item.is_empty());
+        let headers = Vec::from_iter(header.map(|item| (RUN_HEADER.into(), Some(item))));
         let record = ConsumerRecord {
             topic: "syncs".into(),
             partition: 0,
@@ -34,15 +34,15 @@ pub fn offset_syncs(mut data: &[u8]) -> usize {
         let Some((partition, sync)) = read_sync(&record) else { continue };
         assert!(sync.run.length > 0 && sync.run.source >= 0 && sync.run.target >= 0);
         assert!(
-            Mark::of_sync(&partition, sync)
+            ForeignWriteMarker::from_sync(&partition, sync)
                 .is_none_or(|(of, mark)| of.partition >= 0 && mark.end > 0)
         );
         runs.add(sync);
         count += 1;
-        for direction in [Direction::ToCopy, Direction::ToOriginal] {
+        for direction in [Direction::SourceToTarget, Direction::TargetToSource] {
             let offsets = [0, sync.run.source, sync.run.target_end(), i64::MAX];
-            let mut translated = offsets.iter().filter_map(|it| runs.translate(*it, direction));
-            assert!(translated.all(|it| it.offset >= 0 && it.repeated >= 0));
+            let mut translated = offsets.iter().filter_map(|item| runs.translate(*item, direction));
+            assert!(translated.all(|item| item.offset >= 0 && item.repeated >= 0));
         }
     }
     count

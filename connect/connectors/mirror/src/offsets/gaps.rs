@@ -4,7 +4,7 @@ use std::ops::Range;
 
 /// Target offsets to inspect before the next offset syncs are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Found {
+pub(super) struct GapReport {
     /// The task's first copy. Before it are the copies of earlier tasks, or other records.
     pub(super) first_copy: Option<i64>,
     /// The last offset that lies alone between two calls of acknowledgements. Under exactly-once a
@@ -22,7 +22,7 @@ pub(super) struct Gaps {
     /// The call of the last copy, and the offset behind it.
     last: Option<(u64, i64)>,
     has_begun: bool,
-    found: Found,
+    found: GapReport,
 }
 
 impl Gaps {
@@ -48,7 +48,7 @@ impl Gaps {
         }
     }
 
-    pub(super) fn take(&mut self) -> Found {
+    pub(super) fn take(&mut self) -> GapReport {
         std::mem::take(&mut self.found)
     }
 }
@@ -57,7 +57,7 @@ impl Gaps {
 mod tests {
     use super::*;
 
-    fn found(calls: &[&[i64]]) -> Found {
+    fn found(calls: &[&[i64]]) -> GapReport {
         let mut gaps = Gaps::default();
         for (call, offsets) in (0..).zip(calls) {
             offsets.iter().for_each(|offset| gaps.add(*offset, call));
@@ -66,12 +66,12 @@ mod tests {
     }
 
     #[test]
-    fn only_one_offset_between_two_calls_may_be_a_marker() {
-        let first = || Found { first_copy: Some(3), ..Found::default() };
-        assert_eq!(found(&[&[3, 4], &[5]]), Found { lacks_marker: true, ..first() });
-        assert_eq!(found(&[&[3, 4], &[6], &[8]]), Found { single: Some(7), ..first() });
-        assert_eq!(found(&[&[3, 5], &[8]]), Found { gap: Some(6..8), count: 2, ..first() });
+    fn only_single_offset_gap_can_be_marker() {
+        let first = || GapReport { first_copy: Some(3), ..GapReport::default() };
+        assert_eq!(found(&[&[3, 4], &[5]]), GapReport { lacks_marker: true, ..first() });
+        assert_eq!(found(&[&[3, 4], &[6], &[8]]), GapReport { single: Some(7), ..first() });
+        assert_eq!(found(&[&[3, 5], &[8]]), GapReport { gap: Some(6..8), count: 2, ..first() });
         assert_eq!(found(&[&[3, -1, 5]]), first());
-        assert_eq!(found(&[&[-1, 5]]), Found::default());
+        assert_eq!(found(&[&[-1, 5]]), GapReport::default());
     }
 }

@@ -36,13 +36,13 @@ impl History {
             _ => self.runs.push(run),
         }
         if self.runs.len() > MAX_RUNS {
-            self.forget_one();
+            self.evict_one();
         }
     }
 
     /// Forgets the run that leaves the smallest gap for its age: a group that lags more may be set
     /// back more.
-    fn forget_one(&mut self) {
+    fn evict_one(&mut self) {
         let newest = self.source_end();
         let cost = |around: &[Run]| {
             let gap = around[2].source - around[0].source_end();
@@ -59,8 +59,8 @@ impl History {
             .runs
             .iter()
             .map(|run| match direction {
-                Direction::ToCopy => (run.source, run.target, run.length),
-                Direction::ToOriginal => (run.target, run.source, run.length),
+                Direction::SourceToTarget => (run.source, run.target, run.length),
+                Direction::TargetToSource => (run.target, run.source, run.length),
             })
             .rfind(|(from, ..)| *from <= offset)?;
         let read = (offset - from).min(length);
@@ -73,10 +73,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_and_the_recent_runs_are_kept() {
+    fn keeps_first_and_recent_runs() {
         let mut history = History::default();
         let runs =
-            Vec::from_iter((0..1000).map(|it| Run { source: it, target: 2 * it, length: 1 }));
+            Vec::from_iter((0..1000).map(|item| Run { source: item, target: 2 * item, length: 1 }));
         runs.iter().for_each(|run| history.add(*run));
         assert_eq!((history.runs.len(), history.runs[0]), (MAX_RUNS, runs[0]));
         assert!(history.runs.ends_with(&runs[1000 - RECENT_RUNS..]));

@@ -8,24 +8,24 @@ use std::ops::Range;
 use client::{Client, ConsumerRecord, TopicPartition};
 use protocol::Uuid;
 
-use super::gaps::Found;
-use super::{Mark, OffsetSync, Runs, SyncLog, is_other_topic};
-use crate::error::Failure;
+use super::gaps::GapReport;
+use super::{ForeignWriteMarker, OffsetSync, Runs, SyncLog, is_other_topic};
+use crate::error::ClusterError;
 use reading::find;
 
 /// A partition of a task.
 #[derive(Clone, Debug)]
-pub(crate) struct Copied {
+pub(crate) struct ReplicatedPartition {
     pub(crate) original: TopicPartition,
     pub(crate) copy: TopicPartition,
-    pub(crate) copy_id: Uuid,
+    pub(crate) target_topic_id: Uuid,
     /// The offset of the original at which the stored source offset lets the task begin.
     pub(crate) resumed_at: Option<i64>,
 }
 
 pub(super) struct Inspector {
     target: Client,
-    pub(super) partitions: Vec<Copied>,
+    pub(super) partitions: Vec<ReplicatedPartition>,
     /// The offset syncs of earlier tasks, until they are needed and read; then the last one of each
     /// partition.
     unread: Option<SyncLog>,
@@ -36,7 +36,11 @@ pub(super) struct Inspector {
 }
 
 impl Inspector {
-    pub(super) fn new(target: Client, log: SyncLog, partitions: Vec<Copied>) -> Inspector {
+    pub(super) fn new(
+        target: Client,
+        log: SyncLog,
+        partitions: Vec<ReplicatedPartition>,
+    ) -> Inspector {
         let (earlier, are_marked) = (vec![None; partitions.len()], vec![false; partitions.len()]);
         Inspector {
             target,
@@ -52,8 +56,8 @@ impl Inspector {
     pub(super) async fn mark(
         &mut self,
         index: usize,
-        found: &Found,
-    ) -> Result<Option<Mark>, Failure> {
+        found: &GapReport,
+    ) -> Result<Option<ForeignWriteMarker>, ClusterError> {
         let mut end = None;
         if found.lacks_marker {
             self.writes_transactions = Some(false);
@@ -73,21 +77,29 @@ impl Inspector {
             end = end.max(Some(gap.end));
         }
         if let (None, Some(first @ 1..)) = (end, found.first_copy) {
-            end = self.has_others_before(index, first).await?.then_some(first);
+            end = self.has_foreign_records_before(index, first).await?.then_some(first);
         }
         self.are_marked[index] |= end.is_some();
-        Ok(end.map(|end| Mark { end, copy_id: self.partitions[index].copy_id }))
+        Ok(end.map(|end| ForeignWriteMarker {
+            end,
+            target_topic_id: self.partitions[index].target_topic_id,
+        }))
     }
 
-    async fn has_record(&self, index: usize, offsets: Range<i64>) -> Result<bool, Failure> {
+    async fn has_record(&self, index: usize, offsets: Range<i64>) -> Result<bool, ClusterError> {
         Ok(find(&self.target, &self.partitions[index].copy, offsets, |_| true).await?.is_some())
     }
 
     /// Between the last offset sync of earlier tasks and the `first` copy of this one.
-    async fn has_others_before(&mut self, index: usize, first: i64) -> Result<bool, Failure> {
+    async fn has_foreign_records_before(
+        &mut self,
+        index: usize,
+        first: i64,
+    ) -> Result<bool, ClusterError> {
         if let Some(log) = &mut self.unread {
             log.catch_up().await?;
-            let last = |it: &Copied| log.syncs.get(&it.original).and_then(Runs::last);
+            let last =
+                |item: &ReplicatedPartition| log.syncs.get(&item.original).and_then(Runs::last);
             self.earlier = self.partitions.iter().map(last).collect();
             self.unread = None;
         }
@@ -111,8 +123,8 @@ impl Inspector {
         let Some(own) = find(target, copy, first..first + 1, |_| true).await? else {
             return Ok(true);
         };
-        let is_same = |it: &ConsumerRecord| {
-            (it.timestamp_ms, &it.key, &it.value) == (own.timestamp_ms, &own.key, &own.value)
+        let is_same = |item: &ConsumerRecord| {
+            (item.timestamp_ms, &item.key, &item.value) == (own.timestamp_ms, &own.key, &own.value)
         };
         Ok(find(target, copy, start..extra.offset + 1, is_same).await?.is_none())
     }
@@ -120,12 +132,12 @@ impl Inspector {
 
 /// Returns the last sync's target end and the number of unsynced copies that can follow it, or
 /// `None` if the task starts before that end.
-fn unsynced(partition: &Copied, last: Option<OffsetSync>) -> Option<(i64, i64)> {
+fn unsynced(partition: &ReplicatedPartition, last: Option<OffsetSync>) -> Option<(i64, i64)> {
     let Some(OffsetSync { run, ids }) = last else {
         return Some((0, partition.resumed_at.unwrap_or(0)));
     };
-    let copies = partition.resumed_at.map(|at| at - run.source_end()).filter(|it| *it >= 0);
-    if is_other_topic(ids.target, partition.copy_id) {
+    let copies = partition.resumed_at.map(|at| at - run.source_end()).filter(|item| *item >= 0);
+    if is_other_topic(ids.target, partition.target_topic_id) {
         return Some((0, copies.unwrap_or(0)));
     }
     Some((run.target_end(), copies?))

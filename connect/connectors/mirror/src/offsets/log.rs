@@ -7,9 +7,9 @@ use client::{AutoOffsetReset, Client, Consumer, ConsumerConfig, OffsetSpec, Topi
 use protocol::{ErrorCode, Str, Uuid};
 use tokio::time::Instant;
 
-use super::{Mark, OffsetSync, Runs};
+use super::{ForeignWriteMarker, OffsetSync, Runs};
 use crate::POLL_WAIT;
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 use crate::flow::Flow;
 use crate::formats::read_sync;
 
@@ -30,11 +30,11 @@ pub(crate) struct SyncLog {
     is_optional: bool,
     pub(crate) syncs: Syncs,
     /// The last one of each partition of an original.
-    pub(crate) marks: BTreeMap<TopicPartition, Mark>,
+    pub(crate) marks: BTreeMap<TopicPartition, ForeignWriteMarker>,
 }
 
 impl SyncLog {
-    pub(crate) fn of(flow: &Flow, source: &Client, target: &Client) -> SyncLog {
+    pub(crate) fn for_flow(flow: &Flow, source: &Client, target: &Client) -> SyncLog {
         SyncLog {
             client: flow.syncs_cluster(source, target).clone(),
             partition: TopicPartition::new(flow.syncs_topic(), 0),
@@ -46,8 +46,8 @@ impl SyncLog {
     }
 
     /// That of the flow in the other direction, which need not exist.
-    pub(crate) fn opposite_of(flow: &Flow, source: &Client, target: &Client) -> SyncLog {
-        SyncLog { is_optional: true, ..SyncLog::of(&flow.opposite(), target, source) }
+    pub(crate) fn for_reverse_flow(flow: &Flow, source: &Client, target: &Client) -> SyncLog {
+        SyncLog { is_optional: true, ..SyncLog::for_flow(&flow.reverse(), target, source) }
     }
 
     pub(crate) fn topic(&self) -> &Str {
@@ -61,15 +61,15 @@ impl SyncLog {
     }
 
     /// Reads to the topic's end. A topic that does not exist is empty.
-    pub(crate) async fn catch_up(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn catch_up(&mut self) -> Result<(), ClusterError> {
         let action = format!("read the offset syncs in {}", self.topic());
-        let Some((consumer, end)) = self.open().await.during(&action)? else { return Ok(()) };
+        let Some((consumer, end)) = self.open().await.context(&action)? else { return Ok(()) };
         let deadline = Instant::now() + READ_TIMEOUT;
         while consumer.position(&self.partition).unwrap_or(0) < end {
             if Instant::now() > deadline {
-                return Err(Failure::Late(action));
+                return Err(ClusterError::Timeout(action));
             }
-            for record in consumer.poll(POLL_WAIT).await.during(&action)? {
+            for record in consumer.poll(POLL_WAIT).await.context(&action)? {
                 match read_sync(&record) {
                     Some((partition, sync)) => self.add(partition, sync),
                     None => {
@@ -82,7 +82,7 @@ impl SyncLog {
     }
 
     fn add(&mut self, partition: TopicPartition, sync: OffsetSync) {
-        match Mark::of_sync(&partition, sync) {
+        match ForeignWriteMarker::from_sync(&partition, sync) {
             Some(mark) => self.marks.extend([mark]),
             None => self.syncs.entry(partition).or_default().add(sync),
         }
@@ -94,7 +94,9 @@ impl SyncLog {
         let Some(topic) = admin.describe_topics(&[self.topic().to_string()]).await?.pop() else {
             return Ok(None);
         };
-        if topic.error.is_some() || self.reader.as_ref().is_some_and(|it| it.0 != topic.topic_id) {
+        if topic.error.is_some()
+            || self.reader.as_ref().is_some_and(|item| item.0 != topic.topic_id)
+        {
             self.reader = None;
             self.syncs.clear();
             self.marks.clear();

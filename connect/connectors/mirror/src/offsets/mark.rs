@@ -10,24 +10,25 @@ const FIRST: i32 = -2;
 
 /// The copy has records of other producers before the offset `end`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Mark {
+pub(crate) struct ForeignWriteMarker {
     pub(crate) end: i64,
-    pub(crate) copy_id: Uuid,
+    pub(crate) target_topic_id: Uuid,
 }
 
-impl Mark {
+impl ForeignWriteMarker {
     pub(super) fn to_sync(self, original: &TopicPartition) -> (TopicPartition, OffsetSync) {
         let run = Run { source: 0, target: self.end - 1, length: 1 };
-        let ids = TopicIds { target: self.copy_id, ..TopicIds::default() };
+        let ids = TopicIds { target: self.target_topic_id, ..TopicIds::default() };
         (renumbered(original), OffsetSync { run, ids })
     }
 
     /// With the partition of the original. `None` for other offset syncs.
-    pub(super) fn of_sync(
+    pub(super) fn from_sync(
         key: &TopicPartition,
         sync: OffsetSync,
-    ) -> Option<(TopicPartition, Mark)> {
-        let mark = Mark { end: sync.run.target_end(), copy_id: sync.ids.target };
+    ) -> Option<(TopicPartition, ForeignWriteMarker)> {
+        let mark =
+            ForeignWriteMarker { end: sync.run.target_end(), target_topic_id: sync.ids.target };
         (key.partition <= FIRST).then(|| (renumbered(key), mark))
     }
 }

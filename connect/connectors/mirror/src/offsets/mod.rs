@@ -19,8 +19,8 @@ mod log;
 mod mark;
 #[cfg(test)]
 mod model;
+mod producer;
 mod runs;
-mod sending;
 #[cfg(test)]
 mod tests;
 mod tracker;
@@ -28,11 +28,11 @@ mod writer;
 
 use protocol::Uuid;
 
-pub(crate) use inspector::Copied;
+pub(crate) use inspector::ReplicatedPartition;
 pub(crate) use log::{SyncLog, Syncs};
-pub(crate) use mark::Mark;
+pub(crate) use mark::ForeignWriteMarker;
+pub(crate) use producer::write_claims;
 pub(crate) use runs::{Direction, Runs, Translated};
-pub(crate) use sending::write_claims;
 pub(crate) use writer::SyncWriter;
 
 /// Records whose offsets follow each other without a gap, both on the source and on the target.

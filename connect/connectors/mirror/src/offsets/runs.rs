@@ -5,8 +5,8 @@ use super::{OffsetSync, TopicIds};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Direction {
-    ToCopy,
-    ToOriginal,
+    SourceToTarget,
+    TargetToSource,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,10 +23,10 @@ pub(crate) struct Runs {
     /// Without runs that end before an earlier one on the source. The target has later records
     /// before such a run, and they may never be copied again: its task was frozen and has a
     /// successor, or the source fails first.
-    to_copy: History,
+    to_target: History,
     /// Each run replaces what it overlaps: a source that was truncated has other records at those
     /// offsets.
-    to_original: History,
+    to_source: History,
 }
 
 impl Runs {
@@ -36,23 +36,23 @@ impl Runs {
         }
         self.ids = ids;
         // Kafka's syncs have no topic ids, so a rewind can mean a recreated topic.
-        if ids.target.is_zero() || run.source_end() >= self.to_copy.source_end() {
-            self.to_copy.add(run);
+        if ids.target.is_zero() || run.source_end() >= self.to_target.source_end() {
+            self.to_target.add(run);
         }
-        self.to_original.add(run);
+        self.to_source.add(run);
     }
 
     pub(super) fn last(&self) -> Option<OffsetSync> {
-        self.to_original.last().map(|run| OffsetSync { run, ids: self.ids })
+        self.to_source.last().map(|run| OffsetSync { run, ids: self.ids })
     }
 
     /// Translates a committed offset. Returns `None` if it precedes all runs.
     pub(crate) fn translate(&self, offset: i64, direction: Direction) -> Option<Translated> {
-        let by_last_copy = self.to_original.translate(offset, direction);
-        if direction == Direction::ToOriginal {
+        let by_last_copy = self.to_source.translate(offset, direction);
+        if direction == Direction::TargetToSource {
             return by_last_copy;
         }
-        let Translated { offset, repeated } = self.to_copy.translate(offset, direction)?;
+        let Translated { offset, repeated } = self.to_target.translate(offset, direction)?;
         let between = by_last_copy.map_or(0, |last| (last.offset - offset).max(0));
         Some(Translated { offset, repeated: repeated.saturating_add(between) })
     }

@@ -13,19 +13,19 @@ proptest! {
     #![proptest_config(proptest::test_runner::Config { cases: 24, ..crate::seeded() })]
 
     #[test]
-    fn no_translation_passes_an_unread_record(steps in steps(1), max_lag in 0..30i64, kafka: bool) {
+    fn translation_never_skips_unread_record(steps in steps(1), max_lag in 0..30i64, kafka: bool) {
         let model = Model::run(&steps, max_lag, kafka);
-        let last_copies: BTreeMap<i64, i64> = model.copies.iter().fold(BTreeMap::new(), |mut last, it| {
-            last.insert(it.0, it.1);
+        let last_copies: BTreeMap<i64, i64> = model.copies.iter().fold(BTreeMap::new(), |mut last, item| {
+            last.insert(item.0, item.1);
             last
         });
         for offset in (0..=model.ends.0).step_by(3) {
-            let Some(translated) = model.runs.translate(offset, Direction::ToCopy) else { continue };
+            let Some(translated) = model.runs.translate(offset, Direction::SourceToTarget) else { continue };
             prop_assert!(last_copies.range(offset..).all(|(_, copy)| translated.offset <= *copy));
         }
         for offset in (0..=model.ends.1).step_by(3) {
-            let Some(translated) = model.runs.translate(offset, Direction::ToOriginal) else { continue };
-            let read = model.copies.iter().filter(|it| it.1 < offset).map(|it| it.0).max();
+            let Some(translated) = model.runs.translate(offset, Direction::TargetToSource) else { continue };
+            let read = model.copies.iter().filter(|item| item.1 < offset).map(|item| item.0).max();
             if let Some(unread) = model.originals.iter().find(|original| Some(**original) > read) {
                 prop_assert!(translated.offset <= *unread);
             }
@@ -34,23 +34,23 @@ proptest! {
         // marker.
         for marker in [0, 1] {
             let (source, target) = model.ends;
-            prop_assert_eq!(model.runs.translate(source + marker, Direction::ToCopy).unwrap().offset, target);
-            prop_assert_eq!(model.runs.translate(target + marker, Direction::ToOriginal).unwrap().offset, source);
+            prop_assert_eq!(model.runs.translate(source + marker, Direction::SourceToTarget).unwrap().offset, target);
+            prop_assert_eq!(model.runs.translate(target + marker, Direction::TargetToSource).unwrap().offset, source);
         }
     }
 
     #[test]
-    fn a_group_repeats_no_more_than_its_translation_says(steps in steps(0), max_lag in 0..30i64) {
+    fn reread_count_is_within_reported_bound(steps in steps(0), max_lag in 0..30i64) {
         let model = Model::run(&steps, max_lag, false);
         for offset in model.originals.iter().copied().step_by(3) {
-            let translated = model.runs.translate(offset, Direction::ToCopy).unwrap();
-            let again = model.copies.iter().filter(|it| it.0 < offset && it.1 >= translated.offset);
+            let translated = model.runs.translate(offset, Direction::SourceToTarget).unwrap();
+            let again = model.copies.iter().filter(|item| item.0 < offset && item.1 >= translated.offset);
             prop_assert!(again.count() as i64 <= translated.repeated);
         }
     }
 
     #[test]
-    fn damaged_syncs_are_read_as_syncs_or_as_none(
+    fn corrupt_syncs_parse_or_are_ignored(
         runs in vec((0..99i64, 0..99i64, 1..9i64), 1..300),
         damage in vec((any::<proptest::sample::Index>(), any::<u8>()), 1..60),
     ) {
@@ -64,26 +64,29 @@ proptest! {
             }
         }
         prop_assert_eq!(crate::offset_syncs(&data), runs.len());
-        for (place, byte) in damage {
-            *place.get_mut(&mut data) = byte;
+        for (position, byte) in damage {
+            *position.get_mut(&mut data) = byte;
             crate::offset_syncs(&data);
         }
     }
 }
 
 #[test]
-fn offsets_inside_a_run_are_exact_and_those_of_another_topic_are_forgotten() {
+fn translates_exactly_within_run_and_drops_runs_of_recreated_topic() {
     let ids = |id| TopicIds { source: Uuid([id; 16]), target: Uuid([9; 16]) };
     let mut runs = Runs::default();
     runs.add(OffsetSync { run: Run { source: 10, target: 0, length: 100 }, ids: ids(1) });
-    assert_eq!(runs.translate(37, Direction::ToCopy), Some(Translated { offset: 27, repeated: 0 }));
-    assert_eq!(runs.translate(9, Direction::ToCopy), None);
+    assert_eq!(
+        runs.translate(37, Direction::SourceToTarget),
+        Some(Translated { offset: 27, repeated: 0 })
+    );
+    assert_eq!(runs.translate(9, Direction::SourceToTarget), None);
     runs.add(OffsetSync { run: Run { source: 500, target: 100, length: 1 }, ids: ids(2) });
-    assert_eq!(runs.translate(37, Direction::ToOriginal), None);
+    assert_eq!(runs.translate(37, Direction::TargetToSource), None);
 }
 
 #[test]
-fn a_second_copy_counts_only_when_it_has_caught_up_with_the_first() {
+fn duplicate_copy_applies_only_after_catching_up() {
     let sync =
         |source, target, length| OffsetSync { run: Run { source, target, length }, ids: IDS };
     let to = |runs: &Runs, offset, direction| runs.translate(offset, direction).unwrap();
@@ -91,13 +94,13 @@ fn a_second_copy_counts_only_when_it_has_caught_up_with_the_first() {
     runs.add(sync(0, 0, 200));
     // Of a frozen task, of one that has restarted, or of a source that was truncated.
     runs.add(sync(100, 200, 10));
-    assert_eq!(to(&runs, 150, Direction::ToCopy).offset, 150);
-    assert_eq!(to(&runs, 200, Direction::ToCopy), Translated { offset: 200, repeated: 10 });
-    assert_eq!(to(&runs, 210, Direction::ToOriginal).offset, 110);
+    assert_eq!(to(&runs, 150, Direction::SourceToTarget).offset, 150);
+    assert_eq!(to(&runs, 200, Direction::SourceToTarget), Translated { offset: 200, repeated: 10 });
+    assert_eq!(to(&runs, 210, Direction::TargetToSource).offset, 110);
 
     let mut with_successor = runs.clone();
     with_successor.add(sync(200, 210, 10));
-    assert_eq!(to(&with_successor, 150, Direction::ToCopy).offset, 150);
+    assert_eq!(to(&with_successor, 150, Direction::SourceToTarget).offset, 150);
     runs.add(sync(100, 200, 100));
-    assert_eq!(to(&runs, 150, Direction::ToCopy), Translated { offset: 250, repeated: 0 });
+    assert_eq!(to(&runs, 150, Direction::SourceToTarget), Translated { offset: 250, repeated: 0 });
 }

@@ -9,9 +9,9 @@ use protocol::Str;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::gaps::{Found, Gaps};
-use super::inspector::{Copied, Inspector};
-use super::sending::{producer_of, send};
+use super::gaps::{GapReport, Gaps};
+use super::inspector::{Inspector, ReplicatedPartition};
+use super::producer::{send, sync_producer};
 use super::tracker::Tracker;
 use super::{OffsetSync, SyncLog, TopicIds};
 use crate::RETRY_WAIT;
@@ -42,13 +42,13 @@ impl SyncWriter {
     pub(crate) fn start(
         flow: &Flow,
         (source, target): (&Client, &Client),
-        partitions: Vec<Copied>,
+        partitions: Vec<ReplicatedPartition>,
         max_lag: i64,
     ) -> SyncWriter {
         let trackers = partitions.iter().map(|_| Default::default()).collect();
         let shared = Arc::new(Mutex::new(Shared { trackers, failure: None }));
         let inspector =
-            Inspector::new(target.clone(), SyncLog::of(flow, source, target), partitions);
+            Inspector::new(target.clone(), SyncLog::for_flow(flow, source, target), partitions);
         let (client, stop) = (flow.syncs_cluster(source, target).clone(), CancellationToken::new());
         let running =
             run(client, flow.syncs_topic().into(), inspector, Arc::clone(&shared), stop.clone());
@@ -98,7 +98,7 @@ async fn run(
     shared: Arc<Mutex<Shared>>,
     stop: CancellationToken,
 ) {
-    let mut producer = producer_of(&client);
+    let mut producer = sync_producer(&client);
     let wait_after = |failure: String| {
         tracing::warn!(failure, "trying again");
         shared.lock().failure = Some(failure);
@@ -106,7 +106,7 @@ async fn run(
     };
     loop {
         let is_last = stop.run_until_cancelled(tokio::time::sleep(INTERVAL)).await.is_none();
-        let taken: Vec<(Vec<OffsetSync>, Found)> = shared
+        let taken: Vec<(Vec<OffsetSync>, GapReport)> = shared
             .lock()
             .trackers
             .iter_mut()
@@ -127,7 +127,7 @@ async fn run(
         }
         while let Err(error) = send(&producer, &records).await {
             wait_after(format!("cannot write offset syncs to {topic}: {error}")).await;
-            producer = producer_of(&client);
+            producer = sync_producer(&client);
         }
         shared.lock().failure = None;
         if is_last {

@@ -6,23 +6,23 @@ use client::Admin;
 use protocol::ErrorCode;
 use security::acl::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType, WILDCARD};
 
-use super::choice::Naming;
-use super::copies::{CHUNK, Copies};
-use crate::error::{During, Failure};
+use super::selector::Naming;
+use super::target_topics::{CHUNK, TargetTopics};
+use crate::error::{ClusterError, ErrorContext};
 
 /// Translates an ACL. Write denials are dropped, since they could lock out the worker.
-fn of_copy(acl: Acl, naming: &Naming) -> Option<Acl> {
+fn translate_acl(acl: Acl, naming: &Naming) -> Option<Acl> {
     let operation = match (acl.permission, acl.operation) {
         (_, Operation::Write) => return None,
         (Permission::Allow, Operation::All) => Operation::Read,
         (_, operation) => operation,
     };
-    Some(Acl { resource_name: naming.copy_name(&acl.resource_name), operation, ..acl })
+    Some(Acl { resource_name: naming.target_name(&acl.resource_name), operation, ..acl })
 }
 
 /// Those of the sorted `topics` whose copies get this ACL. One that denies by a pattern is copied
 /// for each topic that it matches, since it limits those that allow.
-fn topics_of<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
+fn matching_topics<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
     let name = acl.resource_name.as_str();
     let from_name = &topics[topics.partition_point(|topic| topic.as_str() < name)..];
     match (acl.pattern_type, acl.permission) {
@@ -36,43 +36,43 @@ fn topics_of<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
 }
 
 /// `topics` are sorted.
-pub(super) async fn copy(copies: &Copies<'_>, topics: &[String]) -> Result<(), Failure> {
-    let Some(originals) = of_topics(&copies.source, "source").await? else { return Ok(()) };
+pub(super) async fn copy(copies: &TargetTopics<'_>, topics: &[String]) -> Result<(), ClusterError> {
+    let Some(originals) = acls_for_topics(&copies.source, "source").await? else { return Ok(()) };
     let copied = originals.iter().flat_map(|acl| {
         let literal = |topic: &String| Acl {
             resource_name: topic.clone(),
             pattern_type: PatternType::Literal,
             ..acl.clone()
         };
-        topics_of(acl, topics).iter().map(literal)
+        matching_topics(acl, topics).iter().map(literal)
     });
-    let wanted: BTreeSet<Acl> =
-        copied.filter_map(|acl| of_copy(acl, &copies.settings.naming)).collect();
-    if wanted.is_empty() {
+    let desired: BTreeSet<Acl> =
+        copied.filter_map(|acl| translate_acl(acl, &copies.settings.naming)).collect();
+    if desired.is_empty() {
         return Ok(());
     }
-    let Some(present) = of_topics(&copies.target, "target").await? else {
+    let Some(present) = acls_for_topics(&copies.target, "target").await? else {
         tracing::warn!("the target has no authorizer, so ACLs are not copied");
         return Ok(());
     };
-    create_missing(&copies.target, &wanted, &present).await
+    create_missing(&copies.target, &desired, &present).await
 }
 
 /// Creates denials first, so that no principal has more access in between than at the end.
 pub(crate) async fn create_missing(
     target: &Admin,
-    wanted: &BTreeSet<Acl>,
+    desired: &BTreeSet<Acl>,
     present: &BTreeSet<Acl>,
-) -> Result<(), Failure> {
+) -> Result<(), ClusterError> {
     let (denying, allowing): (Vec<Acl>, Vec<Acl>) =
-        wanted.difference(present).cloned().partition(|acl| acl.permission == Permission::Deny);
+        desired.difference(present).cloned().partition(|acl| acl.permission == Permission::Deny);
     for acls in denying.chunks(CHUNK).chain(allowing.chunks(CHUNK)) {
-        target.create_acls(acls).await.during("create ACLs on the target")?;
+        target.create_acls(acls).await.context("create ACLs on the target")?;
     }
     Ok(())
 }
 
-async fn of_topics(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, Failure> {
+async fn acls_for_topics(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, ClusterError> {
     let mut filter = AclFilter::any();
     filter.resource_type = Some(ResourceType::Topic);
     matching(admin, &filter, side).await
@@ -83,11 +83,11 @@ pub(crate) async fn matching(
     admin: &Admin,
     filter: &AclFilter,
     side: &str,
-) -> Result<Option<BTreeSet<Acl>>, Failure> {
+) -> Result<Option<BTreeSet<Acl>>, ClusterError> {
     match admin.describe_acls(filter).await {
         Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(None),
         result => Ok(Some(
-            result.during(format_args!("read the ACLs of the {side}"))?.into_iter().collect(),
+            result.context(format_args!("read the ACLs of the {side}"))?.into_iter().collect(),
         )),
     }
 }
@@ -97,13 +97,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_acl_that_freezes_the_source_does_not_freeze_the_copies() {
+    fn source_write_denial_is_not_replicated() {
         let naming = Naming::Format("${topic}".to_owned());
         let denying = |operation| Acl {
             permission: Permission::Deny,
             ..Acl::allow(&"User:*".parse().unwrap(), operation, ResourceType::Topic, "orders")
         };
-        assert_eq!(of_copy(denying(Operation::Write), &naming), None);
-        assert_eq!(of_copy(denying(Operation::Read), &naming), Some(denying(Operation::Read)));
+        assert_eq!(translate_acl(denying(Operation::Write), &naming), None);
+        assert_eq!(
+            translate_acl(denying(Operation::Read), &naming),
+            Some(denying(Operation::Read))
+        );
     }
 }

@@ -6,7 +6,7 @@ use client::{TopicPartition, partition_for_key};
 use connect_api::config::{Config, ConfigProblem};
 use protocol::{Str, Uuid};
 
-use super::copies::number;
+use super::target_topics::number;
 use crate::error::summary;
 
 /// Kafka's key: `orders-0,orders-1`.
@@ -20,7 +20,7 @@ const NOTE: &str = "task.note";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Planned {
     pub(super) partitions: i32,
-    pub(super) copy_id: Uuid,
+    pub(super) target_topic_id: Uuid,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,7 +38,7 @@ impl Plan {
     /// would treat each other as foreign producers.
     pub(super) fn task_configs(&self, config: &Config, max_tasks: u32) -> Vec<Config> {
         let partitions: Vec<(&String, &Planned, i32)> = (self.topics.iter())
-            .flat_map(|(name, topic)| (0..topic.partitions).map(move |it| (name, topic, it)))
+            .flat_map(|(name, topic)| (0..topic.partitions).map(move |item| (name, topic, item)))
             .collect();
         let tasks = partitions.len().min(max_tasks as usize).max(1);
         let mut shares = vec![Vec::new(); tasks];
@@ -49,9 +49,9 @@ impl Plan {
         let task_config = |task: usize| {
             let share = shares[task].iter();
             let names: Vec<String> =
-                share.clone().map(|(name, _, it)| format!("{name}-{it}")).collect();
+                share.clone().map(|(name, _, item)| format!("{name}-{item}")).collect();
             let mut ids: Vec<String> =
-                share.map(|(name, it, _)| format!("{name}:{}", it.copy_id)).collect();
+                share.map(|(name, item, _)| format!("{name}:{}", item.target_topic_id)).collect();
             ids.dedup();
             let note = summary(&self.notes).filter(|_| task == 0).unwrap_or_default();
             let own = [

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::{Admin, ClientError, ConfigEntry, ConfigOp};
 
 use super::assignment::Plan;
-use super::copies::{CHUNK, Copies};
-use crate::error::{During, Failure};
+use super::target_topics::{CHUNK, TargetTopics};
+use crate::error::{ClusterError, ErrorContext};
 
-impl Copies<'_> {
+impl TargetTopics<'_> {
     /// Takes the topics out of the plan whose copies could delete what they keep. Where the sync of
     /// configs is off, only the copies of the `created` topics are changed, and the others get a
     /// note.
@@ -16,16 +16,16 @@ impl Copies<'_> {
         &self,
         plan: &mut Plan,
         created: &mut BTreeSet<String>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ClusterError> {
         let topics: Vec<String> = plan.topics.keys().cloned().collect();
         for topics in topics.chunks(CHUNK) {
             let originals = self.source.describe_topic_configs(topics).await;
-            let originals = originals.during("read the configs of the source's topics")?;
+            let originals = originals.context("read the configs of the source's topics")?;
             let copies = self.target.describe_topic_configs(&self.names(topics)).await;
             let copies =
-                BTreeMap::from_iter(copies.during("read the configs of the target's topics")?);
+                BTreeMap::from_iter(copies.context("read the configs of the target's topics")?);
             for (topic, original) in originals {
-                let name = self.settings.naming.copy_name(&topic);
+                let name = self.settings.naming.target_name(&topic);
                 let Some(copy) = copies.get(&name) else { continue };
                 let is_synced =
                     self.settings.configs_interval.is_some() || created.contains(&topic);
@@ -34,10 +34,11 @@ impl Copies<'_> {
                         self.sync(&name, original, copy).await?
                     }
                     (Ok(original), Ok(copy)) => {
-                        let shortfall = self.settings.configs.shortfalls(original, copy).pop();
-                        plan.notes.extend(shortfall.map(|it| {
+                        let mismatch =
+                            self.settings.configs.retention_mismatches(original, copy).pop();
+                        plan.notes.extend(mismatch.map(|item| {
                             format!(
-                                "{name} may delete records that its original keeps: it has {it}"
+                                "{name} may delete records that its original keeps: it has {item}"
                             )
                         }));
                         None
@@ -50,9 +51,9 @@ impl Copies<'_> {
                         Some(format!("the target does not show the configs of {name}: {error}"))
                     }
                 };
-                if let Some(why) = obstacle {
+                if let Some(reason) = obstacle {
                     plan.topics.remove(&topic);
-                    plan.notes.push(format!("{topic} is not copied, because {why}"));
+                    plan.notes.push(format!("{topic} is not copied, because {reason}"));
                 } else {
                     created.remove(&topic);
                 }
@@ -67,14 +68,15 @@ impl Copies<'_> {
         name: &str,
         original: &[ConfigEntry],
         copy: &[ConfigEntry],
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<String>, ClusterError> {
         let rules = &self.settings.configs;
-        let (shortfalls, mut obstacle) = (rules.shortfalls(original, copy), None);
+        let (retention_mismatches, mut obstacle) =
+            (rules.retention_mismatches(original, copy), None);
         for (config, error) in apply(&self.target, name, rules.changes(original, copy)).await? {
             tracing::warn!(topic = name, config, %error, "the target rejected a config");
-            if let Some(it) = shortfalls.iter().find(|it| it.name == config) {
+            if let Some(item) = retention_mismatches.iter().find(|item| item.name == config) {
                 obstacle = Some(format!(
-                    "{name} would delete its records by {it}, and the target rejected \
+                    "{name} would delete its records by {item}, and the target rejected \
                      the change ({error}): set it on the copy"
                 ));
             }
@@ -88,7 +90,7 @@ pub(crate) async fn apply(
     target: &Admin,
     topic: &str,
     changes: Vec<(String, ConfigOp)>,
-) -> Result<Vec<(String, ClientError)>, Failure> {
+) -> Result<Vec<(String, ClientError)>, ClusterError> {
     let mut rejected = Vec::new();
     if changes.is_empty() || target.alter_topic_configs(topic, changes.clone()).await.is_ok() {
         return Ok(rejected);
@@ -98,7 +100,9 @@ pub(crate) async fn apply(
             Err(error) if error.code().is_some() && !error.is_retriable() => {
                 rejected.push((change.0, error));
             }
-            result => result.during(format_args!("change the configs of {topic} on the target"))?,
+            result => {
+                result.context(format_args!("change the configs of {topic} on the target"))?;
+            }
         }
     }
     Ok(rejected)

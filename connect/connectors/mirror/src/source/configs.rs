@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use client::{ConfigEntry, ConfigOp};
 use protocol::records::IMPORT_CONFIG;
 
-use super::retention::{self, Shortfall};
-use crate::filter::Names;
+use super::retention::{self, RetentionMismatch};
+use crate::filter::NameSet;
 
 #[derive(Clone, Debug)]
 pub(crate) struct ConfigRules {
-    pub(crate) excluded: Names,
+    pub(crate) excluded: NameSet,
     /// Whether a copy also gets what its original has from its brokers.
     pub(crate) has_defaults: bool,
     pub(crate) has_append_time: bool,
@@ -23,24 +23,26 @@ impl ConfigRules {
     }
 
     /// The configs of the copy of a topic that has these.
-    pub(crate) fn wanted(&self, original: &[ConfigEntry]) -> BTreeMap<String, String> {
-        let is_copied = |it: &&ConfigEntry| {
-            (it.is_of_topic() || self.has_defaults) && !it.read_only && !self.is_local(&it.name)
+    pub(crate) fn desired_configs(&self, original: &[ConfigEntry]) -> BTreeMap<String, String> {
+        let is_copied = |item: &&ConfigEntry| {
+            (item.is_of_topic() || self.has_defaults)
+                && !item.read_only
+                && !self.is_local(&item.name)
         };
         let copied = original.iter().filter(is_copied);
         let time = ("message.timestamp.type".to_owned(), "LogAppendTime".to_owned());
-        let copied = copied.filter_map(|it| Some((it.name.clone(), it.value.clone()?)));
+        let copied = copied.filter_map(|item| Some((item.name.clone(), item.value.clone()?)));
         copied.chain(self.has_append_time.then_some(time)).collect()
     }
 
-    pub(super) fn shortfalls(
+    pub(super) fn retention_mismatches(
         &self,
         original: &[ConfigEntry],
         copy: &[ConfigEntry],
-    ) -> Vec<Shortfall> {
-        let mut shortfalls = retention::shortfalls(original, copy);
-        shortfalls.retain(|it| !self.excluded.has(&it.name));
-        shortfalls
+    ) -> Vec<RetentionMismatch> {
+        let mut retention_mismatches = retention::retention_mismatches(original, copy);
+        retention_mismatches.retain(|item| !self.excluded.has(&item.name));
+        retention_mismatches
     }
 
     /// Returns the changes that apply the wanted configs, except excluded ones. Retention that the
@@ -50,21 +52,23 @@ impl ConfigRules {
         original: &[ConfigEntry],
         copy: &[ConfigEntry],
     ) -> Vec<(String, ConfigOp)> {
-        let mut wanted = self.wanted(original);
-        wanted.extend(
-            self.shortfalls(original, copy).into_iter().map(|it| (it.name, it.of_original)),
+        let mut desired = self.desired_configs(original);
+        desired.extend(
+            self.retention_mismatches(original, copy)
+                .into_iter()
+                .map(|item| (item.name, item.source_value)),
         );
         let mut changes = Vec::new();
         for entry in copy.iter().filter(|entry| entry.is_of_topic()) {
-            match wanted.get(&entry.name) {
-                None if self.is_local(&entry.name) || retention::is_about_deletion(&entry.name) => {
-                }
+            match desired.get(&entry.name) {
+                None if self.is_local(&entry.name)
+                    || retention::is_retention_config(&entry.name) => {}
                 None => changes.push((entry.name.clone(), ConfigOp::Delete)),
-                value if value == entry.value.as_ref() => drop(wanted.remove(&entry.name)),
+                value if value == entry.value.as_ref() => drop(desired.remove(&entry.name)),
                 Some(_) => {}
             }
         }
-        changes.extend(wanted.into_iter().map(|(name, value)| (name, ConfigOp::Set(value))));
+        changes.extend(desired.into_iter().map(|(name, value)| (name, ConfigOp::Set(value))));
         changes
     }
 }
@@ -83,12 +87,12 @@ mod tests {
             read_only: false,
             is_sensitive: false,
         };
-        configs.split(' ').filter_map(|it| it.split_once('=')).map(entry).collect()
+        configs.split(' ').filter_map(|item| item.split_once('=')).map(entry).collect()
     }
 
     #[test]
-    fn no_default_lets_a_copy_delete_what_its_original_keeps() {
-        let excluded = Names::matching("", &["retention.bytes"]).unwrap();
+    fn target_defaults_never_shorten_retention() {
+        let excluded = NameSet::matching("", &["retention.bytes"]).unwrap();
         let rules = ConfigRules { excluded, has_defaults: false, has_append_time: false };
         for (original, copy, expected) in [
             ("retention.ms=-1", "retention.ms=7", "retention.ms=-1"),
@@ -108,11 +112,11 @@ mod tests {
             ("segment.ms=9", "!segment.ms=1", "segment.ms"),
         ] {
             let changes = rules.changes(&entries(original), &entries(copy));
-            let shown = changes.iter().map(|(name, change)| match change {
+            let displayed = changes.iter().map(|(name, change)| match change {
                 ConfigOp::Set(value) => format!("{name}={value}"),
                 ConfigOp::Delete => name.clone(),
             });
-            assert_eq!(String::from_iter(shown), expected, "{original} {copy}");
+            assert_eq!(String::from_iter(displayed), expected, "{original} {copy}");
         }
     }
 }

@@ -9,14 +9,14 @@ use parking_lot::Mutex;
 use protocol::Uuid;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::discovery::cluster_id;
 use super::position::{Log, Position};
-use super::survey::cluster_id;
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The id and the number of partitions of each topic that the source shows.
-type Shapes = BTreeMap<String, (Uuid, usize)>;
+type TopicLayouts = BTreeMap<String, (Uuid, usize)>;
 
 /// The reason that a source partition cannot be fetched.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -36,50 +36,52 @@ pub(super) struct Opened {
     pub(super) watch: Watch,
 }
 
-/// `refused` is a partition whose fetch position was rejected.
+/// `rejected` is a partition whose fetch position was rejected.
 pub(super) async fn open(
     like: Client,
     partitions: Vec<(TopicPartition, Position)>,
-    refused: Option<TopicPartition>,
+    rejected: Option<TopicPartition>,
     needs_bounds: bool,
-) -> Result<Opened, Failure> {
+) -> Result<Opened, ClusterError> {
     let client = Client::with_security(like.config().clone(), like.security().clone());
     let (admin, cluster_id) =
-        (client.admin(), cluster_id(&client).await.during("reach the source")?);
-    let mut names: Vec<String> = partitions.iter().map(|(it, _)| it.topic.to_string()).collect();
+        (client.admin(), cluster_id(&client).await.context("reach the source")?);
+    let mut names: Vec<String> =
+        partitions.iter().map(|(item, _)| item.topic.to_string()).collect();
     names.sort();
     names.dedup();
-    let described = admin.describe_topics(&names).await.during("describe the source's topics")?;
+    let described = admin.describe_topics(&names).await.context("describe the source's topics")?;
     let topics: BTreeMap<&str, &TopicDescription> =
-        described.iter().map(|it| (it.name.as_str(), it)).collect();
+        described.iter().map(|item| (item.name.as_str(), item)).collect();
     let find = |partition: &TopicPartition| {
         let topic = topics.get(partition.topic.as_str())?;
-        Some((topic.topic_id, topic.partitions.iter().find(|it| it.id == partition.partition)?))
+        Some((topic.topic_id, topic.partitions.iter().find(|item| item.id == partition.partition)?))
     };
     let present: Vec<_> =
-        partitions.iter().map(|(it, _)| it).filter(|it| find(it).is_some()).collect();
+        partitions.iter().map(|(item, _)| item).filter(|item| find(item).is_some()).collect();
     let mut bounds = bounds(&admin, &present).await;
     let mut logs = Vec::with_capacity(partitions.len());
     for (partition, position) in &partitions {
         let Some((topic_id, info)) = find(partition) else {
-            let error = topics.get(partition.topic.as_str()).and_then(|it| it.error.as_ref());
+            let error = topics.get(partition.topic.as_str()).and_then(|item| item.error.as_ref());
             logs.push(Err(error.cloned().map_or(Unavailable::NotFound, Unavailable::Metadata)));
             continue;
         };
         let bounds = match bounds.remove(partition).transpose() {
             Err(_) if position.next.is_some() || !needs_bounds => None,
-            found => found.during(format_args!("find the end of {partition}"))?,
+            found => found.context(format_args!("find the end of {partition}"))?,
         };
-        let is_out_of_range = refused.as_ref() == Some(partition);
+        let is_out_of_range = rejected.as_ref() == Some(partition);
         let mut log = Log { topic_id, bounds, is_out_of_range, epoch_end: None };
-        if let Some(epoch) = position.epoch.filter(|it| is_out_of_range && *it < info.leader_epoch)
+        if let Some(epoch) =
+            position.epoch.filter(|item| is_out_of_range && *item < info.leader_epoch)
         {
             let end = admin.end_of_epoch(partition, epoch).await;
-            log.epoch_end = Some(end.during(format_args!("compare the log of {partition}"))?);
+            log.epoch_end = Some(end.context(format_args!("compare the log of {partition}"))?);
         }
         logs.push(Ok(log));
     }
-    let watch = Watch::start(admin, names, shapes(&described));
+    let watch = Watch::start(admin, names, layouts(&described));
     Ok(Opened { client, cluster_id, logs, watch })
 }
 
@@ -89,7 +91,7 @@ pub(crate) async fn bounds(
     of: &[&TopicPartition],
 ) -> BTreeMap<TopicPartition, Result<(i64, i64), ClientError>> {
     let list = async |spec| {
-        admin.list_offsets(&Vec::from_iter(of.iter().map(|it| ((*it).clone(), spec)))).await
+        admin.list_offsets(&Vec::from_iter(of.iter().map(|item| ((*item).clone(), spec)))).await
     };
     let (starts, ends) = tokio::join!(list(OffsetSpec::Earliest), list(OffsetSpec::Latest));
     let both = starts.into_iter().zip(ends);
@@ -99,13 +101,13 @@ pub(crate) async fn bounds(
     .collect()
 }
 
-fn shapes(topics: &[TopicDescription]) -> Shapes {
-    let shown = topics.iter().filter(|topic| topic.error.is_none());
-    shown.map(|it| (it.name.clone(), (it.topic_id, it.partitions.len()))).collect()
+fn layouts(topics: &[TopicDescription]) -> TopicLayouts {
+    let displayed = topics.iter().filter(|topic| topic.error.is_none());
+    displayed.map(|item| (item.name.clone(), (item.topic_id, item.partitions.len()))).collect()
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct WatchState {
     /// A topic was created, deleted or recreated.
     pub(super) has_changed: bool,
     /// Tracked here because a consumer does not report outages.
@@ -114,27 +116,27 @@ pub(super) struct Seen {
 
 #[derive(Debug)]
 pub(super) struct Watch {
-    seen: Arc<Mutex<Seen>>,
+    seen: Arc<Mutex<WatchState>>,
     _running: AbortOnDropHandle<()>,
 }
 
 impl Watch {
-    fn start(admin: Admin, names: Vec<String>, first: Shapes) -> Watch {
-        let seen = Arc::new(Mutex::new(Seen::default()));
+    fn start(admin: Admin, names: Vec<String>, first: TopicLayouts) -> Watch {
+        let seen = Arc::new(Mutex::new(WatchState::default()));
         let shared = Arc::clone(&seen);
         let running = tokio::spawn(async move {
             loop {
                 tokio::time::sleep(WATCH_INTERVAL).await;
-                let topics = admin.describe_topics(&names).await.during("reach the source");
-                let has_changed = topics.as_ref().is_ok_and(|topics| shapes(topics) != first);
+                let topics = admin.describe_topics(&names).await.context("reach the source");
+                let has_changed = topics.as_ref().is_ok_and(|topics| layouts(topics) != first);
                 *shared.lock() =
-                    Seen { has_changed, outage: topics.err().map(|it| it.to_string()) };
+                    WatchState { has_changed, outage: topics.err().map(|item| item.to_string()) };
             }
         });
         Watch { seen, _running: AbortOnDropHandle::new(running) }
     }
 
-    pub(super) fn seen(&self) -> Seen {
+    pub(super) fn seen(&self) -> WatchState {
         self.seen.lock().clone()
     }
 }

@@ -29,7 +29,7 @@ struct Polled {
     timestamp_ms: i64,
 }
 
-pub(super) struct Copying {
+pub(super) struct Replicator {
     pub(super) settings: Settings,
     pub(super) partitions: Vec<Partition>,
     pub(super) syncs: Option<SyncWriter>,
@@ -39,15 +39,15 @@ pub(super) struct Copying {
     source_id: String,
 }
 
-impl Copying {
+impl Replicator {
     pub(super) fn new(
         settings: Settings,
         partitions: Vec<Partition>,
         syncs: Option<SyncWriter>,
-    ) -> Copying {
+    ) -> Replicator {
         let indexes =
-            partitions.iter().enumerate().map(|(index, it)| (it.id.clone(), index)).collect();
-        Copying {
+            partitions.iter().enumerate().map(|(index, item)| (item.id.clone(), index)).collect();
+        Replicator {
             settings,
             partitions,
             syncs,
@@ -62,21 +62,21 @@ impl Copying {
     pub(super) fn resume(&mut self, opened: &Opened) -> Result<Consumer, ConnectError> {
         self.source_id.clone_from(&opened.cluster_id);
         for (partition, log) in self.partitions.iter_mut().zip(&opened.logs) {
-            partition.absence = log.clone().err();
+            partition.unavailable = log.clone().err();
             let Ok(log) = log else { continue };
             let (position, loss) =
-                partition.position.resume(*log, self.settings.reading.begins_at_end);
+                partition.position.resume(*log, self.settings.reading.starts_at_end);
             loss.map(|loss| partition.report(loss, &self.settings)).transpose()?;
             partition.position = position;
         }
         let consumer = Consumer::new(&opened.client, self.settings.reading.consumer.clone());
         consumer.limit_buffer(BUFFER_BYTES);
-        let present = self.partitions.iter().filter(|partition| partition.absence.is_none());
+        let present = self.partitions.iter().filter(|partition| partition.unavailable.is_none());
         consumer.assign(present.clone().map(|partition| partition.id.clone()).collect());
         for Partition { id, position, .. } in present {
-            let sought =
+            let seeks =
                 consumer.seek_behind(id, position.next.unwrap_or(0), position.epoch.unwrap_or(-1));
-            sought.map_err(|error| ConnectError::fatal(error.to_string()))?;
+            seeks.map_err(|error| ConnectError::fatal(error.to_string()))?;
         }
         Ok(consumer)
     }
@@ -105,7 +105,9 @@ impl Copying {
                 partition.advance(records, &self.settings)?;
                 offsets.extend(records.iter().map(EncodedRecord::offset));
             }
-            let Some(last) = batches.iter().rev().find_map(|it| it.iter().last()) else { continue };
+            let Some(last) = batches.iter().rev().find_map(|item| item.iter().last()) else {
+                continue;
+            };
             let offsets = Arc::<[i64]>::from(offsets);
             partition.unacknowledged += offsets.len() as i64;
             self.polled.push_back(Polled {
@@ -136,7 +138,7 @@ impl Copying {
                 committer.advance(&partition.id, originals[count - 1] + 1);
             }
             if let Some(syncs) = &self.syncs {
-                let ids = TopicIds { source: polled.topic_id, target: partition.copy_id };
+                let ids = TopicIds { source: polled.topic_id, target: partition.target_topic_id };
                 let pairs =
                     originals.iter().zip(copies).filter_map(|(from, to)| Some((*from, (*to)?)));
                 syncs.add(polled.partition, pairs, ids);

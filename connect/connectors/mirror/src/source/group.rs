@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::error::During;
+use crate::error::ErrorContext;
 use crate::keys::replicator::{COMMIT, GROUP, START};
 
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,7 +26,8 @@ pub(super) struct GroupSettings {
 
 impl GroupSettings {
     pub(super) fn new(parsed: &Parsed, is_commit_set: bool) -> GroupSettings {
-        let sets_start = parsed.text(START).is_some_and(|it| it.eq_ignore_ascii_case("consumer"));
+        let sets_start =
+            parsed.text(START).is_some_and(|item| item.eq_ignore_ascii_case("consumer"));
         GroupSettings {
             id: parsed.text(GROUP).filter(|id| !id.is_empty()).map(str::to_owned),
             sets_start,
@@ -80,9 +81,9 @@ async fn run(admin: Admin, group: String, state: Arc<Mutex<State>>, stop: Cancel
             continue;
         }
         let result = admin.alter_offsets(&group, &offsets).await;
-        let failure = result.during(format_args!("commit to the source's group {group}")).err();
+        let error = result.context(format_args!("commit to the source's group {group}")).err();
         let mut state = state.lock();
-        state.failure = failure.map(|failure| failure.to_string());
+        state.failure = error.map(|error| error.to_string());
         if state.failure.is_some() {
             for (partition, offset) in offsets {
                 state.pending.entry(partition).or_insert(offset);

@@ -2,18 +2,17 @@
 //! the worker's.
 //!
 //! ```text
-//! connector: monitor ─▶ survey: choice ▶ copies ▶ config_sync ▶ acls ──assignment──▶ task configurations
+//! connector: monitor ─▶ discovery: selector ▶ target_topics ▶ config_sync ▶ acls ──assignment──▶ task configurations
 //! task:      running ─▶ connection ▶ position ▶ consumer ─▶ copying ▶ partition ─▶ poll
 //! ```
 
 pub(crate) mod acls;
 mod assignment;
-mod choice;
 pub(crate) mod config_sync;
 pub(crate) mod configs;
 pub(crate) mod connection;
-pub(crate) mod copies;
 pub(crate) mod copying;
+pub(crate) mod discovery;
 mod group;
 mod monitor;
 mod partition;
@@ -21,8 +20,9 @@ mod position;
 mod reading;
 mod retention;
 mod running;
+mod selector;
 mod settings;
-pub(crate) mod survey;
+pub(crate) mod target_topics;
 mod task;
 #[cfg(test)]
 mod tests;
@@ -47,18 +47,18 @@ pub(crate) enum Dialect {
 
 /// Makes the copies of topics, and shares their partitions among its tasks.
 #[derive(Debug)]
-pub(crate) struct CopyConnector {
+pub(crate) struct ReplicationConnector {
     dialect: Dialect,
     monitor: Option<Monitor>,
 }
 
-impl CopyConnector {
-    pub(crate) fn new(dialect: Dialect) -> CopyConnector {
-        CopyConnector { dialect, monitor: None }
+impl ReplicationConnector {
+    pub(crate) fn new(dialect: Dialect) -> ReplicationConnector {
+        ReplicationConnector { dialect, monitor: None }
     }
 }
 
-impl Connector for CopyConnector {
+impl Connector for ReplicationConnector {
     fn config_def(&self) -> ConfigDef {
         match self.dialect {
             Dialect::MirrorMaker => keys::mirror::source(),
@@ -71,7 +71,7 @@ impl Connector for CopyConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        let check = |it: Settings| it.source.check().and_then(|()| it.target.check());
+        let check = |item: Settings| item.source.check().and_then(|()| item.target.check());
         ConfigProblem::list(Settings::new(self.dialect, config).and_then(check))
     }
 
@@ -103,13 +103,13 @@ impl Connector for CopyConnector {
     }
 }
 
-impl SourceConnector for CopyConnector {
+impl SourceConnector for ReplicationConnector {
     fn task(&self) -> Box<dyn SourceTask> {
-        Box::new(task::CopyTask::new(self.dialect))
+        Box::new(task::ReplicationTask::new(self.dialect))
     }
 
     fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
-        let unsupported = |why: &str| ExactlyOnceSupport::Unsupported(why.to_owned());
+        let unsupported = |reason: &str| ExactlyOnceSupport::Unsupported(reason.to_owned());
         match Settings::new(self.dialect, config) {
             Ok(settings) if settings.group.sets_start => unsupported(
                 "with offset.start=consumer the offsets are not part of the transaction",
@@ -121,7 +121,7 @@ impl SourceConnector for CopyConnector {
                     "with isolation.level=read_uncommitted the records of aborted transactions are copied",
                 )
             }
-            Ok(Settings { reading, .. }) if reading.begins_at_end => unsupported(
+            Ok(Settings { reading, .. }) if reading.starts_at_end => unsupported(
                 "with auto.offset.reset=latest a task that restarts before its first commit skips records",
             ),
             Ok(_) => ExactlyOnceSupport::Supported,
@@ -135,7 +135,7 @@ impl SourceConnector for CopyConnector {
         offsets: &[(OffsetMap, Option<OffsetMap>)],
     ) -> Result<(), ConnectError> {
         let naming = Settings::new(self.dialect, config)?.naming;
-        let mut given = offsets.iter().filter_map(|(of, offset)| Some((of, offset.as_ref()?)));
-        given.try_for_each(|(partition, offset)| position::check(&naming, partition, offset))
+        let mut provided = offsets.iter().filter_map(|(of, offset)| Some((of, offset.as_ref()?)));
+        provided.try_for_each(|(partition, offset)| position::check(&naming, partition, offset))
     }
 }

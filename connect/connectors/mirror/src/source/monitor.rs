@@ -8,17 +8,17 @@ use parking_lot::Mutex;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::assignment::Plan;
+use super::discovery::TopicDiscovery;
 use super::settings::Settings;
-use super::survey::Survey;
 use crate::RETRY_WAIT;
 use crate::blocking::runtime;
-use crate::error::Failure;
+use crate::error::ClusterError;
 
 /// Longest wait for the first plan. Copies that were created until then are there at the next
 /// start.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// Longest wait before topics that were left out are tried again.
-const LEFT_OUT_WAIT: Duration = Duration::from_secs(10);
+const SKIPPED_TOPIC_RETRY: Duration = Duration::from_secs(10);
 
 /// A thread, because connectors are called outside a runtime. It ends when this is dropped.
 #[derive(Debug)]
@@ -34,10 +34,10 @@ impl Monitor {
         settings: Settings,
         context: ConnectorContext,
     ) -> Result<Monitor, ConnectError> {
-        let survey = Survey::new(settings, &context)?;
+        let discovery = TopicDiscovery::new(settings, &context)?;
         let (stop, (first, first_result)) = (CancellationToken::new(), mpsc::sync_channel(1));
         let monitor = Monitor { plan: Arc::default(), _running: stop.clone().drop_guard() };
-        let following = follow(survey, context, Arc::clone(&monitor.plan), first);
+        let following = follow(discovery, context, Arc::clone(&monitor.plan), first);
         let run = move || match runtime() {
             Ok(runtime) => drop(runtime.block_on(stop.run_until_cancelled(following))),
             Err(error) => tracing::error!(%error, "cannot follow the source's topics"),
@@ -45,8 +45,8 @@ impl Monitor {
         std::thread::Builder::new()
             .name("mirror-topics".to_owned())
             .spawn(run)
-            .map_err(Failure::from)?;
-        let late = |_| Err(Failure::Late("prepare the copies of topics".to_owned()));
+            .map_err(ClusterError::from)?;
+        let late = |_| Err(ClusterError::Timeout("prepare the copies of topics".to_owned()));
         first_result.recv_timeout(START_TIMEOUT).unwrap_or_else(late)?;
         Ok(monitor)
     }
@@ -57,16 +57,16 @@ impl Monitor {
 }
 
 async fn follow(
-    mut survey: Survey,
+    mut discovery: TopicDiscovery,
     context: ConnectorContext,
     known: Arc<Mutex<Option<Plan>>>,
-    first: mpsc::SyncSender<Result<(), Failure>>,
+    first: mpsc::SyncSender<Result<(), ClusterError>>,
 ) {
     loop {
-        let mut wait = survey.interval();
-        let result = survey.plan().await.map(|plan| {
+        let mut wait = discovery.interval();
+        let result = discovery.plan().await.map(|plan| {
             if !plan.notes.is_empty() {
-                wait = wait.min(LEFT_OUT_WAIT);
+                wait = wait.min(SKIPPED_TOPIC_RETRY);
             }
             let before = known.lock().replace(plan.clone());
             if before.as_ref() != Some(&plan) {

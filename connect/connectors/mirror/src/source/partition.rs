@@ -13,7 +13,7 @@ use super::connection::Unavailable;
 use super::position::{Loss, Position, source_partition};
 use super::settings::Settings;
 use crate::formats::bytes_value;
-use crate::offsets::Copied;
+use crate::offsets::ReplicatedPartition;
 
 /// Its value is `<cluster id>,<topic>,<milliseconds>`, of where the record was copied from.
 const PROVENANCE_HEADER: &str = "__replicator_id";
@@ -21,10 +21,10 @@ const PROVENANCE_HEADER: &str = "__replicator_id";
 #[derive(Debug)]
 pub(super) struct Partition {
     pub(super) id: TopicPartition,
-    pub(super) copy_id: Uuid,
+    pub(super) target_topic_id: Uuid,
     pub(super) position: Position,
     /// Why the source does not show it.
-    pub(super) absence: Option<Unavailable>,
+    pub(super) unavailable: Option<Unavailable>,
     /// Records that were polled and that the target does not have yet.
     pub(super) unacknowledged: i64,
     /// From the timestamp of the last record to its acknowledgement.
@@ -39,24 +39,25 @@ pub(super) struct Partition {
 
 impl Partition {
     pub(super) fn new(
-        (id, copy_id): (TopicPartition, Uuid),
+        (id, target_topic_id): (TopicPartition, Uuid),
         target_id: &str,
         settings: &Settings,
         offsets: &dyn OffsetReader,
     ) -> Result<Partition, ConnectError> {
         let (origin, copy) =
-            (source_partition(&settings.naming, &id), settings.naming.copy_name(&id.topic));
+            (source_partition(&settings.naming, &id), settings.naming.target_name(&id.topic));
         let unreadable = || {
             ConnectError::fatal(format!(
                 "the stored offset of {id} is not valid for this connector; set it again"
             ))
         };
-        let position = offsets.offset(&origin).map(|it| Position::read(&it).ok_or_else(unreadable));
+        let position =
+            offsets.offset(&origin).map(|item| Position::read(&item).ok_or_else(unreadable));
         Ok(Partition {
             position: position.transpose()?.unwrap_or_default(),
             id,
-            copy_id,
-            absence: None,
+            target_topic_id,
+            unavailable: None,
             unacknowledged: 0,
             latency_ms: None,
             from_copy: format!("{target_id},{copy},"),
@@ -100,7 +101,7 @@ impl Partition {
     fn is_from_copy(&self, record: EncodedRecord<'_>) -> bool {
         record.headers().any(|(name, value)| {
             name == PROVENANCE_HEADER.as_bytes()
-                && value.is_some_and(|it| it.starts_with(self.from_copy.as_bytes()))
+                && value.is_some_and(|item| item.starts_with(self.from_copy.as_bytes()))
         })
     }
 
@@ -134,12 +135,12 @@ impl Partition {
     }
 
     /// Before it has copied a record.
-    pub(super) fn as_copied(&self) -> Copied {
+    pub(super) fn as_copied(&self) -> ReplicatedPartition {
         let copy = TopicPartition::new(self.copy.clone(), self.id.partition);
-        Copied {
+        ReplicatedPartition {
             original: self.id.clone(),
             copy,
-            copy_id: self.copy_id,
+            target_topic_id: self.target_topic_id,
             resumed_at: self.position.next,
         }
     }

@@ -5,7 +5,7 @@ use connect_api::{ConnectError, OffsetMap};
 use protocol::{Str, Uuid};
 use serde_json::Value as Json;
 
-use super::choice::Naming;
+use super::selector::Naming;
 use crate::formats::offset_map;
 use crate::offsets::is_other_topic;
 
@@ -49,7 +49,7 @@ pub(super) enum Loss {
     #[error(
         "the source's topic was deleted and recreated; the old one was copied up to the offset {from}"
     )]
-    MadeAnew { from: i64 },
+    Recreated { from: i64 },
 }
 
 fn number(json: &Json) -> Option<i64> {
@@ -77,15 +77,15 @@ impl Position {
     }
 
     /// Returns the resume offset. It skips records only on a first start at the end.
-    pub(super) fn resume(self, log: Log, begins_at_end: bool) -> (Position, Option<Loss>) {
+    pub(super) fn resume(self, log: Log, starts_at_end: bool) -> (Position, Option<Loss>) {
         let at = |next| Position { next, topic_id: log.topic_id, epoch: None };
         let Some(from) = self.next else {
-            let is_at_end = begins_at_end && !is_other_topic(self.topic_id, log.topic_id);
+            let is_at_end = starts_at_end && !is_other_topic(self.topic_id, log.topic_id);
             return (at(log.bounds.map(|(start, end)| if is_at_end { end } else { start })), None);
         };
         if is_other_topic(self.topic_id, log.topic_id) {
             let start = log.bounds.map_or(0, |(start, _)| start);
-            return (at(Some(start)), Some(Loss::MadeAnew { from }));
+            return (at(Some(start)), Some(Loss::Recreated { from }));
         }
         let unchanged = (Position { topic_id: log.topic_id, ..self }, None);
         let Some((start, end)) = log.bounds else { return unchanged };
@@ -117,7 +117,7 @@ pub(super) fn check(
     offset: &OffsetMap,
 ) -> Result<(), ConnectError> {
     let topic = partition.get("topic").and_then(Json::as_str).unwrap_or("orders");
-    let number = partition.get("partition").and_then(|it| i32::try_from(number(it)?).ok());
+    let number = partition.get("partition").and_then(|item| i32::try_from(number(item)?).ok());
     let expected = source_partition(
         naming,
         &TopicPartition::new(Str::copy(topic), number.unwrap_or(0).max(0)),
@@ -128,6 +128,7 @@ pub(super) fn check(
             "a partition of this connector looks like {example}"
         )));
     }
-    let why = "an offset needs the key \"offset\" with the offset of the last copied record, or -1";
-    Position::read(offset).map(drop).ok_or_else(|| ConnectError::fatal(why))
+    let reason =
+        "an offset needs the key \"offset\" with the offset of the last copied record, or -1";
+    Position::read(offset).map(drop).ok_or_else(|| ConnectError::fatal(reason))
 }

@@ -7,22 +7,25 @@ use crate::keys;
 use crate::keys::clients::{self, Prefixes};
 
 #[derive(Clone, Debug)]
-pub(super) struct Reading {
+pub(super) struct ConsumerSettings {
     pub(super) consumer: ConsumerConfig,
-    pub(super) begins_at_end: bool,
+    pub(super) starts_at_end: bool,
     pub(super) fails_on_loss: bool,
 }
 
-impl Reading {
-    pub(super) fn new(config: &Config, prefixes: Prefixes) -> Result<Reading, ConfigProblem> {
+impl ConsumerSettings {
+    pub(super) fn new(
+        config: &Config,
+        prefixes: Prefixes,
+    ) -> Result<ConsumerSettings, ConfigProblem> {
         let mut layered = Config::new();
         for prefix in [prefixes.cluster].iter().chain(prefixes.consumer) {
             keys::parse(&clients::consumer(prefix), config)?;
             layered.extend(with_prefix(config, prefix));
         }
         let parsed = keys::parse(&clients::consumer(""), &layered)?;
-        let is = |key, word| parsed.text(key).is_some_and(|it| it.eq_ignore_ascii_case(word));
-        let number = |key| parsed.int(key).and_then(|it| u32::try_from(it).ok()).unwrap_or(1);
+        let is = |key, word| parsed.text(key).is_some_and(|item| item.eq_ignore_ascii_case(word));
+        let number = |key| parsed.int(key).and_then(|item| u32::try_from(item).ok()).unwrap_or(1);
         let is_committed = is("isolation.level", "read_committed");
         let consumer = ConsumerConfig {
             // The task chooses and reports the reset position.
@@ -36,8 +39,8 @@ impl Reading {
             max_partition_fetch_bytes: number("max.partition.fetch.bytes"),
             ..ConsumerConfig::default()
         };
-        let (begins_at_end, fails_on_loss) =
+        let (starts_at_end, fails_on_loss) =
             (is("auto.offset.reset", "latest"), is("auto.offset.reset", "none"));
-        Ok(Reading { consumer, begins_at_end, fails_on_loss })
+        Ok(ConsumerSettings { consumer, starts_at_end, fails_on_loss })
     }
 }

@@ -9,36 +9,39 @@ const LIMITS: [&str; 4] =
 
 /// A config by which a copy deletes more than its original.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{name}={of_copy} in place of {of_original}")]
-pub(super) struct Shortfall {
+#[error("{name}={target_value} in place of {source_value}")]
+pub(super) struct RetentionMismatch {
     pub(super) name: String,
-    pub(super) of_original: String,
-    of_copy: String,
+    pub(super) source_value: String,
+    target_value: String,
 }
 
-pub(super) fn is_about_deletion(name: &str) -> bool {
+pub(super) fn is_retention_config(name: &str) -> bool {
     name == POLICY || LIMITS.contains(&name)
 }
 
 /// Compares effective values, whether set on the topic or inherited.
-pub(super) fn shortfalls(original: &[ConfigEntry], copy: &[ConfigEntry]) -> Vec<Shortfall> {
+pub(super) fn retention_mismatches(
+    original: &[ConfigEntry],
+    copy: &[ConfigEntry],
+) -> Vec<RetentionMismatch> {
     let compare = |entry: &ConfigEntry| {
-        let (name, of_original) = (entry.name.clone(), entry.value.clone()?);
-        let of_copy = copy.iter().find(|it| it.name == name)?.value.clone()?;
-        deletes_more(&name, &of_copy, &of_original).then_some(Shortfall {
+        let (name, source_value) = (entry.name.clone(), entry.value.clone()?);
+        let target_value = copy.iter().find(|item| item.name == name)?.value.clone()?;
+        retains_less(&name, &target_value, &source_value).then_some(RetentionMismatch {
             name,
-            of_original,
-            of_copy,
+            source_value,
+            target_value,
         })
     };
-    original.iter().filter(|it| is_about_deletion(&it.name)).filter_map(compare).collect()
+    original.iter().filter(|item| is_retention_config(&item.name)).filter_map(compare).collect()
 }
 
-fn deletes_more(name: &str, of_copy: &str, of_original: &str) -> bool {
+fn retains_less(name: &str, target_value: &str, source_value: &str) -> bool {
     if name == POLICY {
-        let mut policies = of_copy.split(',').map(str::trim).filter(|it| !it.is_empty());
-        return policies.any(|policy| !of_original.split(',').any(|it| it.trim() == policy));
+        let mut policies = target_value.split(',').map(str::trim).filter(|item| !item.is_empty());
+        return policies.any(|policy| !source_value.split(',').any(|item| item.trim() == policy));
     }
     let limit = |value: &str| value.trim().parse::<u64>().unwrap_or(u64::MAX);
-    limit(of_copy) < limit(of_original)
+    limit(target_value) < limit(source_value)
 }

@@ -11,45 +11,46 @@ use tokio_util::task::AbortOnDropHandle;
 use super::Dialect;
 use super::assignment::Assignment;
 use super::connection::{Opened, Watch, open};
-use super::copying::Copying;
+use super::copying::Replicator;
 use super::group::Committer;
 use super::partition::Partition;
 use super::settings::Settings;
 use crate::checkpoint::requests;
-use crate::error::{During, Failure, summary};
+use crate::error::{ClusterError, ErrorContext, summary};
 use crate::offsets::SyncWriter;
 use crate::{POLL_WAIT, RETRY_WAIT};
 
 /// For how long an error of the consumer is shown. One that lasts comes again.
-const FAILURE_LASTS: Duration = Duration::from_secs(5);
+const FAILURE_TTL: Duration = Duration::from_secs(5);
 
 /// Between the end of a consumer and the next one.
 const REOPEN_WAIT: Duration = Duration::from_millis(500);
 
 enum State {
     /// Survives a cancelled poll.
-    Opening(AbortOnDropHandle<Result<Opened, Failure>>),
+    Opening(AbortOnDropHandle<Result<Opened, ClusterError>>),
     Reading(Consumer, Watch),
 }
 
 pub(super) struct Running {
-    pub(super) copying: Copying,
+    pub(super) copying: Replicator,
     source: Client,
     state: State,
     /// The consumer's last error, or why there is no consumer.
     failure: Option<String>,
     failed: Option<Instant>,
-    connectors_note: Option<String>,
+    connector_note: Option<String>,
 }
 
 fn opening(
     source: &Client,
-    copying: &Copying,
-    refused: Option<TopicPartition>,
+    copying: &Replicator,
+    rejected: Option<TopicPartition>,
     wait: Duration,
 ) -> State {
-    let positions = copying.partitions.iter().map(|it| (it.id.clone(), it.position)).collect();
-    let opening = open(source.clone(), positions, refused, copying.settings.reading.begins_at_end);
+    let positions =
+        copying.partitions.iter().map(|item| (item.id.clone(), item.position)).collect();
+    let opening = open(source.clone(), positions, rejected, copying.settings.reading.starts_at_end);
     State::Opening(AbortOnDropHandle::new(tokio::spawn(async move {
         tokio::time::sleep(wait).await;
         opening.await
@@ -71,7 +72,7 @@ impl Running {
         let group = settings.group.id.as_deref().unwrap_or(&context.connector.name).to_owned();
         if settings.group.sets_start {
             let offsets = requests::offsets(&source.admin(), &group).await;
-            let offsets = offsets.during(format_args!("read the source's group {group}"))?;
+            let offsets = offsets.context(format_args!("read the source's group {group}"))?;
             for Partition { id, position, .. } in &mut partitions {
                 if let Some(&next) = offsets.get(id).filter(|next| Some(**next) != position.next) {
                     (position.next, position.epoch) = (Some(next), None);
@@ -84,7 +85,7 @@ impl Running {
             let copied = partitions.iter().map(Partition::as_copied).collect();
             writer = Some(SyncWriter::start(flow, (&source, &target), copied, syncs.max_lag));
         }
-        let mut copying = Copying::new(settings, partitions, writer);
+        let mut copying = Replicator::new(settings, partitions, writer);
         copying.committer =
             copying.settings.group.commits.then(|| Committer::start(source.admin(), group));
         let state = opening(&source, &copying, None, Duration::ZERO);
@@ -94,14 +95,15 @@ impl Running {
             state,
             failure: None,
             failed: None,
-            connectors_note: assignment.note,
+            connector_note: assignment.note,
         })
     }
 
-    fn reopen(&mut self, refused: Option<TopicPartition>, failure: Option<String>) {
+    fn reopen(&mut self, rejected: Option<TopicPartition>, failure: Option<String>) {
         let wait = if failure.is_some() { RETRY_WAIT } else { REOPEN_WAIT };
         failure.iter().for_each(|error| tracing::warn!(error, "trying again"));
-        (self.state, self.failure) = (opening(&self.source, &self.copying, refused, wait), failure);
+        (self.state, self.failure) =
+            (opening(&self.source, &self.copying, rejected, wait), failure);
     }
 
     pub(super) async fn poll(&mut self) -> Result<Vec<SourceBatch>, ConnectError> {
@@ -149,7 +151,7 @@ impl Running {
         match &self.state {
             State::Opening(_) => self.failure.clone(),
             State::Reading(_, watch) => {
-                let is_recent = self.failed.is_some_and(|at| at.elapsed() < FAILURE_LASTS);
+                let is_recent = self.failed.is_some_and(|at| at.elapsed() < FAILURE_TTL);
                 watch.seen().outage.or_else(|| self.failure.clone().filter(|_| is_recent))
             }
         }
@@ -163,7 +165,7 @@ impl Running {
         };
         let partitions = self.copying.partitions.iter();
         partitions
-            .flat_map(|it| it.gauges(consumer.and_then(|of| of.current_lag(&it.id))))
+            .flat_map(|item| item.gauges(consumer.and_then(|of| of.current_lag(&item.id))))
             .collect()
     }
 
@@ -172,12 +174,12 @@ impl Running {
     }
 
     pub(super) fn note(&self) -> Option<String> {
-        let Copying { syncs, committer, partitions, .. } = &self.copying;
+        let Replicator { syncs, committer, partitions, .. } = &self.copying;
         let own = [
             self.outage().map(|cause| format!("{cause}; trying again")),
             syncs.as_ref().and_then(SyncWriter::failure),
             committer.as_ref().and_then(Committer::failure),
-            self.connectors_note.clone(),
+            self.connector_note.clone(),
         ];
         summary(own.into_iter().flatten().chain(partitions.iter().filter_map(Partition::note)))
     }

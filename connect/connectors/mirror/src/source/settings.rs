@@ -5,19 +5,19 @@ use std::time::Duration;
 use connect_api::config::{Config, ConfigProblem};
 
 use super::Dialect;
-use super::choice::{Choice, Naming};
 use super::configs::ConfigRules;
 use super::group::GroupSettings;
-use super::reading::Reading;
+use super::reading::ConsumerSettings;
+use super::selector::{Naming, TopicSelector};
 use crate::POLL_WAIT;
 use crate::cluster::Cluster;
-use crate::filter::{Filter, Names};
+use crate::filter::{Filter, NameSet};
 use crate::flow::Flow;
 use crate::keys::clients::{DEST, SOURCE, SRC, TARGET};
 use crate::keys::{self, PROVENANCE, mirror, replicator};
 
-const SOURCE_NEED: &str = "name the cluster to copy from";
-const TARGET_NEED: &str =
+const SOURCE_REQUIREMENT: &str = "name the cluster to copy from";
+const TARGET_REQUIREMENT: &str =
     "name the worker's own cluster, where the connector creates the copies of topics";
 
 #[derive(Clone, Copy, Debug)]
@@ -32,8 +32,8 @@ pub(super) struct Settings {
     pub(super) source: Cluster,
     pub(super) target: Cluster,
     pub(super) naming: Naming,
-    pub(super) choice: Choice,
-    pub(super) reading: Reading,
+    pub(super) selector: TopicSelector,
+    pub(super) reading: ConsumerSettings,
     pub(super) group: GroupSettings,
     pub(super) creates_topics: bool,
     pub(super) keeps_partitions: bool,
@@ -49,33 +49,33 @@ pub(super) struct Settings {
 impl Settings {
     pub(super) fn new(dialect: Dialect, config: &Config) -> Result<Settings, ConfigProblem> {
         match dialect {
-            Dialect::MirrorMaker => Settings::of_mirror_maker(config),
-            Dialect::Replicator => Settings::of_replicator(config),
+            Dialect::MirrorMaker => Settings::from_mirror_maker(config),
+            Dialect::Replicator => Settings::from_replicator(config),
         }
     }
 
-    fn of_mirror_maker(config: &Config) -> Result<Settings, ConfigProblem> {
+    fn from_mirror_maker(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = &keys::parse(&mirror::source(), config)?;
         let has_heartbeats = parsed.is_true("heartbeats.replication.enabled");
         let defaults = parsed.text("use.defaults.from").unwrap_or_default();
         Ok(Settings {
             is_enabled: parsed.is_true(mirror::ENABLED),
-            source: Cluster::new(config, SOURCE, SOURCE_NEED)?,
-            target: Cluster::new(config, TARGET, TARGET_NEED)?,
+            source: Cluster::new(config, SOURCE, SOURCE_REQUIREMENT)?,
+            target: Cluster::new(config, TARGET, TARGET_REQUIREMENT)?,
             naming: Naming::Flow(Flow::new(parsed)),
-            choice: Choice {
+            selector: TopicSelector {
                 filter: Filter::new(parsed, "topics")?,
                 has_heartbeats,
                 implies_translation: false,
             },
-            reading: Reading::new(config, SOURCE)?,
+            reading: ConsumerSettings::new(config, SOURCE)?,
             group: GroupSettings::default(),
             creates_topics: true,
             keeps_partitions: true,
             adds_provenance: parsed.is_true(PROVENANCE),
             replicas: keys::replicas(parsed, "replication.factor"),
             configs: ConfigRules {
-                excluded: Names::excluded(parsed, "config.properties")?,
+                excluded: NameSet::excluded(parsed, "config.properties")?,
                 has_defaults: defaults.eq_ignore_ascii_case("source"),
                 has_append_time: false,
             },
@@ -89,7 +89,7 @@ impl Settings {
         })
     }
 
-    fn of_replicator(config: &Config) -> Result<Settings, ConfigProblem> {
+    fn from_replicator(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = &keys::parse(&replicator::def(), config)?;
         let text = |key| parsed.text(key).unwrap_or_default();
         let interval = |key| {
@@ -97,7 +97,7 @@ impl Settings {
             Some(Duration::from_millis(ms).max(POLL_WAIT))
         };
         let (mut included, mut excluded) =
-            (Names::matching("topic.regex", &[text("topic.regex")])?, Names::default());
+            (NameSet::matching("topic.regex", &[text("topic.regex")])?, NameSet::default());
         included.exact = parsed.list("topic.whitelist").to_vec();
         excluded.exact = parsed.list("topic.blacklist").to_vec();
         if included.exact.is_empty() && text("topic.regex").is_empty() {
@@ -109,28 +109,28 @@ impl Settings {
         let format = text("topic.rename.format");
         let is_one_topic = included.exact.len() == 1 && text("topic.regex").is_empty();
         if format.is_empty() || !(format.contains(replicator::PLACEHOLDER) || is_one_topic) {
-            let why = "it must contain ${topic}, unless topic.whitelist names the only topic";
-            return Err(ConfigProblem::invalid("topic.rename.format", why));
+            let reason = "it must contain ${topic}, unless topic.whitelist names the only topic";
+            return Err(ConfigProblem::invalid("topic.rename.format", reason));
         }
         let local: Vec<&str> = mirror::LOCAL_CONFIGS.split(", ").collect();
         Ok(Settings {
             is_enabled: true,
-            source: Cluster::new(config, SRC, SOURCE_NEED)?,
-            target: Cluster::new(config, DEST, TARGET_NEED)?,
+            source: Cluster::new(config, SRC, SOURCE_REQUIREMENT)?,
+            target: Cluster::new(config, DEST, TARGET_REQUIREMENT)?,
             naming: Naming::Format(format.to_owned()),
-            choice: Choice {
+            selector: TopicSelector {
                 filter: Filter { included, excluded },
                 has_heartbeats: false,
                 implies_translation: parsed.int(replicator::TRANSLATOR_TASKS).is_none(),
             },
-            reading: Reading::new(config, SRC)?,
+            reading: ConsumerSettings::new(config, SRC)?,
             group: GroupSettings::new(parsed, config.contains_key(replicator::COMMIT)),
             creates_topics: parsed.is_true("topic.auto.create"),
             keeps_partitions: parsed.is_true("topic.preserve.partitions"),
             adds_provenance: parsed.is_true(PROVENANCE),
             replicas: keys::replicas(parsed, "dest.topic.replication.factor"),
             configs: ConfigRules {
-                excluded: Names::matching("topic.config.sync", &local)?,
+                excluded: NameSet::matching("topic.config.sync", &local)?,
                 has_defaults: false,
                 has_append_time: text("topic.timestamp.type").eq_ignore_ascii_case("LogAppendTime"),
             },

@@ -7,18 +7,18 @@ use futures_util::future::BoxFuture;
 use super::Dialect;
 use super::running::Running;
 
-pub(super) struct CopyTask {
+pub(super) struct ReplicationTask {
     dialect: Dialect,
     running: Option<Running>,
 }
 
-impl CopyTask {
-    pub(super) fn new(dialect: Dialect) -> CopyTask {
-        CopyTask { dialect, running: None }
+impl ReplicationTask {
+    pub(super) fn new(dialect: Dialect) -> ReplicationTask {
+        ReplicationTask { dialect, running: None }
     }
 }
 
-impl SourceTask for CopyTask {
+impl SourceTask for ReplicationTask {
     fn start<'a>(
         &'a mut self,
         context: SourceTaskContext,

@@ -15,11 +15,11 @@ fn settings(lines: &str) -> Settings {
 }
 
 fn chosen(settings: &Settings, topics: &BTreeSet<String>, is_one_cluster: bool) -> Vec<String> {
-    settings.choice.choose(&settings.naming, &Vec::from_iter(topics.clone()), is_one_cluster)
+    settings.selector.choose(&settings.naming, &Vec::from_iter(topics.clone()), is_one_cluster)
 }
 
 #[test]
-fn internal_topics_and_those_from_the_target_are_never_copied() {
+fn never_replicates_internal_or_target_origin_topics() {
     let all = "__consumer_offsets a.checkpoints.internal b.heartbeats b.orders c.b.orders c.orders heartbeats \
         mm2-offset-syncs.b.internal orders orders.b orders.replica";
     let all = all.split(' ').map(str::to_owned).collect();
@@ -30,30 +30,32 @@ fn internal_topics_and_those_from_the_target_are_never_copied() {
     assert_eq!(chosen(&settings("topics=order"), &all, false), ["heartbeats"]);
     let identity = settings("replication.policy.class=IdentityReplicationPolicy\ntopics=b.*");
     assert_eq!(chosen(&identity, &all, false), ["b.orders", "heartbeats"]);
-    assert_eq!(identity.naming.copy_name("heartbeats"), "a.heartbeats");
-    assert_eq!(identity.naming.copy_name("b.orders"), "b.orders");
+    assert_eq!(identity.naming.target_name("heartbeats"), "a.heartbeats");
+    assert_eq!(identity.naming.target_name("b.orders"), "b.orders");
 }
 
 #[test]
-fn a_listed_topic_that_the_source_lacks_is_named() {
+fn reports_listed_topic_missing_on_source() {
     let config = config("topic.whitelist=orders, ordres, old\ntopic.blacklist=old");
-    let notes =
-        Settings::new(Dialect::Replicator, &config).unwrap().choice.notes(&[], &["orders".into()]);
+    let notes = Settings::new(Dialect::Replicator, &config)
+        .unwrap()
+        .selector
+        .notes(&[], &["orders".into()]);
     assert!(matches!(&notes[..], [note] if note.starts_with("ordres is not copied")), "{notes:?}");
 }
 
 #[test]
-fn consumers_that_expect_replicator_to_translate_their_offsets_are_noticed() {
+fn detects_reliance_on_replicator_offset_translation() {
     let notes = |lines| {
-        let choice = Settings::new(Dialect::Replicator, &config(lines)).unwrap().choice;
-        choice.notes(&["__consumer_timestamps".into()], &[]).concat()
+        let selector = Settings::new(Dialect::Replicator, &config(lines)).unwrap().selector;
+        selector.notes(&["__consumer_timestamps".into()], &[]).concat()
     };
     assert!(notes("").contains("MirrorCheckpointConnector"));
     assert_eq!(notes("offset.translator.tasks.max=0"), "");
 }
 
 #[test]
-fn a_copy_takes_timestamps_as_far_ahead_as_its_original() {
+fn target_accepts_same_future_timestamps_as_source() {
     let is_excluded =
         |name| settings("").configs.excluded.has(&format!("message.timestamp.{name}"));
     let names = ["after.max.ms", "before.max.ms", "difference.max.ms", "type"];
@@ -61,7 +63,7 @@ fn a_copy_takes_timestamps_as_far_ahead_as_its_original() {
 }
 
 #[test]
-fn a_topic_that_is_taken_for_heartbeats_is_reported_and_can_keep_its_name() {
+fn reports_heartbeat_like_topic_and_can_keep_its_name() {
     let topics = ["device.heartbeats", "heartbeats", "orders"].map(str::to_owned);
     let renamed = |alias, separator| {
         let keys = [
@@ -72,11 +74,14 @@ fn a_topic_that_is_taken_for_heartbeats_is_reported_and_can_keep_its_name() {
             ("target.cluster.bootstrap.servers", "b:9092"),
             ("topics", "orders,device.*"),
         ];
-        let keys = keys.into_iter().map(|(key, it)| (key.to_owned(), it.to_owned())).collect();
-        let Settings { choice, naming, .. } = Settings::new(Dialect::MirrorMaker, &keys).unwrap();
+        let keys = keys.into_iter().map(|(key, item)| (key.to_owned(), item.to_owned())).collect();
+        let Settings { selector, naming, .. } = Settings::new(Dialect::MirrorMaker, &keys).unwrap();
         let unlisted = ["pump_heartbeats", "heartbeats"].map(str::to_owned);
-        assert_eq!(choice.choose(&naming, &unlisted, false).len(), usize::from(!alias.is_empty()));
-        (naming.copy_name(&topics[0]), choice.renamed(&naming, &topics))
+        assert_eq!(
+            selector.choose(&naming, &unlisted, false).len(),
+            usize::from(!alias.is_empty())
+        );
+        (naming.target_name(&topics[0]), selector.renamed(&naming, &topics))
     };
     let (_, notes) = renamed("a", ".");
     assert_eq!(notes.len(), 1, "{notes:?}");
@@ -89,7 +94,7 @@ proptest! {
 
     /// Flows between three clusters, also from one to itself.
     #[test]
-    fn copying_comes_to_an_end_in_every_topology(
+    fn replication_terminates_in_every_topology(
         flows in btree_set((0..3usize, 0..3usize), 1..7),
         first in vec(btree_set("([abc][._]){0,2}(orders|heartbeats)", 0..3), 3),
         separator in "[._]",
@@ -106,7 +111,7 @@ proptest! {
             let before = clusters.clone();
             for (from, to, settings) in &flows {
                 let topics = chosen(settings, &clusters[*from], from == to);
-                clusters[*to].extend(topics.iter().map(|topic| settings.naming.copy_name(topic)));
+                clusters[*to].extend(topics.iter().map(|topic| settings.naming.target_name(topic)));
             }
             has_ended = before == clusters;
             if has_ended {
@@ -118,13 +123,13 @@ proptest! {
 
     #[test]
     fn each_partition_has_one_task(topics in btree_map("[a-c0-9._-]{1,6}", 1..5i32, 0..6), tasks in 1..9u32) {
-        let copy_id = Uuid([7; 16]);
-        let planned = topics.iter().map(|(name, &partitions)| (name.clone(), Planned { partitions, copy_id }));
+        let target_topic_id = Uuid([7; 16]);
+        let planned = topics.iter().map(|(name, &partitions)| (name.clone(), Planned { partitions, target_topic_id }));
         let configs = Plan { topics: planned.collect(), ..Plan::default() }.task_configs(&config(""), tasks);
         prop_assert!((1..=tasks as usize).contains(&configs.len()));
         let mut found: BTreeMap<String, Vec<i32>> = BTreeMap::new();
         for (partition, id) in configs.iter().flat_map(|config| Assignment::new(config).unwrap().partitions) {
-            prop_assert_eq!(id, copy_id);
+            prop_assert_eq!(id, target_topic_id);
             found.entry(partition.topic.to_string()).or_default().push(partition.partition);
         }
         found.values_mut().for_each(|numbers| numbers.sort_unstable());
@@ -132,31 +137,31 @@ proptest! {
     }
 
     #[test]
-    fn a_partition_keeps_its_task_when_others_come(topics in btree_map("[a-z]{1,6}", 4..9i32, 2..6), tasks in 2..5u32) {
+    fn assignment_is_sticky_when_partitions_are_added(topics in btree_map("[a-z]{1,6}", 4..9i32, 2..6), tasks in 2..5u32) {
         let shares = |skipped, more| {
-            let planned = |partitions| Planned { partitions, copy_id: Uuid([7; 16]) };
+            let planned = |partitions| Planned { partitions, target_topic_id: Uuid([7; 16]) };
             let topics = topics.iter().skip(skipped).map(|(name, count)| (name.clone(), planned(count + more))).collect();
             let configs = Plan { topics, ..Plan::default() }.task_configs(&config(""), tasks);
             Vec::from_iter(configs.iter().map(|config| Assignment::new(config).unwrap().partitions))
         };
         for (before, after) in shares(1, 0).iter().zip(shares(0, 1)) {
-            prop_assert!(!before.is_empty() && before.iter().all(|it| after.contains(it)));
+            prop_assert!(!before.is_empty() && before.iter().all(|item| after.contains(item)));
         }
     }
 
     #[test]
-    fn a_position_moves_only_with_a_report_and_never_past_a_record_of_the_source(
+    fn position_changes_are_reported_and_skip_no_record(
         from in 0..30i64, start in 0..20i64, length in 0..20i64, epoch_end in proptest::option::of(-1..40i64),
-        is_new: bool, is_out_of_range: bool, begins_at_end: bool,
+        is_new: bool, is_out_of_range: bool, starts_at_end: bool,
     ) {
         let position = Position { next: Some(from), topic_id: Uuid([1; 16]), epoch: Some(0) };
         let topic_id = Uuid([1 + u8::from(is_new); 16]);
         let log = Log { topic_id, bounds: Some((start, start + length)), is_out_of_range, epoch_end };
-        let (resumed, loss) = position.resume(log, begins_at_end);
+        let (resumed, loss) = position.resume(log, starts_at_end);
         let next = resumed.next.unwrap();
         prop_assert_eq!(loss.is_none(), resumed == position);
         prop_assert!(next >= start && next <= from.max(start));
         prop_assert!(!is_out_of_range || next <= start + length);
-        prop_assert_eq!(is_new, loss == Some(Loss::MadeAnew { from }) && next == start);
+        prop_assert_eq!(is_new, loss == Some(Loss::Recreated { from }) && next == start);
     }
 }

@@ -8,7 +8,7 @@ use security::acl::{Acl, AclFilter, Operation, PatternType, ResourceType};
 use security::sasl::scram::Hash;
 
 use crate::support::{
-    Pair, begin, bounds, config, configure, create, first, read, record, until, write,
+    Pair, begin, bounds, config, configure, create, first, read, record, wait_until, write,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -37,7 +37,7 @@ async fn keeps_offsets_with_transactions_compaction_and_deleted_records() {
     begin(source, "payments", 0..5).await.abort_transaction().await.unwrap();
     begin(source, "payments", 5..10).await.commit_transaction().await.unwrap();
     begin(source, "payments", 10..15).await.abort_transaction().await.unwrap();
-    until(async || read(source, "state").await.len() == 7).await;
+    wait_until(async || read(source, "state").await.len() == 7).await;
 
     pair.copy().await.unwrap();
     for topic in ["trimmed", "expired", "payments", "state"] {
@@ -101,7 +101,7 @@ async fn running_copy_follows_source_changes_and_survives_a_target_restart() {
     let migration = pair.migration().await;
     let changes = async {
         write(&pair.source, "t", 10..20).await;
-        until(async || bounds(&pair.target, "t").await.end == 20).await;
+        wait_until(async || bounds(&pair.target, "t").await.end == 20).await;
         pair.target_broker.stop().await;
         write(&pair.source, "t", 20..30).await;
         pair.target_broker.start_again().await;
@@ -109,8 +109,8 @@ async fn running_copy_follows_source_changes_and_survives_a_target_restart() {
         write(&pair.source, "new", 0..5).await;
         pair.source.admin().create_partitions(&[("t".to_owned(), 3)]).await.unwrap();
         configure(&pair.source, "t", "retention.ms", ConfigOp::Set("77777777".to_owned())).await;
-        until(async || config(&pair.target, "t", "retention.ms").await == "77777777").await;
-        until(async || {
+        wait_until(async || config(&pair.target, "t", "retention.ms").await == "77777777").await;
+        wait_until(async || {
             let found = Box::pin(migration.verify()).await.unwrap();
             (found.partitions, found.records) == (4, 35)
         })

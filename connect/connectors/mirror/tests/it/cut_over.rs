@@ -6,7 +6,7 @@ use client::{Consumer, ConsumerConfig};
 use connect_mirror::migrate::{Blocker, MigrateError, MigrateOptions};
 use protocol::records::IMPORT_CONFIG;
 
-use crate::support::{PAUSE, Pair, begin, config, create, first, until, write};
+use crate::support::{PAUSE, Pair, begin, config, create, first, wait_until, write};
 
 async fn blockers(pair: &Pair) -> Vec<Blocker> {
     match Box::pin(pair.migration().await.finish()).await {
@@ -31,7 +31,7 @@ async fn finish_requires_a_complete_copy_and_an_idle_source() {
     let group = ConsumerConfig { group_id: Some("g".to_owned()), ..ConsumerConfig::default() };
     let member = Consumer::new(&pair.source, group);
     member.subscribe(vec!["t".to_owned()]).unwrap();
-    until(async || member.poll(PAUSE).await.is_ok() && !member.assignment().is_empty()).await;
+    wait_until(async || member.poll(PAUSE).await.is_ok() && !member.assignment().is_empty()).await;
     member.commit(&[(first("t"), 2)]).await.unwrap();
     assert_eq!(blockers(&pair).await, [Blocker::SourceMembers("g".to_owned())]);
     assert_ne!(config(&pair.target, "t", IMPORT_CONFIG).await, "");

@@ -4,7 +4,7 @@ use client::ConfigOp;
 use connect_mirror::migrate::{DifferenceKind, MigrateError, MigrateOptions, Migration};
 use protocol::records::IMPORT_CONFIG;
 
-use crate::support::{Pair, bounds, config, configure, create, first, until, write};
+use crate::support::{Pair, bounds, config, configure, create, first, wait_until, write};
 
 /// Returns clusters on which ten records of the topic `t` have been copied.
 async fn copied() -> Pair {
@@ -72,7 +72,7 @@ async fn running_copy_stops_when_import_mode_is_removed_and_resumes_when_restore
     let pair = copied().await;
     let interference = async {
         write(&pair.source, "t", 10..15).await;
-        until(async || bounds(&pair.target, "t").await.end == 15).await;
+        wait_until(async || bounds(&pair.target, "t").await.end == 15).await;
         configure(&pair.target, "t", IMPORT_CONFIG, ConfigOp::Delete).await;
         write(&pair.source, "t", 15..20).await;
     };

@@ -83,7 +83,7 @@ pub(crate) async fn configure(client: &Client, topic: &str, key: &str, change: C
 
 pub(crate) async fn config(client: &Client, topic: &str, key: &str) -> String {
     let mut described = client.admin().describe_topic_configs(&[topic.to_owned()]).await.unwrap();
-    let entry = described.remove(0).1.unwrap().into_iter().find(|it| it.name == key);
+    let entry = described.remove(0).1.unwrap().into_iter().find(|item| item.name == key);
     entry.unwrap().value.unwrap()
 }
 
@@ -142,7 +142,7 @@ pub(crate) async fn read(client: &Client, topic: &'static str) -> Vec<ConsumerRe
 }
 
 /// Polls `is_met`. The broker's watchdog ends a test that waits indefinitely.
-pub(crate) async fn until(is_met: impl AsyncFn() -> bool) {
+pub(crate) async fn wait_until(is_met: impl AsyncFn() -> bool) {
     while !is_met().await {
         tokio::time::sleep(PAUSE).await;
     }

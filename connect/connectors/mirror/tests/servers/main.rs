@@ -11,7 +11,7 @@ mod mirror {
     mod large;
     mod loops;
     mod losses;
-    mod moving;
+    mod migration;
     mod node;
     mod records;
     mod secured;

@@ -47,21 +47,21 @@ impl Bucket {
     }
 
     /// Returns the directory of a partition's ledger and pieces.
-    pub(super) fn folder(&self, partition: &TopicPartition) -> String {
+    pub(super) fn dir(&self, partition: &TopicPartition) -> String {
         let (topic, number) = (escape(&partition.topic), partition.partition);
         format!("{}/{}/{topic}/{number}", self.settings.state_dir, self.connector)
     }
 
-    pub(super) async fn in_turn<T>(&self, request: impl Future<Output = T>) -> T {
+    pub(super) async fn with_permit<T>(&self, request: impl Future<Output = T>) -> T {
         let _permit = self.requests.acquire().await;
         request.await
     }
 
     pub(super) async fn read_ledger(
         &self,
-        folder: &str,
+        dir: &str,
     ) -> Result<Option<(Ledger, UpdateVersion)>, ConnectError> {
-        let path = path(&format!("{folder}/ledger"))?;
+        let path = path(&format!("{dir}/ledger"))?;
         let read = async {
             let found = self.store.get(&path).await?;
             let version = UpdateVersion {
@@ -75,7 +75,7 @@ impl Bucket {
             };
             Ok((bytes, version))
         };
-        let (bytes, version) = match self.in_turn(read).await {
+        let (bytes, version) = match self.with_permit(read).await {
             Ok(found) => found,
             Err(Error::NotFound { .. }) => return Ok(None),
             Err(error) => return Err(failure("read the ledger", &error)),
@@ -90,7 +90,7 @@ impl Bucket {
 
     pub(super) async fn write_ledger(
         &self,
-        folder: &str,
+        dir: &str,
         ledger: &Ledger,
         version: Option<UpdateVersion>,
     ) -> Result<Outcome, ConnectError> {
@@ -101,13 +101,14 @@ impl Bucket {
         };
         let json =
             serde_json::to_vec(ledger).map_err(|error| ConnectError::fatal(error.to_string()))?;
-        let path = path(&format!("{folder}/ledger"))?;
-        let error = match self.in_turn(self.store.put_opts(&path, json.into(), mode.into())).await {
-            Ok(written) => return Ok(Outcome::Written(written.into())),
-            Err(error) => error,
-        };
+        let path = path(&format!("{dir}/ledger"))?;
+        let error =
+            match self.with_permit(self.store.put_opts(&path, json.into(), mode.into())).await {
+                Ok(written) => return Ok(Outcome::Written(written.into())),
+                Err(error) => error,
+            };
         if let Error::Precondition { .. } | Error::AlreadyExists { .. } = error {
-            let found = self.read_ledger(folder).await?;
+            let found = self.read_ledger(dir).await?;
             // Stores also reject concurrent writes.
             if found.as_ref().map(|(_, version)| version) != version.as_ref() {
                 return Ok(Outcome::Found(found));

@@ -21,7 +21,7 @@ pub(super) struct Entry<'a> {
 
 impl<'a> Entry<'a> {
     /// `None` if the record is ignored.
-    pub(super) fn of(
+    pub(super) fn new(
         record: &'a SinkRecord,
         settings: &Settings,
         places: &'a mut Places,
@@ -30,10 +30,9 @@ impl<'a> Entry<'a> {
         let has_value = !record.record.value.value.is_null();
         let place = match &settings.nulls {
             _ if has_value => Cow::Borrowed(places.of(&settings.layout, record, now_ms)?),
-            Nulls::Write(folder) => {
-                let folder =
-                    format!("{}/{folder}", settings.layout.topic_folder(&record.record.topic));
-                Cow::Owned(Place { folder, time_ms: None })
+            Nulls::Write(dir) => {
+                let dir = format!("{}/{dir}", settings.layout.topic_folder(&record.record.topic));
+                Cow::Owned(Place { folder: dir, time_ms: None })
             }
             Nulls::Ignore => return Ok(None),
             Nulls::Report => {
@@ -41,15 +40,15 @@ impl<'a> Entry<'a> {
             }
         };
         if place.folder.len() > MAX_DIR_BYTES {
-            let why =
+            let reason =
                 format!("the path of the record's directory has more than {MAX_DIR_BYTES} bytes");
-            return Err(DataError::new(why));
+            return Err(DataError::new(reason));
         }
         // The claim of such a file could never be published.
         if settings.is_azure && place.folder.contains(is_rejected_by_azure) {
-            let why =
+            let reason =
                 "the path of the record's directory has a character that Azure does not allow";
-            return Err(DataError::new(why));
+            return Err(DataError::new(reason));
         }
         let [_, has_keys, has_headers] = settings.formats.each_ref().map(Option::is_some);
         let parts = [
@@ -70,16 +69,16 @@ fn is_rejected_by_azure(c: char) -> bool {
 
 /// A record, as far as is needed to see whether two files have the same ones.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Mark {
+pub(super) struct RecordFingerprint {
     pub(super) offset: i64,
     pub(super) hash: u64,
 }
 
 /// Files keep a hash of these, so it must stay the same in every version.
-pub(super) fn mark(record: &SinkRecord) -> Mark {
+pub(super) fn fingerprint(record: &SinkRecord) -> RecordFingerprint {
     let time = record.record.timestamp_ms.unwrap_or(-1) as u64;
     let (key, value) = (record.raw.key.as_deref(), record.raw.value.as_deref());
     let seed = xxh3_64(value.unwrap_or_default()).wrapping_add(time);
     let hash = xxh3_64_with_seed(key.unwrap_or_default(), seed);
-    Mark { offset: record.offset, hash }
+    RecordFingerprint { offset: record.offset, hash }
 }

@@ -8,7 +8,7 @@ use connect_file_formats::FileWriter;
 use object_store::PutPayload;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::entry::Mark;
+use super::entry::RecordFingerprint;
 use super::protocol::StagedFile;
 
 /// Approximate overhead of an empty open file, and of a piece's name.
@@ -31,9 +31,9 @@ impl Chunks {
         self.chunks.extend(Some(bytes).filter(|bytes| !bytes.is_empty()));
     }
 
-    /// Removes the first bytes, as many as there are up to `most`.
-    pub(super) fn cut(&mut self, most: usize) -> PutPayload {
-        let (mut front, mut left) = (Vec::new(), most.min(self.length));
+    /// Removes the first bytes, as many as there are up to `max`.
+    pub(super) fn split_to(&mut self, max: usize) -> PutPayload {
+        let (mut front, mut left) = (Vec::new(), max.min(self.length));
         self.length -= left;
         while let Some(first) = self.chunks.front_mut().filter(|_| left > 0) {
             let bytes = first.split_to(left.min(first.len()));
@@ -85,13 +85,18 @@ impl OpenFile {
     }
 
     /// Returns the value's size. After an error the file is as it was.
-    pub(super) fn write(&mut self, value: &SchemaAndValue, mark: Mark) -> Result<u64, DataError> {
+    pub(super) fn write(
+        &mut self,
+        value: &SchemaAndValue,
+        fingerprint: RecordFingerprint,
+    ) -> Result<u64, DataError> {
         let before = self.writer.size();
         self.writer.write(value)?;
         let (size, file) = (self.writer.size() - before, &mut self.content.file);
-        let words = [mark.offset as u64, mark.hash.wrapping_add(size)].map(u64::to_le_bytes);
+        let words =
+            [fingerprint.offset as u64, fingerprint.hash.wrapping_add(size)].map(u64::to_le_bytes);
         file.hash = xxh3_64_with_seed(words.as_flattened(), file.hash);
-        (file.last, file.records) = (mark.offset, file.records + 1);
+        (file.last, file.records) = (fingerprint.offset, file.records + 1);
         Ok(size)
     }
 

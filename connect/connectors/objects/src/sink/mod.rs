@@ -22,7 +22,7 @@ mod task;
 #[cfg(test)]
 mod tests;
 mod upload;
-mod writing;
+mod writer;
 
 use connect_api::config::{Config, ConfigDef};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};

@@ -11,7 +11,7 @@ use super::bucket::{Bucket, all};
 use super::files::Files;
 use super::protocol::{Outcome, Protocol, StagedFile, Step};
 use super::publish::Publication;
-use super::staging::{Kept, Staging};
+use super::staging::{RetainedBytes, Staging};
 
 /// Closed files that may wait for one claim. The ledger names them all.
 const MAX_DEFERRED_FILES: usize = 2000;
@@ -26,10 +26,10 @@ pub(super) struct Partition {
     pub(super) next_write: Option<Instant>,
     /// Whether closed files accumulate until `next_write`, instead of blocking the task.
     defers_claim: bool,
-    folder: String,
+    dir: String,
     /// Name prefix of this writer's pieces.
     prefix: String,
-    kept: Kept,
+    kept: RetainedBytes,
     /// The files of the claim that have their names. A store that fails now and then might never
     /// take all in one attempt.
     published: Mutex<HashSet<usize>>,
@@ -49,9 +49,9 @@ impl Partition {
             is_spilling: false,
             next_write: None,
             defers_claim: false,
-            folder: bucket.folder(&opened.partition),
+            dir: bucket.dir(&opened.partition),
             prefix: format!("{writer:016x}-"),
-            kept: Kept::new(),
+            kept: RetainedBytes::new(),
             published: Mutex::default(),
         }
     }
@@ -90,7 +90,7 @@ impl Partition {
                 None => self.stage(bucket).await?,
             }
         }
-        self.kept = Kept::new();
+        self.kept = RetainedBytes::new();
         if self.protocol.is_superseded() {
             self.files = Files::new(&bucket.settings);
         }
@@ -98,8 +98,8 @@ impl Partition {
     }
 
     async fn stage(&mut self, bucket: &Bucket) -> Result<(), ConnectError> {
-        let (folder, prefix, kept) = (&self.folder, &self.prefix, Mutex::new(&mut self.kept));
-        Staging { bucket, folder, prefix, kept }.run(self.files.unstaged().collect()).await?;
+        let (dir, prefix, kept) = (&self.dir, &self.prefix, Mutex::new(&mut self.kept));
+        Staging { bucket, dir, prefix, kept }.run(self.files.unstaged().collect()).await?;
         self.is_spilling = false;
         if let Some(claim) = self.files.staged() {
             self.protocol.claim(claim);
@@ -108,15 +108,15 @@ impl Partition {
     }
 
     async fn run(&mut self, bucket: &Bucket, step: Step) -> Result<Outcome, ConnectError> {
-        let folder = self.folder.as_str();
+        let dir = self.dir.as_str();
         Ok(match step {
-            Step::Read => Outcome::Found(bucket.read_ledger(folder).await?),
-            Step::List => Outcome::Listed(bucket.list_pieces(folder, &self.prefix).await?),
+            Step::Read => Outcome::Found(bucket.read_ledger(dir).await?),
+            Step::List => Outcome::Listed(bucket.list_pieces(dir, &self.prefix).await?),
             Step::Write(ledger, version) => {
                 if let Some(allowed) = self.next_write {
                     tokio::time::sleep_until(allowed.into()).await;
                 }
-                let written = bucket.write_ledger(folder, &ledger, version).await;
+                let written = bucket.write_ledger(dir, &ledger, version).await;
                 self.next_write = bucket.settings.ledger_interval.map(|wait| Instant::now() + wait);
                 written?
             }
@@ -125,7 +125,7 @@ impl Partition {
             }
             Step::Delete(pieces) => {
                 let calls: Vec<_> =
-                    pieces.iter().map(|piece| bucket.delete_piece(folder, piece)).collect();
+                    pieces.iter().map(|piece| bucket.delete_piece(dir, piece)).collect();
                 all(calls).await?;
                 Outcome::Deleted
             }
@@ -134,12 +134,12 @@ impl Partition {
 
     /// Returns whether all files are there.
     async fn publish(&self, bucket: &Bucket, files: &[StagedFile]) -> Result<bool, ConnectError> {
-        let (folder, kept) = (self.folder.as_str(), &self.kept);
+        let (dir, kept) = (self.dir.as_str(), &self.kept);
         let mut calls = Vec::new();
         for (index, file) in files.iter().enumerate() {
             if !self.published.lock().contains(&index) {
                 calls.push(async move {
-                    if (Publication { bucket, folder, file, kept }).run().await? {
+                    if (Publication { bucket, dir, file, kept }).run().await? {
                         self.published.lock().insert(index);
                     }
                     Ok(())

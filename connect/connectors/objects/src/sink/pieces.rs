@@ -12,19 +12,19 @@ use super::bucket::{Bucket, path};
 use crate::store::failure;
 
 /// Pieces that earlier tasks have left. Further ones are deleted by the next task.
-const MAX_WASTE: usize = 20_000;
+const MAX_GARBAGE: usize = 20_000;
 
 impl Bucket {
     /// The pieces whose names do not begin with `own`.
     pub(super) async fn list_pieces(
         &self,
-        folder: &str,
+        dir: &str,
         own: &str,
     ) -> Result<Vec<String>, ConnectError> {
         let list = async {
-            let mut listed = self.store.list(Some(&path(&format!("{folder}/pieces"))?));
+            let mut listed = self.store.list(Some(&path(&format!("{dir}/pieces"))?));
             let mut names = Vec::new();
-            while let Some(object) = listed.next().await.filter(|_| names.len() < MAX_WASTE) {
+            while let Some(object) = listed.next().await.filter(|_| names.len() < MAX_GARBAGE) {
                 let object = object.map_err(|error| failure("list unfinished files", &error))?;
                 names.extend(
                     object
@@ -36,28 +36,30 @@ impl Bucket {
             }
             Ok(names)
         };
-        self.in_turn(list).await
+        self.with_permit(list).await
     }
 
     pub(super) async fn write_piece(
         &self,
-        folder: &str,
+        dir: &str,
         name: &str,
         bytes: PutPayload,
     ) -> Result<(), ConnectError> {
-        let written = self.in_turn(self.store.put(&piece(folder, name)?, bytes)).await;
+        let written = self.with_permit(self.store.put(&piece(dir, name)?, bytes)).await;
         written.map(drop).map_err(|error| failure("write a piece of a file", &error))
     }
 
     pub(super) async fn read_piece(
         &self,
-        folder: &str,
+        dir: &str,
         name: &str,
         range: Option<Range<u64>>,
     ) -> Result<Option<Bytes>, ConnectError> {
-        let path = piece(folder, name)?;
+        let path = piece(dir, name)?;
         let options = GetOptions { range: range.map(Into::into), ..Default::default() };
-        match self.in_turn(async { self.store.get_opts(&path, options).await?.bytes().await }).await
+        match self
+            .with_permit(async { self.store.get_opts(&path, options).await?.bytes().await })
+            .await
         {
             Ok(bytes) => Ok(Some(bytes)),
             Err(Error::NotFound { .. }) => Ok(None),
@@ -65,14 +67,14 @@ impl Bucket {
         }
     }
 
-    pub(super) async fn delete_piece(&self, folder: &str, name: &str) -> Result<(), ConnectError> {
-        match self.in_turn(self.store.delete(&piece(folder, name)?)).await {
+    pub(super) async fn delete_piece(&self, dir: &str, name: &str) -> Result<(), ConnectError> {
+        match self.with_permit(self.store.delete(&piece(dir, name)?)).await {
             Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(failure("delete a piece of a file", &error)),
         }
     }
 }
 
-pub(super) fn piece(folder: &str, name: &str) -> Result<Path, ConnectError> {
-    path(&format!("{folder}/pieces/{name}"))
+pub(super) fn piece(dir: &str, name: &str) -> Result<Path, ConnectError> {
+    path(&format!("{dir}/pieces/{name}"))
 }

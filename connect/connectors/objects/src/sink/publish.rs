@@ -8,15 +8,15 @@ use object_store::{Error, GetOptions, ObjectStoreExt, PutMode, PutPayload};
 
 use super::bucket::{Bucket, PUBLISHING_BYTES, path};
 use super::pieces::piece;
-use super::protocol::{Form, StagedFile};
-use super::staging::Kept;
+use super::protocol::{PieceLayout, StagedFile};
+use super::staging::RetainedBytes;
 use super::upload::{PART_BYTES, Upload, hash};
 use crate::store::failure;
 
 const CONCURRENT_PIECES: usize = 4;
 
 #[derive(PartialEq)]
-enum Found {
+enum ExistingFile {
     Nothing,
     ThisFile,
     AnotherFile,
@@ -24,9 +24,9 @@ enum Found {
 
 pub(super) struct Publication<'a> {
     pub(super) bucket: &'a Bucket,
-    pub(super) folder: &'a str,
+    pub(super) dir: &'a str,
     pub(super) file: &'a StagedFile,
-    pub(super) kept: &'a Kept,
+    pub(super) kept: &'a RetainedBytes,
 }
 
 impl Publication<'_> {
@@ -40,82 +40,83 @@ impl Publication<'_> {
             && pieces.iter().all(|piece| self.kept(piece).is_some());
         for name in [format!("{stem}{extension}"), format!("{stem}.{hash:016x}{extension}")] {
             let path = path(&name)?;
-            let mut found = if is_direct { Found::Nothing } else { self.look(&path).await? };
-            if found == Found::Nothing {
+            let mut found =
+                if is_direct { ExistingFile::Nothing } else { self.inspect(&path).await? };
+            if found == ExistingFile::Nothing {
                 found = match (form, pieces.first()) {
-                    (Form::Whole, Some(piece)) => self.copy(piece, &path).await?,
+                    (PieceLayout::Whole, Some(piece)) => self.copy(piece, &path).await?,
                     _ => self.upload(&path).await?,
                 };
             }
-            if found != Found::AnotherFile {
-                return Ok(found == Found::ThisFile);
+            if found != ExistingFile::AnotherFile {
+                return Ok(found == ExistingFile::ThisFile);
             }
         }
         // The store drops metadata, and the hash in the second name must do.
         Ok(true)
     }
 
-    async fn look(&self, path: &Path) -> Result<Found, ConnectError> {
+    async fn inspect(&self, path: &Path) -> Result<ExistingFile, ConnectError> {
         let head =
             self.bucket.store.get_opts(path, GetOptions { head: true, ..Default::default() });
         let (key, hash) = hash(self.file);
-        match self.bucket.in_turn(head).await {
+        match self.bucket.with_permit(head).await {
             Ok(found) if found.attributes.get(&key).is_some_and(|value| **value == *hash) => {
-                Ok(Found::ThisFile)
+                Ok(ExistingFile::ThisFile)
             }
-            Ok(_) => Ok(Found::AnotherFile),
-            Err(Error::NotFound { .. }) => Ok(Found::Nothing),
+            Ok(_) => Ok(ExistingFile::AnotherFile),
+            Err(Error::NotFound { .. }) => Ok(ExistingFile::Nothing),
             Err(error) => Err(failure("look for a file", &error)),
         }
     }
 
-    async fn copy(&self, name: &str, path: &Path) -> Result<Found, ConnectError> {
-        let from = piece(self.folder, name)?;
+    async fn copy(&self, name: &str, path: &Path) -> Result<ExistingFile, ConnectError> {
+        let from = piece(self.dir, name)?;
         let copy = async {
             self.bucket.store.copy(&from, path).await?;
             // S3 may answer a copy with 200 and an error, and the client knows only some of these.
             self.bucket.store.head(path).await
         };
-        let Err(error) = self.bucket.in_turn(copy).await else {
-            return Ok(Found::ThisFile);
+        let Err(error) = self.bucket.with_permit(copy).await else {
+            return Ok(ExistingFile::ThisFile);
         };
         // Stores differ in their error for a piece that another task has deleted meanwhile.
-        match self.bucket.in_turn(self.bucket.store.head(&from)).await {
-            Err(Error::NotFound { .. }) => self.look(path).await,
+        match self.bucket.with_permit(self.bucket.store.head(&from)).await {
+            Err(Error::NotFound { .. }) => self.inspect(path).await,
             _ => Err(failure("copy a file to its name", &error)),
         }
     }
 
-    async fn upload(&self, path: &Path) -> Result<Found, ConnectError> {
+    async fn upload(&self, path: &Path) -> Result<ExistingFile, ConnectError> {
         let memory = self.file.bytes.min(PUBLISHING_BYTES as u64 / 2) as u32;
         let _permit = self.bucket.publishing.acquire_many(memory).await;
         let mode =
             if self.bucket.settings.is_conditional { PutMode::Create } else { PutMode::Overwrite };
         let mut upload = Upload::new(self.bucket, path, self.file, mode);
-        let result = self.put_together(path, &mut upload).await;
+        let result = self.assemble(path, &mut upload).await;
         upload.abort_rest().await;
         result
     }
 
-    async fn put_together(
+    async fn assemble(
         &self,
         path: &Path,
         upload: &mut Upload<'_>,
-    ) -> Result<Found, ConnectError> {
+    ) -> Result<ExistingFile, ConnectError> {
         let failed = |error: Error| failure("write a file", &error);
         for pieces in self.file.pieces.chunks(CONCURRENT_PIECES) {
             let reads: Vec<_> = pieces.iter().map(|piece| self.read(piece)).collect();
             for piece in try_join_all(reads).await? {
                 // Another task may have published the file, and deleted the pieces.
-                let Some(piece) = piece else { return self.look(path).await };
+                let Some(piece) = piece else { return self.inspect(path).await };
                 upload.add(piece).await.map_err(failed)?;
             }
         }
         match upload.finish().await {
-            Ok(()) => Ok(Found::ThisFile),
+            Ok(()) => Ok(ExistingFile::ThisFile),
             Err(error @ (Error::AlreadyExists { .. } | Error::Precondition { .. })) => {
-                match self.look(path).await? {
-                    Found::Nothing => Err(failed(error)),
+                match self.inspect(path).await? {
+                    ExistingFile::Nothing => Err(failed(error)),
                     found => Ok(found),
                 }
             }
@@ -125,7 +126,7 @@ impl Publication<'_> {
 
     /// Where the file begins in a piece that it shares.
     fn start(&self) -> Option<u64> {
-        if let Form::Shared(start) = self.file.form { Some(start) } else { None }
+        if let PieceLayout::Shared(start) = self.file.form { Some(start) } else { None }
     }
 
     fn kept(&self, piece: &str) -> Option<&PutPayload> {
@@ -137,6 +138,6 @@ impl Publication<'_> {
             return Ok(Some(bytes.clone()));
         }
         let range = self.start().map(|start| start..start.saturating_add(self.file.bytes));
-        Ok(self.bucket.read_piece(self.folder, piece, range).await?.map(PutPayload::from))
+        Ok(self.bucket.read_piece(self.dir, piece, range).await?.map(PutPayload::from))
     }
 }

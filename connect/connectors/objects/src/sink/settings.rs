@@ -53,13 +53,13 @@ impl Settings {
             return Err(problems);
         }
         let (store, layout) = (cloud.parse(config)?, Layout::parse(config)?);
-        let beside = |key, class| {
+        let companion = |key, class| {
             parsed.is_true(key).then(|| FileFormat::parse_class(config, class)).transpose()
         };
         let formats = [
             Some(FileFormat::parse(config)?),
-            beside(keys::STORE_KEYS, keys::KEYS_FORMAT)?,
-            beside(keys::STORE_HEADERS, keys::HEADERS_FORMAT)?,
+            companion(keys::STORE_KEYS, keys::KEYS_FORMAT)?,
+            companion(keys::STORE_HEADERS, keys::HEADERS_FORMAT)?,
         ];
         Ok(Settings {
             store,
@@ -77,9 +77,9 @@ impl Settings {
 }
 
 fn nulls(config: &Config, parsed: &Parsed) -> Result<Nulls, ConfigProblem> {
-    let of_worker = |key: &str| config.get(key).map(|value| value.trim()).unwrap_or_default();
-    let has_dead_letters = of_worker("errors.tolerance").eq_ignore_ascii_case("all")
-        && !of_worker("errors.deadletterqueue.topic.name").is_empty();
+    let worker_setting = |key: &str| config.get(key).map(|value| value.trim()).unwrap_or_default();
+    let has_dead_letters = worker_setting("errors.tolerance").eq_ignore_ascii_case("all")
+        && !worker_setting("errors.deadletterqueue.topic.name").is_empty();
     let text = |key| parsed.text(key).unwrap_or_default();
     match text(keys::NULLS).to_ascii_lowercase().as_str() {
         "fail" => Ok(Nulls::Report),
@@ -107,15 +107,15 @@ fn tags(parsed: &Parsed) -> Result<Option<Vec<(String, String)>>, ConfigProblem>
     let is_allowed = |c: char| c.is_alphanumeric() || " +-=._:/@".contains(c);
     let tag = |pair: &String| {
         let (key, value) = pair.split_once(':').filter(|_| pair.chars().all(is_allowed))?;
-        let is_right = (1..=128).contains(&key.trim().len()) && value.len() <= 256;
-        is_right.then(|| (key.trim().to_owned(), value.trim().to_owned()))
+        let is_valid = (1..=128).contains(&key.trim().len()) && value.len() <= 256;
+        is_valid.then(|| (key.trim().to_owned(), value.trim().to_owned()))
     };
     let tags: Option<Vec<_>> = parsed.list(keys::TAGS).iter().map(tag).collect();
-    let why = format!(
+    let reason = format!(
         "it must be at most {MAX_TAGS} of key:value, in letters, digits, blanks and +-=._:/@"
     );
     let tags = tags
         .filter(|tags| tags.len() <= MAX_TAGS)
-        .ok_or_else(|| ConfigProblem::invalid(keys::TAGS, why))?;
+        .ok_or_else(|| ConfigProblem::invalid(keys::TAGS, reason))?;
     Ok(parsed.is_true(keys::TAGGING).then_some(tags))
 }

@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::bucket::{Bucket, all};
 use super::file::{Chunks, Content};
 use super::pieces::piece;
-use super::protocol::Form;
+use super::protocol::PieceLayout;
 use super::upload::{PART_BYTES, Upload};
 use crate::store::failure;
 
@@ -25,14 +25,14 @@ const MAX_SHARED_BYTES: usize = 256 << 10;
 const MAX_WHOLE_BYTES: usize = 512 << 20;
 
 /// Bytes of closed files that are still in memory, by their piece and where they begin in it.
-pub(super) type Kept = HashMap<(String, u64), PutPayload>;
+pub(super) type RetainedBytes = HashMap<(String, u64), PutPayload>;
 
 pub(super) struct Staging<'a> {
     pub(super) bucket: &'a Bucket,
-    pub(super) folder: &'a str,
+    pub(super) dir: &'a str,
     /// Name prefix of this writer's pieces.
     pub(super) prefix: &'a str,
-    pub(super) kept: Mutex<&'a mut Kept>,
+    pub(super) kept: Mutex<&'a mut RetainedBytes>,
 }
 
 impl Staging<'_> {
@@ -67,15 +67,15 @@ impl Staging<'_> {
         let (mut numbers, mut bytes) = (0, Vec::new());
         for content in &files {
             numbers = xxh3_64_with_seed(&content.number.to_le_bytes(), numbers);
-            bytes.extend(content.unstaged.clone().cut(usize::MAX));
+            bytes.extend(content.unstaged.clone().split_to(usize::MAX));
         }
         let name = format!("{}shared-{numbers:016x}", self.prefix);
-        self.bucket.write_piece(self.folder, &name, PutPayload::from_iter(bytes)).await?;
+        self.bucket.write_piece(self.dir, &name, PutPayload::from_iter(bytes)).await?;
         let mut start = 0;
         for Content { file, unstaged, .. } in files {
-            (file.bytes, file.form) = (unstaged.len() as u64, Form::Shared(start));
+            (file.bytes, file.form) = (unstaged.len() as u64, PieceLayout::Shared(start));
             file.pieces.push(name.clone());
-            self.kept.lock().insert((name.clone(), start), unstaged.cut(usize::MAX));
+            self.kept.lock().insert((name.clone(), start), unstaged.split_to(usize::MAX));
             start += file.bytes;
         }
         Ok(())
@@ -84,9 +84,9 @@ impl Staging<'_> {
     async fn whole(&self, content: &mut Content) -> Result<(), ConnectError> {
         let Content { number, file, unstaged } = content;
         let name = format!("{}whole-{number}", self.prefix);
-        let path = piece(self.folder, &name)?;
+        let path = piece(self.dir, &name)?;
         let mut upload = Upload::new(self.bucket, &path, file, PutMode::Overwrite);
-        let written = match upload.add(unstaged.clone().cut(usize::MAX)).await {
+        let written = match upload.add(unstaged.clone().split_to(usize::MAX)).await {
             Ok(()) => upload.finish().await,
             failed => failed,
         };
@@ -94,13 +94,13 @@ impl Staging<'_> {
         if let Err(error) = written {
             // The answer to the end of an upload in parts repeats the path. If that has
             // InternalError or SlowDown, the client takes it for an error.
-            let head = async { self.bucket.in_turn(self.bucket.store.head(&path)).await };
+            let head = async { self.bucket.with_permit(self.bucket.store.head(&path)).await };
             let bytes = unstaged.len();
             if bytes <= PART_BYTES || !head.await.is_ok_and(|found| found.size == bytes as u64) {
                 return Err(failure("write a piece of a file", &error));
             }
         }
-        (file.bytes, file.form) = (unstaged.len() as u64, Form::Whole);
+        (file.bytes, file.form) = (unstaged.len() as u64, PieceLayout::Whole);
         file.pieces.push(name);
         *unstaged = Chunks::default();
         Ok(())
@@ -109,10 +109,10 @@ impl Staging<'_> {
     async fn split(&self, content: &mut Content, is_closed: bool) -> Result<(), ConnectError> {
         while content.unstaged.len() > 0 {
             let mut rest = content.unstaged.clone();
-            let (bytes, file) = (rest.cut(PIECE_BYTES), &mut content.file);
+            let (bytes, file) = (rest.split_to(PIECE_BYTES), &mut content.file);
             let end = file.bytes + bytes.content_length() as u64;
             let name = format!("{}{}-{}-{end}", self.prefix, content.number, file.bytes);
-            self.bucket.write_piece(self.folder, &name, bytes.clone()).await?;
+            self.bucket.write_piece(self.dir, &name, bytes.clone()).await?;
             if is_closed {
                 self.kept.lock().insert((name.clone(), 0), bytes);
             }

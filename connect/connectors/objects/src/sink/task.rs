@@ -13,18 +13,18 @@ use futures_util::future::{BoxFuture, join_all};
 use super::bucket::Bucket;
 use super::partition::Partition;
 use super::settings::Settings;
-use super::writing::Writing;
+use super::writer::SinkWriter;
 use crate::store::Cloud;
 
 /// How long partitions that are given up may take to tidy their ledgers. Nothing is lost without
 /// that.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The wall clock may be set meanwhile.
-const LONGEST_SLEEP_MS: i64 = 3_600_000;
+const MAX_SLEEP_MS: i64 = 3_600_000;
 
 pub(super) struct ObjectSinkTask {
     pub(super) cloud: Cloud,
-    pub(super) writing: Option<Writing>,
+    pub(super) writing: Option<SinkWriter>,
 }
 
 fn now_ms() -> i64 {
@@ -32,7 +32,7 @@ fn now_ms() -> i64 {
 }
 
 impl ObjectSinkTask {
-    fn writing(&mut self) -> Result<&mut Writing, ConnectError> {
+    fn writing(&mut self) -> Result<&mut SinkWriter, ConnectError> {
         self.writing.as_mut().ok_or_else(|| ConnectError::fatal("the task has not started"))
     }
 
@@ -40,30 +40,30 @@ impl ObjectSinkTask {
         self.writing.iter().flat_map(|writing| writing.partitions.values())
     }
 
-    fn offers(&mut self, put: &SinkOffsets) -> Result<SinkOffsets, ConnectError> {
+    fn committable_offsets(&mut self, put: &SinkOffsets) -> Result<SinkOffsets, ConnectError> {
         let writing = self.writing()?;
         let superseded =
             writing.partitions.iter().find(|(_, partition)| partition.protocol.is_superseded());
         // The worker asks once more before the restart, and commits the other partitions.
-        if let Some((name, _)) = superseded.filter(|_| !writing.has_asked_for_restart) {
-            let why = format!(
+        if let Some((name, _)) = superseded.filter(|_| !writing.restart_requested) {
+            let reason = format!(
                 "the ledger of {name} has changed, as when another task has had the partition"
             );
-            writing.has_asked_for_restart = true;
-            return Err(ConnectError::Retriable(why));
+            writing.restart_requested = true;
+            return Err(ConnectError::Retriable(reason));
         }
         // After a `put` that has failed, more may be claimed than the worker counts as put.
         if writing.taken > 0 {
             return Ok(SinkOffsets::new());
         }
-        let offer = |(name, put): (&TopicPartition, &i64)| {
+        let committable_offset = |(name, put): (&TopicPartition, &i64)| {
             let Partition { protocol, files, .. } = writing.partitions.get_mut(name)?;
             // Records that no file got, such as those that a transformation has dropped, are
             // committed too.
             let offset = files.lowest_offset().map_or(*put, |lowest| lowest.min(*put));
             protocol.may_commit(offset).then(|| (name.clone(), offset))
         };
-        Ok(put.iter().filter_map(offer).collect())
+        Ok(put.iter().filter_map(committable_offset).collect())
     }
 }
 
@@ -77,7 +77,7 @@ impl SinkTask for ObjectSinkTask {
             let settings = Settings::new(self.cloud, config).map_err(ConfigProblem::first)?;
             let store = settings.store.open(&context.connector)?;
             let bucket = Bucket::new(store, settings, &context.connector.name);
-            self.writing = Some(Writing::new(bucket, context.errant));
+            self.writing = Some(SinkWriter::new(bucket, context.errant));
             Ok(())
         })
     }
@@ -113,7 +113,7 @@ impl SinkTask for ObjectSinkTask {
         }
         let due_ms = self.partitions().filter_map(|partition| partition.files.due_ms()).min();
         let rotation = due_ms.map(|due_ms| {
-            let sleep_ms = due_ms.saturating_sub(now_ms()).clamp(0, LONGEST_SLEEP_MS);
+            let sleep_ms = due_ms.saturating_sub(now_ms()).clamp(0, MAX_SLEEP_MS);
             Instant::now() + Duration::from_millis(sleep_ms as u64)
         });
         self.partitions().filter_map(Partition::claims_at).chain(rotation).min()
@@ -127,7 +127,7 @@ impl SinkTask for ObjectSinkTask {
         &'a mut self,
         offsets: &'a SinkOffsets,
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
-        Box::pin(std::future::ready(self.offers(offsets)))
+        Box::pin(std::future::ready(self.committable_offsets(offsets)))
     }
 
     fn committed(&mut self, offsets: &SinkOffsets) {

@@ -56,22 +56,22 @@ impl<'a> Upload<'a> {
                     let PutOptions { tags, attributes, .. } = self.options.clone();
                     let options = PutMultipartOptions { tags, attributes, ..Default::default() };
                     let begin = self.bucket.store.put_multipart_opts(self.path, options);
-                    none.insert(self.bucket.in_turn(begin).await?)
+                    none.insert(self.bucket.with_permit(begin).await?)
                 }
             };
-            self.bucket.in_turn(parts.put_part(self.rest.cut(PART_BYTES))).await?;
+            self.bucket.with_permit(parts.put_part(self.rest.split_to(PART_BYTES))).await?;
         }
         Ok(())
     }
 
     pub(super) async fn finish(&mut self) -> Result<()> {
-        let (bucket, last) = (self.bucket, self.rest.cut(PART_BYTES));
+        let (bucket, last) = (self.bucket, self.rest.split_to(PART_BYTES));
         let Some(parts) = &mut self.parts else {
             let write = bucket.store.put_opts(self.path, last, self.options.clone());
-            return bucket.in_turn(write).await.map(drop);
+            return bucket.with_permit(write).await.map(drop);
         };
-        bucket.in_turn(parts.put_part(last)).await?;
-        bucket.in_turn(parts.complete()).await?;
+        bucket.with_permit(parts.put_part(last)).await?;
+        bucket.with_permit(parts.complete()).await?;
         self.parts = None;
         Ok(())
     }
@@ -79,7 +79,7 @@ impl<'a> Upload<'a> {
     /// Aborts an unfinished upload. Remaining parts are left to the bucket's lifecycle rules.
     pub(super) async fn abort_rest(self) {
         if let Some(mut parts) = self.parts {
-            self.bucket.in_turn(parts.abort()).await.ok();
+            self.bucket.with_permit(parts.abort()).await.ok();
         }
     }
 }

@@ -3,29 +3,29 @@
 use connect_api::{ConnectError, ConnectRecord, SourceRecord, Value};
 use tokio::sync::mpsc;
 
-use super::offsets::Place;
+use super::offsets::PartitionOffset;
 
 /// Approximate memory limit of a batch.
 const MAX_BYTES: usize = 2 << 20;
 
 #[derive(Debug)]
-pub(super) struct Batches {
+pub(super) struct Batcher {
     records: Vec<SourceRecord>,
     bytes: usize,
     max_records: usize,
     out: mpsc::Sender<Vec<SourceRecord>>,
 }
 
-impl Batches {
-    pub(super) fn new(max_records: usize, out: mpsc::Sender<Vec<SourceRecord>>) -> Batches {
-        Batches { records: Vec::new(), bytes: 0, max_records, out }
+impl Batcher {
+    pub(super) fn new(max_records: usize, out: mpsc::Sender<Vec<SourceRecord>>) -> Batcher {
+        Batcher { records: Vec::new(), bytes: 0, max_records, out }
     }
 
     /// Waits while the task is not polled.
     pub(super) async fn push(
         &mut self,
         record: ConnectRecord,
-        (source_partition, source_offset): Place,
+        (source_partition, source_offset): PartitionOffset,
     ) -> Result<(), ConnectError> {
         let headers = record.headers.iter().map(|header| &header.value);
         let parts = [&record.key, &record.value].into_iter().chain(headers);

@@ -5,67 +5,71 @@ use std::sync::Arc;
 use connect_api::{ConnectError, ConnectRecord, Header, SchemaAndValue, Value};
 use connect_file_formats::FormatKind;
 
-use super::failure::Failure;
-use super::link::Link;
-use super::listed::Due;
-use super::part::Part;
+use super::client::StoreClient;
+use super::error::ReadError;
+use super::listed::QueuedFile;
 use super::selection::Stream;
 use super::settings::Settings;
+use super::value_reader::ValueReader;
 
 #[derive(Debug)]
 pub(super) struct OpenFile {
     stream: Stream,
-    values: Part,
-    keys: Option<Part>,
-    headers: Option<Part>,
+    values: ValueReader,
+    keys: Option<ValueReader>,
+    headers: Option<ValueReader>,
 }
 
 impl OpenFile {
     pub(super) async fn open(
-        link: Link,
+        client: StoreClient,
         settings: Arc<Settings>,
-        due: Due,
-    ) -> Result<OpenFile, Failure> {
+        due: QueuedFile,
+    ) -> Result<OpenFile, ReadError> {
         // Raw bytes may start with anything, so only the file name indicates compression.
         if settings.values.kind() == FormatKind::Bytes
             && settings.selection.topics().is_none()
             && due.file.rank.path.ends_with(".gz")
             && !settings.values.extension().ends_with(".gz")
         {
-            let why = format!("{} is compressed; set s3.compression.type=gzip", due.file.rank.path);
-            return Err(ConnectError::fatal(why).into());
+            let reason =
+                format!("{} is compressed; set s3.compression.type=gzip", due.file.rank.path);
+            return Err(ConnectError::fatal(reason).into());
         }
-        let values = Part::listed(&link, &due.file, &settings.values).await?;
+        let values = ValueReader::listed(&client, &due.file, &settings.values).await?;
         let mut file = OpenFile { stream: due.file.stream, values, keys: None, headers: None };
-        let beside = [
+        let companion = [
             (&mut file.keys, "keys", &settings.keys),
             (&mut file.headers, "headers", &settings.headers),
         ];
-        for (part, infix, format) in beside {
+        for (part, infix, format) in companion {
             if let Some(format) = format {
                 let extension = settings.values.extension();
                 let stem = due.file.rank.path.strip_suffix(extension);
                 let stem = stem.ok_or_else(|| {
-                    Failure::Content(format!("its name does not end in {extension}"))
+                    ReadError::Content(format!("its name does not end in {extension}"))
                 })?;
                 let path = format!("{stem}.{infix}{}", format.extension());
-                part.insert(Part::expected(&link, &path, format).await?).skip(due.skip);
+                part.insert(ValueReader::expected(&client, &path, format).await?).skip(due.skip);
             }
         }
         file.values.skip(due.skip);
         Ok(file)
     }
 
-    pub(super) async fn next(&mut self, link: &Link) -> Result<Option<ConnectRecord>, Failure> {
-        let Some(value) = self.values.next(link).await? else {
+    pub(super) async fn next(
+        &mut self,
+        client: &StoreClient,
+    ) -> Result<Option<ConnectRecord>, ReadError> {
+        let Some(value) = self.values.next(client).await? else {
             for (part, what) in [(&mut self.keys, "keys"), (&mut self.headers, "headers")] {
                 if let Some(part) = part
-                    && part.next(link).await?.is_some()
+                    && part.next(client).await?.is_some()
                 {
-                    let why = format!(
+                    let reason = format!(
                         "the file of its {what} has more records, so its records may have got wrong {what}"
                     );
-                    return Err(Failure::Content(why));
+                    return Err(ReadError::Content(reason));
                 }
             }
             return Ok(None);
@@ -73,15 +77,16 @@ impl OpenFile {
         let Stream { topic, partition } = self.stream.clone();
         let mut record =
             ConnectRecord { topic, kafka_partition: partition, value, ..ConnectRecord::default() };
-        let too_few = |what| Failure::Content(format!("the file of its {what} has fewer records"));
+        let too_few =
+            |what| ReadError::Content(format!("the file of its {what} has fewer records"));
         if let Some(keys) = &mut self.keys {
-            record.key = keys.next(link).await?.ok_or_else(|| too_few("keys"))?;
+            record.key = keys.next(client).await?.ok_or_else(|| too_few("keys"))?;
         }
         if let Some(part) = &mut self.headers {
-            let list = part.next(link).await?.ok_or_else(|| too_few("headers"))?;
-            let wrong =
-                || Failure::Content("the file of its headers has something else".to_owned());
-            record.headers = headers(&list.value).ok_or_else(wrong)?;
+            let list = part.next(client).await?.ok_or_else(|| too_few("headers"))?;
+            let invalid =
+                || ReadError::Content("the file of its headers has something else".to_owned());
+            record.headers = headers(&list.value).ok_or_else(invalid)?;
         }
         Ok(Some(record))
     }

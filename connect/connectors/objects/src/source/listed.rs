@@ -13,7 +13,7 @@ const LARGE_BYTES: u64 = 5 << 20;
 pub(super) const MAX_QUEUED: usize = 50_000;
 
 #[derive(Clone, Debug)]
-pub(super) struct Listed {
+pub(super) struct ListedFile {
     pub(super) stream: Stream,
     pub(super) rank: Rank,
     pub(super) size: u64,
@@ -21,7 +21,7 @@ pub(super) struct Listed {
     pub(super) version: String,
 }
 
-impl Listed {
+impl ListedFile {
     pub(super) fn is_large(&self) -> bool {
         self.size >= LARGE_BYTES
     }
@@ -37,8 +37,8 @@ pub(super) fn version(file: &ObjectMeta) -> String {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Due {
-    pub(super) file: Listed,
+pub(super) struct QueuedFile {
+    pub(super) file: ListedFile,
     /// Cutoff time of the file's pass.
     pub(super) before_ms: i64,
     pub(super) skip: u64,
@@ -46,7 +46,7 @@ pub(super) struct Due {
     pub(super) is_late: bool,
 }
 
-impl Due {
+impl QueuedFile {
     pub(super) fn has_own_offset(&self) -> bool {
         self.is_late || self.file.is_large()
     }
@@ -55,7 +55,7 @@ impl Due {
 /// The next files in read order: late files, then current passes, then next passes.
 #[derive(Debug)]
 pub(super) struct Queue {
-    files: BTreeMap<(bool, bool, Rank), Due>,
+    files: BTreeMap<(bool, bool, Rank), QueuedFile>,
     capacity: usize,
     /// Whether the queue overflowed.
     pub(super) has_more: bool,
@@ -66,7 +66,7 @@ impl Queue {
         Queue { files: BTreeMap::new(), capacity, has_more: false }
     }
 
-    pub(super) fn add(&mut self, due: Due, is_of_next_pass: bool) {
+    pub(super) fn add(&mut self, due: QueuedFile, is_of_next_pass: bool) {
         self.files.insert((!due.is_late, is_of_next_pass, due.file.rank.clone()), due);
         if self.files.len() > self.capacity {
             self.files.pop_last();
@@ -74,7 +74,7 @@ impl Queue {
         }
     }
 
-    pub(super) fn into_files(self) -> impl Iterator<Item = Due> {
+    pub(super) fn into_files(self) -> impl Iterator<Item = QueuedFile> {
         self.files.into_values()
     }
 }

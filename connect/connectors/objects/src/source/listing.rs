@@ -3,11 +3,11 @@
 use futures_util::StreamExt;
 use object_store::ObjectMeta;
 
-use super::failure::Failure;
-use super::link::Link;
-use super::listed::{self, Due, Listed, Queue};
+use super::client::StoreClient;
+use super::error::ReadError;
+use super::listed::{self, ListedFile, Queue, QueuedFile};
 use super::offsets::Offsets;
-use super::position::Turn;
+use super::position::FileAction;
 use super::selection::Rank;
 use super::settings::Settings;
 use crate::store::object_key;
@@ -30,11 +30,11 @@ impl Listing {
 
     pub(super) async fn fill(
         &mut self,
-        link: &Link,
+        client: &StoreClient,
         settings: &Settings,
         offsets: &mut Offsets,
-    ) -> Result<(), Failure> {
-        let mut files = link.list(&settings.selection.folder);
+    ) -> Result<(), ReadError> {
+        let mut files = client.list(&settings.selection.dir);
         while let Some(file) = files.next().await {
             self.add(&file?, settings, offsets)?;
         }
@@ -46,31 +46,38 @@ impl Listing {
         found: &ObjectMeta,
         settings: &Settings,
         offsets: &mut Offsets,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ReadError> {
         let path = &*object_key::from_path(found.location.as_ref());
         let modified_ms = found.last_modified.timestamp_millis();
         // Empty files are directory placeholders or job completion markers.
-        let is_wanted = found.size > 0 && modified_ms >= settings.starting_ms;
-        let Some((stream, first)) = settings.selection.stream(path).filter(|_| is_wanted) else {
+        let is_selected = found.size > 0 && modified_ms >= settings.starting_ms;
+        let Some((stream, first)) = settings.selection.stream(path).filter(|_| is_selected) else {
             return Ok(());
         };
         self.newest_ms = self.newest_ms.max(Some(modified_ms));
         let rank = Rank { first, path: path.to_owned() };
-        let file =
-            Listed { stream, rank, size: found.size, modified_ms, version: listed::version(found) };
-        match offsets.turn(&settings.selection, &file)? {
-            (Turn::Read, _) => {}
-            (Turn::ThisPass(skip), before_ms) => {
-                self.queue.add(Due { file, before_ms, skip, is_late: false }, false);
+        let file = ListedFile {
+            stream,
+            rank,
+            size: found.size,
+            modified_ms,
+            version: listed::version(found),
+        };
+        match offsets.action(&settings.selection, &file)? {
+            (FileAction::Read, _) => {}
+            (FileAction::ThisPass(skip), before_ms) => {
+                self.queue.add(QueuedFile { file, before_ms, skip, is_late: false }, false);
             }
-            (Turn::Late(skip), before_ms) => {
-                self.queue.add(Due { file, before_ms, skip, is_late: true }, false);
+            (FileAction::Late(skip), before_ms) => {
+                self.queue.add(QueuedFile { file, before_ms, skip, is_late: true }, false);
             }
-            (Turn::LaterPass, _) if modified_ms < self.before_ms => {
-                self.queue
-                    .add(Due { file, before_ms: self.before_ms, skip: 0, is_late: false }, true);
+            (FileAction::LaterPass, _) if modified_ms < self.before_ms => {
+                self.queue.add(
+                    QueuedFile { file, before_ms: self.before_ms, skip: 0, is_late: false },
+                    true,
+                );
             }
-            (Turn::LaterPass, _) => {
+            (FileAction::LaterPass, _) => {
                 self.newest_waiting_ms = self.newest_waiting_ms.max(Some(modified_ms));
             }
         }

@@ -10,14 +10,13 @@
 //! `recent` for its offset.
 
 mod batch;
-mod failure;
+mod client;
+mod error;
 mod file;
 mod keys;
-mod link;
 mod listed;
 mod listing;
 mod offsets;
-mod part;
 mod partitions;
 mod position;
 mod reader;
@@ -30,6 +29,7 @@ mod task;
 #[cfg(test)]
 mod tests;
 mod tracked;
+mod value_reader;
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{
@@ -38,7 +38,7 @@ use connect_api::{
 use connect_file_formats::FileFormat;
 use futures_util::StreamExt;
 
-use self::link::Link;
+use self::client::StoreClient;
 use self::settings::Settings;
 use crate::store::Cloud;
 
@@ -68,8 +68,8 @@ impl Connector for ObjectSourceConnector {
             return self.validate(config);
         };
         store.check_live(async |store| {
-            let first = Link(store).list(&settings.selection.folder).next().await;
-            first.transpose().map(drop).map_err(|failure| ConnectError::fatal(failure.to_string()))
+            let first = StoreClient(store).list(&settings.selection.dir).next().await;
+            first.transpose().map(drop).map_err(|error| ConnectError::fatal(error.to_string()))
         })
     }
 
@@ -86,8 +86,8 @@ impl Connector for ObjectSourceConnector {
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let settings = Settings::new(self.0, config).map_err(ConfigProblem::first)?;
-        let most = settings.selection.topics().map_or(usize::MAX, <[_]>::len);
-        let tasks = most.min(max_tasks as usize);
+        let max = settings.selection.topics().map_or(usize::MAX, <[_]>::len);
+        let tasks = max.min(max_tasks as usize);
         let task_config = |task: usize| {
             let own = [(keys::TASK, task), (keys::TASKS, tasks)];
             let mut config = config.clone();

@@ -9,34 +9,34 @@ use std::sync::Arc;
 
 use connect_api::{ConnectError, OffsetMap, OffsetReader};
 
-use super::listed::{Due, Listed};
+use super::listed::{ListedFile, QueuedFile};
 use super::partitions::{self, VERSION};
-use super::position::{Progress, Turn};
+use super::position::{FileAction, Progress};
 use super::selection::{Selection, Stream};
-use super::tracked::Tracked;
+use super::tracked::StreamProgress;
 
 /// A source partition and its offset.
-pub(super) type Place = (Arc<OffsetMap>, OffsetMap);
+pub(super) type PartitionOffset = (Arc<OffsetMap>, OffsetMap);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
     /// Files a stream retains regardless of age, while its task has capacity.
-    pub(super) kept: usize,
+    pub(super) min_per_stream: usize,
     /// Maximum per task.
-    pub(super) most: usize,
+    pub(super) max_per_task: usize,
 }
 
-pub(super) const LIMITS: Limits = Limits { kept: 10_000, most: 500_000 };
+pub(super) const LIMITS: Limits = Limits { min_per_stream: 10_000, max_per_task: 500_000 };
 
 #[derive(Debug)]
 pub(super) struct Offsets {
     committed: Arc<dyn OffsetReader>,
-    streams: HashMap<Stream, Tracked>,
+    streams: HashMap<Stream, StreamProgress>,
     /// The offsets of large and late files that may not be committed yet, by path.
     own: HashMap<String, OffsetMap>,
     limits: Limits,
     /// Lower bound on the remaining capacity, in files.
-    room: usize,
+    free_capacity: usize,
     /// The current listing includes all files before this time. They may be forgotten after its
     /// late files, which are read first.
     old_before_ms: i64,
@@ -45,86 +45,89 @@ pub(super) struct Offsets {
 impl Offsets {
     pub(super) fn new(committed: Arc<dyn OffsetReader>, limits: Limits) -> Offsets {
         let (streams, own) = Default::default();
-        Offsets { committed, streams, own, limits, room: 0, old_before_ms: i64::MIN }
+        Offsets { committed, streams, own, limits, free_capacity: 0, old_before_ms: i64::MIN }
     }
 
     pub(super) fn begin_listing(&mut self, old_before_ms: i64) {
-        (self.old_before_ms, self.room) = (old_before_ms, 0);
-        self.streams.values_mut().for_each(|stream| stream.recent.forgotten.begin_listing());
-        let committed = |path: &str| self.committed.offset(&partitions::of_file(path));
+        (self.old_before_ms, self.free_capacity) = (old_before_ms, 0);
+        self.streams.values_mut().for_each(|stream| stream.recent.evicted.begin_listing());
+        let committed = |path: &str| self.committed.offset(&partitions::file_partition(path));
         self.own.retain(|path, offset| committed(path).as_ref() != Some(offset));
     }
 
     /// Returns the action for a listed file and the cutoff of its stream's current pass.
-    pub(super) fn turn(
+    pub(super) fn action(
         &mut self,
         selection: &Selection,
-        file: &Listed,
-    ) -> Result<(Turn, i64), ConnectError> {
+        file: &ListedFile,
+    ) -> Result<(FileAction, i64), ConnectError> {
         let stream = match self.streams.entry(file.stream.clone()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                new.insert(Tracked::load(&*self.committed, selection, &file.stream)?)
+                new.insert(StreamProgress::load(&*self.committed, selection, &file.stream)?)
             }
         };
         let own = || {
             let path = &file.rank.path;
-            let committed = || self.committed.offset(&partitions::of_file(path));
+            let committed = || self.committed.offset(&partitions::file_partition(path));
             let offset = self.own.get(path).cloned().or_else(committed)?;
             Progress::parse(&offset)
                 .filter(|_| offset.get(VERSION).is_some_and(|v| *v == file.version))
         };
         let before_ms = stream.before_ms();
         if !file.is_large() {
-            return Ok((stream.turn(file, own), before_ms));
+            return Ok((stream.action(file, own), before_ms));
         }
-        let turn = match own().unwrap_or_default() {
-            Progress { is_complete: true, .. } => Turn::Read,
-            Progress { records: 0, .. } if file.modified_ms >= before_ms => Turn::LaterPass,
-            Progress { records, .. } => Turn::ThisPass(records),
+        let action = match own().unwrap_or_default() {
+            Progress { is_complete: true, .. } => FileAction::Read,
+            Progress { records: 0, .. } if file.modified_ms >= before_ms => FileAction::LaterPass,
+            Progress { records, .. } => FileAction::ThisPass(records),
         };
-        Ok((turn, before_ms))
+        Ok((action, before_ms))
     }
 
     pub(super) fn end_listing(&mut self) -> Result<(), ConnectError> {
-        self.streams.values_mut().try_for_each(Tracked::end_listing)
+        self.streams.values_mut().try_for_each(StreamProgress::end_listing)
     }
 
     /// Reserves capacity to track a file. On `false`, this file and all later ones must wait.
-    pub(super) fn reserve(&mut self, due: &Due) -> bool {
+    pub(super) fn reserve(&mut self, due: &QueuedFile) -> bool {
         if due.has_own_offset() {
             return true;
         }
-        for kept in [self.limits.kept, 0] {
-            if self.room == 0 {
+        for min_per_stream in [self.limits.min_per_stream, 0] {
+            if self.free_capacity == 0 {
                 let remembered = self.streams.values_mut().map(|stream| {
-                    stream.recent.forget(self.old_before_ms, kept);
+                    stream.recent.evict(self.old_before_ms, min_per_stream);
                     stream.recent.len()
                 });
-                self.room = self.limits.most.saturating_sub(remembered.sum());
+                self.free_capacity = self.limits.max_per_task.saturating_sub(remembered.sum());
             }
         }
-        self.room.checked_sub(1).map(|room| self.room = room).is_some()
+        self.free_capacity
+            .checked_sub(1)
+            .map(|free_capacity| self.free_capacity = free_capacity)
+            .is_some()
     }
 
-    pub(super) fn advance(&mut self, due: &Due, progress: Progress) -> Place {
-        let Listed { stream, rank, version, .. } = &due.file;
+    pub(super) fn advance(&mut self, due: &QueuedFile, progress: Progress) -> PartitionOffset {
+        let ListedFile { stream, rank, version, .. } = &due.file;
         if let Some(stream) = self.streams.get_mut(stream).filter(|_| !due.has_own_offset()) {
             stream.advance(due, progress);
-            stream.recent.forget(self.old_before_ms, self.limits.kept);
+            stream.recent.evict(self.old_before_ms, self.limits.min_per_stream);
             return (Arc::clone(&stream.partition), stream.offset());
         }
         let mut offset = OffsetMap::from_iter([(VERSION.to_owned(), version.as_str().into())]);
         progress.add_to(&mut offset);
         self.own.insert(rank.path.clone(), offset.clone());
-        (Arc::new(partitions::of_file(&rank.path)), offset)
+        (Arc::new(partitions::file_partition(&rank.path)), offset)
     }
 
     /// Returns the next page to commit. It must follow the offset from [`Offsets::advance`], which
     /// marks the replaced entries as forgotten.
-    pub(super) fn page(&mut self, due: &Due) -> Option<Place> {
+    pub(super) fn page(&mut self, due: &QueuedFile) -> Option<PartitionOffset> {
         let stream = self.streams.get_mut(&due.file.stream).filter(|_| !due.has_own_offset())?;
         let (number, offset) = stream.recent.page()?;
-        Some((Arc::new(partitions::of_page(&stream.partition, number)), offset))
+        Some((Arc::new(partitions::page_partition(&stream.partition, number)), offset))
     }
 }

@@ -38,7 +38,7 @@ impl Progress {
 
 /// The files that were written before a time, up to a rank.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Mark {
+struct Cutoff {
     before_ms: i64,
     rank: Rank,
 }
@@ -46,14 +46,14 @@ struct Mark {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Position {
     /// Files read by earlier passes.
-    earlier: Option<Mark>,
+    earlier: Option<Cutoff>,
     /// Cutoff time and current file of the current pass.
-    current: Mark,
+    current: Cutoff,
     progress: Progress,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum FileAction {
     Read,
     /// The file is in the current pass. Holds the number of records read.
     ThisPass(u64),
@@ -72,16 +72,16 @@ impl Position {
         self.progress.is_complete
     }
 
-    pub(super) fn turn(&self, rank: &Rank, modified_ms: i64) -> Turn {
-        let covers = |mark: &Mark| modified_ms < mark.before_ms && *rank <= mark.rank;
+    pub(super) fn action(&self, rank: &Rank, modified_ms: i64) -> FileAction {
+        let covers = |mark: &Cutoff| modified_ms < mark.before_ms && *rank <= mark.rank;
         if modified_ms >= self.current.before_ms {
-            Turn::LaterPass
+            FileAction::LaterPass
         } else if *rank == self.current.rank && !self.progress.is_complete {
-            Turn::ThisPass(self.progress.records)
+            FileAction::ThisPass(self.progress.records)
         } else if covers(&self.current) || self.earlier.as_ref().is_some_and(covers) {
-            Turn::Read
+            FileAction::Read
         } else {
-            Turn::ThisPass(0)
+            FileAction::ThisPass(0)
         }
     }
 
@@ -100,15 +100,15 @@ impl Position {
             let earlier = last.earlier.as_ref().map(|mark| &mark.rank);
             let rank =
                 earlier.filter(|rank| **rank > last.current.rank).unwrap_or(&last.current.rank);
-            Some(Mark { before_ms: last.current.before_ms, rank: rank.clone() })
+            Some(Cutoff { before_ms: last.current.before_ms, rank: rank.clone() })
         });
-        Position { earlier, current: Mark { before_ms, rank }, progress }
+        Position { earlier, current: Cutoff { before_ms, rank }, progress }
     }
 
     /// Returns `None` if `offset` is not a stream offset.
     pub(super) fn parse(offset: &OffsetMap, rank: impl Fn(&str) -> Rank) -> Option<Position> {
         let mark = |file: &str, before: &str| {
-            Some(Mark {
+            Some(Cutoff {
                 before_ms: offset.get(before)?.as_i64()?,
                 rank: rank(offset.get(file)?.as_str()?),
             })

@@ -10,11 +10,11 @@ use futures_util::StreamExt;
 use tokio::sync::watch;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::batch::Batches;
-use super::failure::Failure;
+use super::batch::Batcher;
+use super::client::StoreClient;
+use super::error::ReadError;
 use super::file::OpenFile;
-use super::link::Link;
-use super::listed::{Due, MAX_QUEUED};
+use super::listed::{MAX_QUEUED, QueuedFile};
 use super::listing::Listing;
 use super::offsets::Offsets;
 use super::position::Progress;
@@ -40,9 +40,9 @@ pub(super) enum Status {
 #[derive(Debug)]
 pub(super) struct Reader {
     pub(super) settings: Arc<Settings>,
-    pub(super) link: Link,
+    pub(super) client: StoreClient,
     pub(super) offsets: Offsets,
-    pub(super) batches: Batches,
+    pub(super) batches: Batcher,
     pub(super) status: watch::Sender<Status>,
 }
 
@@ -59,7 +59,7 @@ impl Reader {
                     self.status.send_replace(status);
                     tokio::time::sleep_until(next.into()).await;
                 }
-                Err(Failure::Task(error)) => return Err(error),
+                Err(ReadError::Task(error)) => return Err(error),
                 Err(failure) => {
                     tracing::warn!(%failure, "reading from the store has failed; trying again");
                     self.status.send_replace(Status::Failing(format!("trying again: {failure}")));
@@ -70,30 +70,30 @@ impl Reader {
     }
 
     /// Lists the directory and reads files. Returns the next round's time and the interim status.
-    async fn round(&mut self, schedule: &mut Schedule) -> Result<(Instant, Status), Failure> {
-        let began = Instant::now();
-        let mut listing = Listing::new(schedule.begin(began), MAX_QUEUED);
-        let store_ms = schedule.clock.at_least_ms(began);
+    async fn round(&mut self, schedule: &mut Schedule) -> Result<(Instant, Status), ReadError> {
+        let started = Instant::now();
+        let mut listing = Listing::new(schedule.begin(started), MAX_QUEUED);
+        let store_ms = schedule.clock.at_least_ms(started);
         self.offsets.begin_listing(store_ms.saturating_sub(self.settings.max_upload_ms));
-        listing.fill(&self.link, &self.settings, &mut self.offsets).await?;
+        listing.fill(&self.client, &self.settings, &mut self.offsets).await?;
         self.offsets.end_listing()?;
         let ended = Instant::now();
         schedule.clock.has_passed(listing.newest_ms, ended);
-        let next = schedule.end(began, ended, listing.newest_waiting_ms);
+        let next = schedule.end(started, ended, listing.newest_waiting_ms);
         let outcome = if listing.queue.has_more {
-            (began, Status::Reading)
+            (started, Status::Reading)
         } else if schedule.has_waiting_files() {
             (next, Status::Reading)
         } else if listing.newest_ms.is_some() {
             (next, Status::AtEnd)
         } else {
-            let folder = &self.settings.selection.folder;
-            (next, Status::NoFiles(format!("the directory {folder}/ has no file for this task")))
+            let dir = &self.settings.selection.dir;
+            (next, Status::NoFiles(format!("the directory {dir}/ has no file for this task")))
         };
-        let (link, settings) = (self.link.clone(), Arc::clone(&self.settings));
+        let (client, settings) = (self.client.clone(), Arc::clone(&self.settings));
         // Spawn each request, so that it progresses while earlier records wait for a poll.
-        let open = move |due: Due| {
-            let opening = OpenFile::open(link.clone(), Arc::clone(&settings), due.clone());
+        let open = move |due: QueuedFile| {
+            let opening = OpenFile::open(client.clone(), Arc::clone(&settings), due.clone());
             let opening = AbortOnDropHandle::new(tokio::spawn(opening));
             async move { (due, opening.await) }
         };
@@ -112,17 +112,17 @@ impl Reader {
     /// Reads one record ahead, because the last record's offset marks the file as complete.
     pub(super) async fn read(
         &mut self,
-        due: &Due,
-        opened: Result<OpenFile, Failure>,
-    ) -> Result<(), Failure> {
+        due: &QueuedFile,
+        opened: Result<OpenFile, ReadError>,
+    ) -> Result<(), ReadError> {
         let (mut progress, mut held) = (Progress { records: due.skip, is_complete: false }, None);
         let end = match opened {
-            Err(failure) => Err(failure),
+            Err(error) => Err(error),
             Ok(mut file) => {
                 self.status.send_replace(Status::Reading);
                 let mut within = None;
                 loop {
-                    let record = match file.next(&self.link).await {
+                    let record = match file.next(&self.client).await {
                         Ok(Some(record)) => record,
                         other => break other.map(drop),
                     };
@@ -137,7 +137,7 @@ impl Reader {
                 }
             }
         };
-        let end = end.or_else(|failure| self.tolerate(due, failure));
+        let end = end.or_else(|error| self.tolerate(due, error));
         progress.is_complete = end.is_ok();
         if progress.is_complete || held.is_some() {
             // For an empty record, the worker only commits the offset.
@@ -151,19 +151,19 @@ impl Reader {
     }
 
     /// Decides whether to skip the rest of a file.
-    fn tolerate(&self, due: &Due, failure: Failure) -> Result<(), Failure> {
+    fn tolerate(&self, due: &QueuedFile, error: ReadError) -> Result<(), ReadError> {
         let file = &due.file.rank.path;
-        let why = match &failure {
-            Failure::Content(why) => why.as_str(),
-            Failure::Archived(_) if self.settings.on_error != OnError::Fail => "it is archived",
-            _ => return Err(failure),
+        let reason = match &error {
+            ReadError::Content(reason) => reason.as_str(),
+            ReadError::Archived(_) if self.settings.on_error != OnError::Fail => "it is archived",
+            _ => return Err(error),
         };
         match self.settings.on_error {
             OnError::Fail => {
                 let advice = "remove it, or set behavior.on.error=log";
-                return Err(ConnectError::fatal(format!("{file}: {why}; {advice}")).into());
+                return Err(ConnectError::fatal(format!("{file}: {reason}; {advice}")).into());
             }
-            OnError::Log => tracing::warn!(file, why, "skipping the rest of a file"),
+            OnError::Log => tracing::warn!(file, reason, "skipping the rest of a file"),
             OnError::Ignore => {}
         }
         Ok(())

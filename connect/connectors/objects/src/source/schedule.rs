@@ -36,7 +36,7 @@ pub(super) struct Schedule {
     /// Only late files can still appear with a timestamp before this.
     complete_before_ms: i64,
     /// The next cutoff and when it takes effect.
-    coming: Option<(i64, Instant)>,
+    next_cutoff: Option<(i64, Instant)>,
     /// Whether the last listing ran early because files were waiting.
     was_early: bool,
 }
@@ -48,14 +48,14 @@ impl Schedule {
             interval,
             delay,
             complete_before_ms: i64::MIN,
-            coming: None,
+            next_cutoff: None,
             was_early: false,
         }
     }
 
     /// Starts a listing and returns the cutoff time for new passes.
     pub(super) fn begin(&mut self, now: Instant) -> i64 {
-        if let Some((before_ms, _)) = self.coming.take_if(|(_, from)| *from <= now) {
+        if let Some((before_ms, _)) = self.next_cutoff.take_if(|(_, from)| *from <= now) {
             self.complete_before_ms = before_ms;
         }
         self.complete_before_ms
@@ -63,13 +63,18 @@ impl Schedule {
 
     /// Ends a listing and returns when the next is due. `newest_ms` is the timestamp of the newest
     /// waiting file.
-    pub(super) fn end(&mut self, began: Instant, now: Instant, newest_ms: Option<i64>) -> Instant {
+    pub(super) fn end(
+        &mut self,
+        started: Instant,
+        now: Instant,
+        newest_ms: Option<i64>,
+    ) -> Instant {
         if let Some(newest_ms) = newest_ms {
-            self.coming.get_or_insert((newest_ms.saturating_add(1), now + self.delay));
+            self.next_cutoff.get_or_insert((newest_ms.saturating_add(1), now + self.delay));
         }
-        let regular = began + self.interval.max((now - began) * LISTING_SHARE);
-        self.was_early = self.coming.is_some() && !self.was_early;
-        match self.coming {
+        let regular = started + self.interval.max((now - started) * LISTING_SHARE);
+        self.was_early = self.next_cutoff.is_some() && !self.was_early;
+        match self.next_cutoff {
             Some((_, from)) if self.was_early => from,
             Some((_, from)) => from.max(regular),
             None => regular,
@@ -78,7 +83,7 @@ impl Schedule {
 
     /// Whether a listing has shown files that may not be read yet.
     pub(super) fn has_waiting_files(&self) -> bool {
-        self.coming.is_some()
+        self.next_cutoff.is_some()
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) struct Rank {
 
 #[derive(Debug)]
 pub(super) struct Selection {
-    pub(super) folder: Path,
+    pub(super) dir: Path,
     names: Names,
     task: usize,
     tasks: usize,
@@ -37,7 +37,7 @@ pub(super) struct Selection {
 #[derive(Debug)]
 enum Names {
     /// The sink's layout and `file.delim`.
-    OfSink(Box<Layout>, String),
+    SinkLayout(Box<Layout>, String),
     Any(Rules),
 }
 
@@ -52,19 +52,19 @@ impl Selection {
         let own = own.into_iter().chain([("flush.size", "1")]);
         let layout =
             Layout::parse(&own.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())?;
-        let folder = Path::parse(layout.topics_dir())
+        let dir = Path::parse(layout.topics_dir())
             .map_err(|error| vec![ConfigProblem::invalid(keys::TOPICS_DIR, error)])?;
         let names = match (is_generic, text(keys::RULES)) {
             (false, "") => {
-                Ok(Names::OfSink(Box::new(layout), text(keys::FILE_DELIMITER).to_owned()))
+                Ok(Names::SinkLayout(Box::new(layout), text(keys::FILE_DELIMITER).to_owned()))
             }
             (false, _) => Err(rules::RulesError::NotGenericMode),
             (true, list) => rules::parse(list).map(Names::Any),
         };
         let number = |key: &str| config.get(key).and_then(|text| text.parse::<usize>().ok());
         Ok(Selection {
-            folder,
-            names: names.map_err(|why| vec![ConfigProblem::invalid(keys::RULES, why)])?,
+            dir,
+            names: names.map_err(|reason| vec![ConfigProblem::invalid(keys::RULES, reason)])?,
             task: number(keys::TASK).unwrap_or(0),
             tasks: number(keys::TASKS).unwrap_or(1).max(1),
         })
@@ -72,7 +72,7 @@ impl Selection {
 
     pub(super) fn topics(&self) -> Option<&[Str]> {
         match &self.names {
-            Names::OfSink(..) => None,
+            Names::SinkLayout(..) => None,
             Names::Any(rules) => Some(&rules.topics),
         }
     }
@@ -85,14 +85,13 @@ impl Selection {
                 let (_, index) = expressions.iter().find(|(regex, _)| regex.is_match(path))?;
                 (Stream { topic: topics[*index].clone(), partition: None }, 0, *index)
             }
-            Names::OfSink(layout, delimiter) => {
+            Names::SinkLayout(layout, delimiter) => {
                 let below = path.strip_prefix(layout.topics_dir())?.trim_start_matches('/');
-                let (folder, name) = (below.split_once('/')?.0, below.rsplit_once('/')?.1);
+                let (dir, name) = (below.split_once('/')?.0, below.rsplit_once('/')?.1);
                 // Topic names may contain the delimiter, and the directory name differs if the sink
                 // renamed the topic.
-                let beginnings = name.match_indices(delimiter).map(|(end, _)| &name[..end]);
-                let mut topics =
-                    [folder].into_iter().chain(beginnings).filter(|topic| is_topic(topic));
+                let prefixes = name.match_indices(delimiter).map(|(end, _)| &name[..end]);
+                let mut topics = [dir].into_iter().chain(prefixes).filter(|topic| is_topic(topic));
                 let (topic, read) =
                     topics.find_map(|topic| Some((topic, layout.parse_file_name(topic, name)?)))?;
                 let extension = name.get(topic.len()..)?;

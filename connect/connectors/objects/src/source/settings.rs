@@ -33,9 +33,9 @@ pub(super) struct Settings {
 impl Settings {
     pub(super) fn new(cloud: Cloud, config: &Config) -> Result<Settings, Vec<ConfigProblem>> {
         let (parsed, mut problems) = keys::def(cloud).parse(config);
-        for (key, usual, why) in keys::UNSUPPORTED {
+        for (key, usual, reason) in keys::UNSUPPORTED {
             if config.get(key).is_some_and(|value| !value.trim().eq_ignore_ascii_case(usual)) {
-                problems.push(ConfigProblem::invalid(key, why));
+                problems.push(ConfigProblem::invalid(key, reason));
             }
         }
         if !problems.is_empty() {
@@ -43,9 +43,9 @@ impl Settings {
         }
         let is_generic =
             choose(&parsed, keys::MODE, [("RESTORE_BACKUP", false), ("GENERIC", true)])?;
-        let beside = |wanted: &str, class: &str| match parsed.is_true(wanted) {
+        let companion = |desired: &str, class: &str| match parsed.is_true(desired) {
             true if is_generic => {
-                Err(vec![ConfigProblem::invalid(wanted, "it needs mode=RESTORE_BACKUP")])
+                Err(vec![ConfigProblem::invalid(desired, "it needs mode=RESTORE_BACKUP")])
             }
             true => FileFormat::parse_class(config, class).map(Some),
             false => Ok(None),
@@ -56,8 +56,8 @@ impl Settings {
         Ok(Settings {
             selection: Selection::new(config, &parsed, is_generic)?,
             values: FileFormat::parse(config)?,
-            keys: beside(keys::WITH_KEYS, keys::KEYS_FORMAT)?,
-            headers: beside(keys::WITH_HEADERS, keys::HEADERS_FORMAT)?,
+            keys: companion(keys::WITH_KEYS, keys::KEYS_FORMAT)?,
+            headers: companion(keys::WITH_HEADERS, keys::HEADERS_FORMAT)?,
             poll_interval: Duration::from_millis(number(keys::poll_interval(cloud)).unsigned_abs()),
             delay: Duration::from_millis(number(keys::DELAY).unsigned_abs()),
             max_upload_ms: number(keys::MAX_UPLOAD),
@@ -74,6 +74,6 @@ fn choose<T: Copy, const N: usize>(
     key: &str,
     choices: [(&str, T); N],
 ) -> Result<T, Vec<ConfigProblem>> {
-    let given = parsed.text(key).unwrap_or_default();
-    connect_api::config::choose(key, given, &choices).map_err(|problem| vec![problem])
+    let provided = parsed.text(key).unwrap_or_default();
+    connect_api::config::choose(key, provided, &choices).map_err(|problem| vec![problem])
 }

@@ -10,9 +10,9 @@ use futures_util::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::batch::Batches;
+use super::batch::Batcher;
+use super::client::StoreClient;
 use super::keys;
-use super::link::Link;
 use super::offsets::{LIMITS, Offsets};
 use super::reader::{Reader, Status};
 use super::settings::Settings;
@@ -38,11 +38,11 @@ impl ObjectSourceTask {
         ObjectSourceTask { cloud, running: None }
     }
 
-    pub(super) fn run(&mut self, link: Link, settings: Settings, offsets: Offsets) {
+    pub(super) fn run(&mut self, client: StoreClient, settings: Settings, offsets: Offsets) {
         let ((out, batches), (report, status)) =
             (mpsc::channel(1), watch::channel(Status::Reading));
-        let (batched, settings) = (Batches::new(settings.batch_size, out), Arc::new(settings));
-        let reader = Reader { settings, link, offsets, batches: batched, status: report };
+        let (batched, settings) = (Batcher::new(settings.batch_size, out), Arc::new(settings));
+        let reader = Reader { settings, client, offsets, batches: batched, status: report };
         let reader = AbortOnDropHandle::new(tokio::spawn(reader.run()));
         self.running = Some(Running { batches, status, reader });
     }
@@ -61,8 +61,8 @@ impl SourceTask for ObjectSourceTask {
         Box::pin(async move {
             let settings = Settings::new(self.cloud, config).map_err(ConfigProblem::first)?;
             let store = self.cloud.parse(config).map_err(ConfigProblem::first)?;
-            let link = Link(store.open(&context.connector)?);
-            self.run(link, settings, Offsets::new(context.offsets, LIMITS));
+            let client = StoreClient(store.open(&context.connector)?);
+            self.run(client, settings, Offsets::new(context.offsets, LIMITS));
             Ok(())
         })
     }
@@ -102,7 +102,7 @@ impl SourceTask for ObjectSourceTask {
             Status::NoFiles(note) | Status::Failing(note) => Some(note),
             Status::Full => Some(format!(
                 "waits until some of the {} files that it remembers are old enough to be forgotten; lower {} or raise tasks.max",
-                LIMITS.most,
+                LIMITS.max_per_task,
                 keys::MAX_UPLOAD
             )),
             Status::Reading | Status::AtEnd => None,

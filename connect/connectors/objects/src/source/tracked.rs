@@ -4,36 +4,36 @@ use std::sync::Arc;
 
 use connect_api::{ConnectError, OffsetMap, OffsetReader};
 
-use super::listed::{Due, Listed};
+use super::listed::{ListedFile, QueuedFile};
 use super::partitions;
-use super::position::{Position, Progress, Turn};
-use super::recent::{RECENT, Recent};
+use super::position::{FileAction, Position, Progress};
+use super::recent::{RECENT, RecentFiles};
 use super::selection::{Selection, Stream};
 
 #[derive(Debug)]
-pub(super) struct Tracked {
+pub(super) struct StreamProgress {
     pub(super) partition: Arc<OffsetMap>,
     position: Option<Position>,
-    pub(super) recent: Recent,
+    pub(super) recent: RecentFiles,
 }
 
-impl Tracked {
+impl StreamProgress {
     pub(super) fn load(
         committed: &dyn OffsetReader,
         selection: &Selection,
         stream: &Stream,
-    ) -> Result<Tracked, ConnectError> {
-        let partition = Arc::new(partitions::of_stream(selection, stream));
+    ) -> Result<StreamProgress, ConnectError> {
+        let partition = Arc::new(partitions::stream_partition(selection, stream));
         let Some(offset) = committed.offset(&partition) else {
-            let recent = Recent::new(i64::MIN, Some(0));
-            return Ok(Tracked { partition, position: None, recent });
+            let recent = RecentFiles::new(i64::MIN, Some(0));
+            return Ok(StreamProgress { partition, position: None, recent });
         };
         let position = Position::parse(&offset, |path| selection.rank(path))
-            .ok_or_else(|| partitions::foreign(&offset))?;
-        let page = |number| committed.offset(&partitions::of_page(&partition, number));
-        let recent = Recent::load(&offset, position.is_complete(), page)
-            .unwrap_or_else(|| Recent::new(position.before_ms(), None));
-        Ok(Tracked { partition, position: Some(position), recent })
+            .ok_or_else(|| partitions::foreign_offset_error(&offset))?;
+        let page = |number| committed.offset(&partitions::page_partition(&partition, number));
+        let recent = RecentFiles::load(&offset, position.is_complete(), page)
+            .unwrap_or_else(|| RecentFiles::new(position.before_ms(), None));
+        Ok(StreamProgress { partition, position: Some(position), recent })
     }
 
     /// Returns the cutoff time of the current pass.
@@ -42,26 +42,32 @@ impl Tracked {
     }
 
     /// Returns the action for a listed file. `own` yields its dedicated offset, if any.
-    pub(super) fn turn(&mut self, file: &Listed, own: impl FnOnce() -> Option<Progress>) -> Turn {
-        let Some(position) = &self.position else { return Turn::LaterPass };
-        match position.turn(&file.rank, file.modified_ms) {
-            Turn::Read if !self.recent.has(file) => match own() {
-                Some(Progress { is_complete: true, .. }) => Turn::Read,
-                Some(Progress { records, .. }) => Turn::Late(records),
+    pub(super) fn action(
+        &mut self,
+        file: &ListedFile,
+        own: impl FnOnce() -> Option<Progress>,
+    ) -> FileAction {
+        let Some(position) = &self.position else { return FileAction::LaterPass };
+        match position.action(&file.rank, file.modified_ms) {
+            FileAction::Read if !self.recent.has(file) => match own() {
+                Some(Progress { is_complete: true, .. }) => FileAction::Read,
+                Some(Progress { records, .. }) => FileAction::Late(records),
                 None if self.recent.is_too_old(file) => {
-                    self.recent.forgotten.add_listed();
-                    Turn::Read
+                    self.recent.evicted.add_listed();
+                    FileAction::Read
                 }
-                None => Turn::Late(0),
+                None => FileAction::Late(0),
             },
-            Turn::ThisPass(1..) if self.recent.has_begun_another(file) => Turn::ThisPass(0),
+            FileAction::ThisPass(1..) if self.recent.has_other_unfinished(file) => {
+                FileAction::ThisPass(0)
+            }
             other => other,
         }
     }
 
     /// Fails if the listing included unread files that are too old to identify.
     pub(super) fn end_listing(&mut self) -> Result<(), ConnectError> {
-        match self.recent.forgotten.end_listing() {
+        match self.recent.evicted.end_listing() {
             0 => Ok(()),
             unread => Err(ConnectError::fatal(format!(
                 "{unread} of the files for {} were never read and cannot be found: they appeared \
@@ -74,7 +80,7 @@ impl Tracked {
         }
     }
 
-    pub(super) fn advance(&mut self, due: &Due, progress: Progress) {
+    pub(super) fn advance(&mut self, due: &QueuedFile, progress: Progress) {
         let rank = due.file.rank.clone();
         self.position = Some(Position::at(self.position.as_ref(), due.before_ms, rank, progress));
         self.recent.add(&due.file, progress.is_complete);

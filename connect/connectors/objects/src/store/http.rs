@@ -10,7 +10,7 @@ use object_store::client::{HttpClient, HttpConnector};
 use object_store::{ClientOptions, RetryConfig};
 use url::Url;
 
-use super::{Cloud, Environment, given};
+use super::{Cloud, Environment, non_empty};
 
 pub(super) const URL: &str = "store.url";
 pub(super) const AUTHORITIES: &str = "store.ssl.truststore.certificates";
@@ -50,14 +50,14 @@ fn check_url(text: &str) -> Result<(), String> {
         let has_more = url.query().or(url.fragment()).or(url.password()).is_some();
         matches!(url.scheme(), "http" | "https") && !has_more && url.username().is_empty()
     };
-    let is_right = text.is_empty() || Url::parse(text).is_ok_and(is_plain);
-    is_right
+    let is_valid = text.is_empty() || Url::parse(text).is_ok_and(is_plain);
+    is_valid
         .then_some(())
         .ok_or_else(|| "it must be an http or https URL without a user and a query".to_owned())
 }
 
 pub(super) fn endpoint(parsed: &Parsed) -> Option<Url> {
-    Url::parse(given(parsed, URL)?).ok()
+    Url::parse(non_empty(parsed, URL)?).ok()
 }
 
 /// Uses few attempts, because the worker also retries and reports the error meanwhile.
@@ -83,8 +83,8 @@ impl Connections {
     }
 
     pub(super) fn new(cloud: Cloud, parsed: &Parsed) -> Result<Connections, ConnectError> {
-        let mut builder = builder(given(parsed, AUTHORITIES))?;
-        let [url, user, password] = proxy_keys(cloud).map(|key| given(parsed, &key));
+        let mut builder = builder(non_empty(parsed, AUTHORITIES))?;
+        let [url, user, password] = proxy_keys(cloud).map(|key| non_empty(parsed, &key));
         if let Some(url) = url {
             let proxy = reqwest::Proxy::all(url).map_err(failed)?;
             builder = builder.proxy(match user {

@@ -96,22 +96,23 @@ impl StoreSettings {
         })
     }
 
-    /// Runs `ask` on a dedicated thread and runtime for `validate_live`. Reports failures against
+    /// Runs `check` on a dedicated thread and runtime for `validate_live`. Reports failures against
     /// the bucket key.
     pub(crate) fn check_live(
         &self,
-        ask: impl AsyncFnOnce(Arc<dyn ObjectStore>) -> Result<(), ConnectError> + Send,
+        check: impl AsyncFnOnce(Arc<dyn ObjectStore>) -> Result<(), ConnectError> + Send,
     ) -> Vec<(String, String)> {
         // Only tasks know the base directory for relative paths.
-        if given(&self.parsed, gcs::KEY_FILE).is_some_and(|path| Path::new(path).is_relative()) {
+        if non_empty(&self.parsed, gcs::KEY_FILE).is_some_and(|path| Path::new(path).is_relative())
+        {
             return Vec::new();
         }
         let run = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             runtime.map_err(|error| error.to_string())?.block_on(async {
-                let asked =
-                    async { ask(self.open(&ConnectorContext::new("", Path::new("/")))?).await };
-                match tokio::time::timeout(CHECK_TIMEOUT, asked).await {
+                let requested =
+                    async { check(self.open(&ConnectorContext::new("", Path::new("/")))?).await };
+                match tokio::time::timeout(CHECK_TIMEOUT, requested).await {
                     Ok(result) => result.map_err(|error| error.to_string()),
                     Err(_) => Err(format!("the store did not respond within {CHECK_TIMEOUT:?}")),
                 }
@@ -122,12 +123,16 @@ impl StoreSettings {
             let ended = thread.map_err(|error| error.to_string())?.join();
             ended.unwrap_or_else(|_| Err("the store's client panicked".to_owned()))
         });
-        checked.err().map(|why| (self.cloud.bucket_key().to_owned(), why)).into_iter().collect()
+        checked
+            .err()
+            .map(|reason| (self.cloud.bucket_key().to_owned(), reason))
+            .into_iter()
+            .collect()
     }
 }
 
 /// Treats an empty value as unset.
-fn given<'a>(parsed: &'a Parsed, key: &str) -> Option<&'a str> {
+fn non_empty<'a>(parsed: &'a Parsed, key: &str) -> Option<&'a str> {
     parsed.text(key).filter(|text| !text.is_empty())
 }
 

@@ -27,19 +27,19 @@ struct Issued<T> {
 }
 
 #[derive(Debug)]
-pub(super) struct Renewing<I: Issuer> {
+pub(super) struct RenewingProvider<I: Issuer> {
     issuer: I,
     current: Mutex<Option<Issued<I::Credential>>>,
 }
 
-impl<I: Issuer> Renewing<I> {
+impl<I: Issuer> RenewingProvider<I> {
     pub(super) fn new(issuer: I) -> Self {
-        Renewing { issuer, current: Mutex::new(None) }
+        RenewingProvider { issuer, current: Mutex::new(None) }
     }
 }
 
 #[async_trait]
-impl<I: Issuer> CredentialProvider for Renewing<I> {
+impl<I: Issuer> CredentialProvider for RenewingProvider<I> {
     type Credential = I::Credential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<I::Credential>> {

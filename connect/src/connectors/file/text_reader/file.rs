@@ -21,11 +21,11 @@ pub(super) enum Opened {
 impl TextReader {
     /// Opens the file if none is open, or if the open one was replaced and is fully read.
     pub(super) fn open(&mut self) -> Result<Opened, ReadError> {
-        let there = match std::fs::metadata(&self.path) {
-            Ok(there) if !there.is_file() => {
+        let at_path = match std::fs::metadata(&self.path) {
+            Ok(at_path) if !at_path.is_file() => {
                 return Err(ReadError::NotAFile { path: self.path.clone() });
             }
-            Ok(there) => Some(there),
+            Ok(at_path) => Some(at_path),
             Err(e) if e.kind() == io::ErrorKind::NotFound => None,
             Err(e) => return Err(self.io(e)),
         };
@@ -33,8 +33,10 @@ impl TextReader {
             Some(open) => Some(open.metadata().map_err(|e| self.io(e))?),
             None => None,
         };
-        let same = match (&there, &open) {
-            (Some(there), Some(open)) => (open.dev(), open.ino()) == (there.dev(), there.ino()),
+        let same = match (&at_path, &open) {
+            (Some(at_path), Some(open)) => {
+                (open.dev(), open.ino()) == (at_path.dev(), at_path.ino())
+            }
             (None, None) => return Ok(Opened::Missing),
             _ => false,
         };
@@ -45,7 +47,7 @@ impl TextReader {
         if open.is_some() && self.has_unread()? {
             return Ok(Opened::Renamed);
         }
-        self.forget_buffer();
+        self.clear_buffer();
         self.file = match File::open(&self.path) {
             Ok(file) => Some(file),
             Err(e) if e.kind() == io::ErrorKind::NotFound => None,
@@ -71,15 +73,15 @@ impl TextReader {
     /// replaced.
     pub(super) fn is_same(&mut self) -> Result<bool, ReadError> {
         let Some(file) = &self.file else { return Ok(false) };
-        let look = look(file, self.position, self.identity.compared(self.position));
-        let look = look.map_err(|e| self.io(e))?;
-        let length = look.length;
-        let verdict = self.identity.judge(self.position, look, Instant::now());
-        if verdict == Verdict::Same {
+        let sample = look(file, self.position, self.identity.compared(self.position));
+        let sample = sample.map_err(|e| self.io(e))?;
+        let length = sample.length;
+        let outcome = self.identity.judge(self.position, sample, Instant::now());
+        if outcome == Verdict::Same {
             return Ok(true);
         }
-        self.forget_buffer();
-        if verdict == Verdict::Unclear {
+        self.clear_buffer();
+        if outcome == Verdict::Unclear {
             return Ok(false);
         }
         tracing::warn!(

@@ -20,7 +20,7 @@ pub(super) struct Date {
 }
 
 impl Date {
-    pub(super) fn of(days: i64) -> Date {
+    pub(super) fn from_days(days: i64) -> Date {
         let (centuries, days) = if days < FIRST_GREGORIAN_DAY {
             (0, days + JULIAN_EPOCH)
         } else {

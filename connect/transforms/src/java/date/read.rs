@@ -11,7 +11,7 @@ use super::{DateFormat, FormatError, MONTHS, Part, WEEKDAYS};
 use crate::times::MS_PER_DAY;
 
 /// Two-digit years resolve to at most this many years ago.
-const YEARS_BACK: i64 = 80;
+const TWO_DIGIT_YEAR_WINDOW: i64 = 80;
 
 struct Fields {
     date: Date,
@@ -47,7 +47,7 @@ impl DateFormat {
 
     fn fields(&self, mut text: &str) -> Option<Fields> {
         let mut fields = Fields {
-            date: Date::of(0),
+            date: Date::from_days(0),
             has_short_year: false,
             hour_of_day: None,
             hour: 0,
@@ -133,8 +133,8 @@ impl Fields {
             return in_year(self.date.year);
         }
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let today = Date::of(i64::try_from(now.as_millis()).ok()? / MS_PER_DAY);
-        let first = Date { year: today.year - YEARS_BACK, ..today };
+        let today = Date::from_days(i64::try_from(now.as_millis()).ok()? / MS_PER_DAY);
+        let first = Date { year: today.year - TWO_DIGIT_YEAR_WINDOW, ..today };
         let year = first.year + (self.date.year - first.year).rem_euclid(100);
         let is_too_early = year == first.year && in_year(year)? < first.days() * MS_PER_DAY;
         in_year(if is_too_early { year + 100 } else { year })

@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn dates_are_written_as_by_java() {
+fn formatting_matches_java() {
     let write = |pattern, ms| DateFormat::new(pattern).unwrap().write(ms);
     assert_eq!(write("EEE, d MMM yy h:mm a z", 1_700_000_000_000), "Tue, 14 Nov 23 10:13 PM UTC");
     assert_eq!(write("YYYY-'W'ww yyyy", 1_735_516_800_000), "2025-W01 2024");
@@ -28,7 +28,7 @@ proptest! {
     }
 
     #[test]
-    fn no_pattern_time_or_text_panics(
+    fn arbitrary_input_never_panics(
         pattern in "[GyYMLwWDdFEuaHkKhmsSzZX'é:-]{0,6}",
         ms: i64,
         text in "[0-9é :+-]{0,20}",

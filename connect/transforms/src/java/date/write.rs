@@ -7,7 +7,7 @@ use super::{DateFormat, MONTHS, Part, WEEKDAYS};
 use crate::times::MS_PER_DAY;
 
 /// A timestamp split into calendar fields.
-struct Moment {
+struct DateTimeFields {
     days: i64,
     date: Date,
     ms: i64,
@@ -17,15 +17,16 @@ impl DateFormat {
     /// Formats milliseconds since the Unix epoch.
     pub fn write(&self, ms: i64) -> String {
         let days = ms.div_euclid(MS_PER_DAY);
-        let moment = Moment { days, date: Date::of(days), ms: ms.rem_euclid(MS_PER_DAY) };
+        let fields_at =
+            DateTimeFields { days, date: Date::from_days(days), ms: ms.rem_euclid(MS_PER_DAY) };
         let mut out = String::with_capacity(self.pattern.len());
         for part in &self.parts {
             match *part {
                 Part::Text(c) => out.push(c),
-                Part::Field(letter, count) => match moment.name(letter, count) {
+                Part::Field(letter, count) => match fields_at.name(letter, count) {
                     Some(name) => out.push_str(name),
                     // Writing to a String cannot fail.
-                    None => _ = write!(out, "{:0count$}", moment.number(letter, count)),
+                    None => _ = write!(out, "{:0count$}", fields_at.number(letter, count)),
                 },
             }
         }
@@ -33,7 +34,7 @@ impl DateFormat {
     }
 }
 
-impl Moment {
+impl DateTimeFields {
     /// Formats a non-numeric field.
     fn name(&self, letter: char, count: usize) -> Option<&'static str> {
         let sized = |name: &'static str| if count < 4 { &name[..3] } else { name };
@@ -53,16 +54,16 @@ impl Moment {
     }
 
     fn number(&self, letter: char, count: usize) -> i64 {
-        let Moment { days, date, ms } = *self;
+        let DateTimeFields { days, date, ms } = *self;
         let hour = ms / 3_600_000;
         let cut = |year: i64| if count == 2 { year % 100 } else { year };
         // A week begins on Sunday, and belongs to the year in which it ends.
         let saturday = days + 6 - weekday(days);
         match letter {
             'y' => cut(if date.year > 0 { date.year } else { 1 - date.year }),
-            'Y' => cut(Date::of(saturday).year),
+            'Y' => cut(Date::from_days(saturday).year),
             'M' | 'L' => date.month,
-            'w' => (saturday - Date::of(saturday).new_year().days()) / 7 + 1,
+            'w' => (saturday - Date::from_days(saturday).new_year().days()) / 7 + 1,
             'W' => (saturday - Date { day: 1, ..date }.days()) / 7 + 1,
             'D' => days - date.new_year().days() + 1,
             'd' => date.day,

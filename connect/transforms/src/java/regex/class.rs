@@ -11,17 +11,18 @@ pub(super) enum Class {
 }
 
 impl Class {
-    pub(super) fn has(&self, c: char) -> bool {
+    pub(super) fn contains(&self, c: char) -> bool {
         match self {
             Class::Range { first, last, ignores_case } => {
-                let has = |c| (*first..=*last).contains(&c);
-                has(c)
-                    || *ignores_case && (has(c.to_ascii_lowercase()) || has(c.to_ascii_uppercase()))
+                let contains = |c| (*first..=*last).contains(&c);
+                contains(c)
+                    || *ignores_case
+                        && (contains(c.to_ascii_lowercase()) || contains(c.to_ascii_uppercase()))
             }
-            Class::Named(has) => has(c),
-            Class::Not(class) => !class.has(c),
-            Class::AnyOf(classes) => classes.iter().any(|class| class.has(c)),
-            Class::AllOf(classes) => classes.iter().all(|class| class.has(c)),
+            Class::Named(contains) => contains(c),
+            Class::Not(class) => !class.contains(c),
+            Class::AnyOf(classes) => classes.iter().any(|class| class.contains(c)),
+            Class::AllOf(classes) => classes.iter().all(|class| class.contains(c)),
         }
     }
 
@@ -59,6 +60,6 @@ pub(super) fn is_word(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 
-pub(super) fn ends_line(c: char) -> bool {
+pub(super) fn is_line_terminator(c: char) -> bool {
     matches!(c, '\n' | '\r' | '\u{85}' | '\u{2028}' | '\u{2029}')
 }

@@ -43,12 +43,13 @@ impl Parser {
             'k' if self.eat("<") => {
                 let name = Some(self.until('>')?);
                 let group = self.groups.iter().position(|known| *known == name);
-                let group = group.ok_or_else(|| self.wrong("no group before has this name"))?;
+                let group =
+                    group.ok_or_else(|| self.syntax_error("no group before has this name"))?;
                 Node::Backreference { group, ignores_case }
             }
             digit @ '1'..='9' => {
                 let mut group = digit as usize - '0' as usize;
-                while let Some(longer) = self.longer_group(group) {
+                while let Some(longer) = self.extend_backreference(group) {
                     (group, self.at) = (longer, self.at + 1);
                 }
                 Node::Backreference { group, ignores_case }
@@ -61,7 +62,7 @@ impl Parser {
     }
 
     /// Extends a backreference by another digit only if that group exists.
-    fn longer_group(&self, group: usize) -> Option<usize> {
+    fn extend_backreference(&self, group: usize) -> Option<usize> {
         let longer = group * 10 + self.peek(0)?.to_digit(10)? as usize;
         (longer < self.groups.len()).then_some(longer)
     }
@@ -95,7 +96,7 @@ impl Parser {
         };
         let code = u32::from_str_radix(&digits, 16).ok().filter(|_| !digits.starts_with('+'));
         code.and_then(char::from_u32)
-            .ok_or_else(|| self.wrong("this is not a valid character code"))
+            .ok_or_else(|| self.syntax_error("this is not a valid character code"))
     }
 
     /// Parses a class after `[`.
@@ -129,7 +130,7 @@ impl Parser {
         }
         match self.item()? {
             Item::Char(last) if first <= last => Ok(self.range(first, last)),
-            _ => Err(self.wrong("a range does not end at a later character")),
+            _ => Err(self.syntax_error("a range does not end at a later character")),
         }
     }
 

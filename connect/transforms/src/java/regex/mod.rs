@@ -4,23 +4,23 @@
 //! non-backtracking engines lack. This engine backtracks like Java's, with a step limit.
 //!
 //! * `parse`, `escape`, `class`: the parser and character classes.
-//! * `program`, `run`: the compiler and interpreter.
+//! * `program`, `matcher`: the compiler and interpreter.
 //! * `replacement`: replacement strings.
 
 mod class;
 mod escape;
+mod matcher;
 mod parse;
 mod program;
 mod replacement;
-mod run;
 #[cfg(test)]
 mod tests;
 
 use connect_api::DataError;
 
+use self::matcher::{MAX_STEPS, Matcher};
 use self::program::Program;
 pub(crate) use self::replacement::Replacement;
-use self::run::{MAX_STEPS, Run};
 
 /// An invalid or unsupported pattern or replacement.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -70,7 +70,7 @@ impl Regex {
     /// If matching exceeds the step limit.
     pub fn matches(&self, text: &str) -> Result<bool, TooManySteps> {
         let text: Vec<char> = text.chars().collect();
-        Ok(Run::new(&self.program, &text).match_at(0, 0, Some(text.len()))?.is_some())
+        Ok(Matcher::new(&self.program, &text).match_at(0, 0, Some(text.len()))?.is_some())
     }
 
     pub(crate) fn replace_first(
@@ -79,7 +79,7 @@ impl Regex {
         by: &Replacement,
     ) -> Result<String, TooManySteps> {
         let text: Vec<char> = text.chars().collect();
-        let mut run = Run::new(&self.program, &text);
+        let mut run = Matcher::new(&self.program, &text);
         for start in 0..=text.len() {
             if let Some(end) = run.match_at(0, start, None)? {
                 let mut out = String::from_iter(&text[..start]);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::PatternError;
-use super::class::{Class, ends_line};
+use super::class::{Class, is_line_terminator};
 use super::program::{Anchor, Inner};
 
 const MAX_PATTERN_BYTES: usize = 16 * 1024;
@@ -12,11 +12,11 @@ const MAX_DEPTH: usize = 50;
 
 #[derive(Debug)]
 pub(super) enum Node {
-    One(Arc<Class>),
+    Class(Arc<Class>),
     Anchor(Anchor),
     Backreference { group: usize, ignores_case: bool },
     Sequence(Vec<Node>),
-    Either(Vec<Node>),
+    Alternation(Vec<Node>),
     Group(usize, Box<Node>),
     Inner(Inner, Box<Node>),
     Repeat { node: Box<Node>, min: usize, max: Option<usize>, is_lazy: bool },
@@ -24,14 +24,14 @@ pub(super) enum Node {
 
 impl Node {
     pub(super) fn one(class: Class) -> Node {
-        Node::One(Arc::new(class))
+        Node::Class(Arc::new(class))
     }
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Flags {
     pub ignores_case: bool,
-    dot_is_all: bool,
+    dot_all: bool,
 }
 
 pub(super) struct Parser {
@@ -51,9 +51,9 @@ pub(super) fn parse(pattern: &str) -> Parsed<(Node, Vec<Option<String>>)> {
     }
     let chars = super::escape::unquote(pattern);
     let mut parser = Parser { chars, at: 0, depth: 0, flags: Flags::default(), groups: vec![None] };
-    let tree = parser.either()?;
+    let tree = parser.alternation()?;
     if parser.peek(0).is_some() {
-        return Err(parser.wrong("no group is open here"));
+        return Err(parser.syntax_error("no group is open here"));
     }
     Ok((Node::Group(0, Box::new(tree)), parser.groups))
 }
@@ -64,16 +64,17 @@ impl Parser {
     }
 
     pub(super) fn next(&mut self) -> Parsed<char> {
-        let c = self.peek(0).ok_or_else(|| self.wrong("it ends before something is closed"))?;
+        let c =
+            self.peek(0).ok_or_else(|| self.syntax_error("it ends before something is closed"))?;
         self.at += 1;
         Ok(c)
     }
 
     /// Consumes the ASCII `text` if it comes next.
     pub(super) fn eat(&mut self, text: &str) -> bool {
-        let comes = text.chars().enumerate().all(|(ahead, c)| self.peek(ahead) == Some(c));
-        self.at += if comes { text.len() } else { 0 };
-        comes
+        let is_next = text.chars().enumerate().all(|(ahead, c)| self.peek(ahead) == Some(c));
+        self.at += if is_next { text.len() } else { 0 };
+        is_next
     }
 
     /// Returns the text up to `end` and consumes `end`.
@@ -81,8 +82,8 @@ impl Parser {
         std::iter::repeat_with(|| self.next()).take_while(|c| *c != Ok(end)).collect()
     }
 
-    pub(super) fn wrong(&self, why: &'static str) -> PatternError {
-        PatternError::Syntax { at: self.at, why }
+    pub(super) fn syntax_error(&self, reason: &'static str) -> PatternError {
+        PatternError::Syntax { at: self.at, why: reason }
     }
 
     pub(super) fn unsupported(&self, what: &'static str) -> PatternError {
@@ -96,7 +97,7 @@ impl Parser {
         inner
     }
 
-    fn either(&mut self) -> Parsed<Node> {
+    fn alternation(&mut self) -> Parsed<Node> {
         let mut branches = Vec::new();
         loop {
             let mut sequence = Vec::new();
@@ -107,7 +108,7 @@ impl Parser {
             }
             branches.push(Node::Sequence(sequence));
             if !self.eat("|") {
-                return Ok(Node::Either(branches));
+                return Ok(Node::Alternation(branches));
             }
         }
     }
@@ -118,11 +119,11 @@ impl Parser {
             '(' => return self.nested(Parser::group),
             '[' => Node::one(self.nested(Parser::class)?),
             '\\' => self.escape()?,
-            '.' if self.flags.dot_is_all => Node::one(Class::Named(|_| true)),
-            '.' => Node::one(Class::Named(|c| !ends_line(c))),
+            '.' if self.flags.dot_all => Node::one(Class::Named(|_| true)),
+            '.' => Node::one(Class::Named(|c| !is_line_terminator(c))),
             '^' => Node::Anchor(Anchor::Start),
             '$' => Node::Anchor(Anchor::LastLineEnd),
-            '*' | '+' | '?' | '{' => return Err(self.wrong("there is nothing to repeat")),
+            '*' | '+' | '?' | '{' => return Err(self.syntax_error("there is nothing to repeat")),
             c => Node::one(self.range(c, c)),
         }))
     }
@@ -131,18 +132,18 @@ impl Parser {
         let outer = self.flags;
         let inner = Inner::OPENINGS.into_iter().find(|(opening, _)| self.eat(opening));
         let node = if let Some((_, inner)) = inner {
-            Node::Inner(inner, Box::new(self.either()?))
+            Node::Inner(inner, Box::new(self.alternation()?))
         } else if self.peek(0) != Some('?') || self.peek(1) == Some('<') {
             let name = if self.eat("?<") { Some(self.group_name()?) } else { None };
             self.groups.push(name);
-            Node::Group(self.groups.len() - 1, Box::new(self.either()?))
+            Node::Group(self.groups.len() - 1, Box::new(self.alternation()?))
         } else if self.read_flags()? == ':' {
-            self.either()?
+            self.alternation()?
         } else {
             return Ok(None);
         };
         self.flags = outer;
-        if self.eat(")") { Ok(Some(node)) } else { Err(self.wrong("a group is not closed")) }
+        if self.eat(")") { Ok(Some(node)) } else { Err(self.syntax_error("a group is not closed")) }
     }
 
     fn group_name(&mut self) -> Parsed<String> {
@@ -150,7 +151,7 @@ impl Parser {
         let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric());
         if !is_name || self.groups.iter().flatten().any(|known| *known == name) {
-            return Err(self.wrong("a group needs a unique name of letters and digits"));
+            return Err(self.syntax_error("a group needs a unique name of letters and digits"));
         }
         Ok(name)
     }
@@ -161,13 +162,13 @@ impl Parser {
         loop {
             match self.next()? {
                 'i' => self.flags.ignores_case = on,
-                's' => self.flags.dot_is_all = on,
+                's' => self.flags.dot_all = on,
                 '-' if on => on = false,
                 end @ (':' | ')') => return Ok(end),
                 'c' | 'd' | 'm' | 'u' | 'x' | 'U' => {
                     return Err(self.unsupported("other flags than i and s"));
                 }
-                _ => return Err(self.wrong("there is no such flag")),
+                _ => return Err(self.syntax_error("there is no such flag")),
             }
         }
     }
@@ -179,7 +180,9 @@ impl Parser {
             () if self.eat("?") => (0, Some(1)),
             () if self.eat("{") => {
                 let bounds = bounds(&self.until('}')?);
-                bounds.ok_or_else(|| self.wrong("expected a count such as {2}, {2,} or {2,5}"))?
+                bounds.ok_or_else(|| {
+                    self.syntax_error("expected a count such as {2}, {2,} or {2,5}")
+                })?
             }
             () => return Ok(node),
         };

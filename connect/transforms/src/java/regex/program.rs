@@ -40,28 +40,28 @@ impl Inner {
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Step {
-    One(Arc<Class>),
+pub(super) enum Instruction {
+    Class(Arc<Class>),
     Anchor(Anchor),
     Backreference {
         group: usize,
         ignores_case: bool,
     },
     /// Continues at `first`, backtracking to `second`.
-    Fork {
+    Split {
         first: usize,
         second: usize,
     },
     Jump(usize),
     /// Saves the position in a slot.
-    Mark(usize),
+    Save(usize),
     /// Ends a group whose start is saved in a slot.
     Capture {
         group: usize,
         slot: usize,
     },
     /// Loops to `to`, unless nothing matched since the saved position.
-    Again {
+    Loop {
         slot: usize,
         to: usize,
     },
@@ -70,12 +70,12 @@ pub(super) enum Step {
         inner: Inner,
         after: usize,
     },
-    Done,
+    Match,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Program {
-    pub steps: Vec<Step>,
+    pub steps: Vec<Instruction>,
     pub groups: usize,
     /// Number of position slots: each group's start and end, then those for `Mark`.
     pub slots: usize,
@@ -86,21 +86,21 @@ impl Program {
     pub(super) fn new(tree: &Node, groups: usize) -> Result<Program, PatternError> {
         let mut program = Program { steps: Vec::new(), groups, slots: 2 * groups, nodes: 0 };
         program.add(tree)?;
-        program.steps.push(Step::Done);
+        program.steps.push(Instruction::Match);
         Ok(program)
     }
 
     /// Reserves a step whose target is not known yet.
-    fn gap(&mut self) -> usize {
-        self.steps.push(Step::Done);
+    fn reserve(&mut self) -> usize {
+        self.steps.push(Instruction::Match);
         self.steps.len() - 1
     }
 
     /// Compiles a node that saves its start position, and returns the slot.
-    fn marked(&mut self, node: &Node) -> Result<usize, PatternError> {
+    fn compile_with_save(&mut self, node: &Node) -> Result<usize, PatternError> {
         let slot = self.slots;
         self.slots += 1;
-        self.steps.push(Step::Mark(slot));
+        self.steps.push(Instruction::Save(slot));
         self.add(node).map(|()| slot)
     }
 
@@ -110,22 +110,22 @@ impl Program {
             return Err(PatternError::TooLarge);
         }
         match node {
-            Node::One(class) => self.steps.push(Step::One(Arc::clone(class))),
-            Node::Anchor(anchor) => self.steps.push(Step::Anchor(*anchor)),
+            Node::Class(class) => self.steps.push(Instruction::Class(Arc::clone(class))),
+            Node::Anchor(anchor) => self.steps.push(Instruction::Anchor(*anchor)),
             &Node::Backreference { group, ignores_case } => {
-                self.steps.push(Step::Backreference { group, ignores_case });
+                self.steps.push(Instruction::Backreference { group, ignores_case });
             }
             Node::Sequence(nodes) => nodes.iter().try_for_each(|node| self.add(node))?,
-            Node::Either(branches) => self.either(branches)?,
+            Node::Alternation(branches) => self.alternation(branches)?,
             Node::Group(group, node) => {
-                let slot = self.marked(node)?;
-                self.steps.push(Step::Capture { group: *group, slot });
+                let slot = self.compile_with_save(node)?;
+                self.steps.push(Instruction::Capture { group: *group, slot });
             }
             Node::Inner(inner, node) => {
-                let start = self.gap();
+                let start = self.reserve();
                 self.add(node)?;
-                self.steps.push(Step::Done);
-                self.steps[start] = Step::Inner { inner: *inner, after: self.steps.len() };
+                self.steps.push(Instruction::Match);
+                self.steps[start] = Instruction::Inner { inner: *inner, after: self.steps.len() };
             }
             Node::Repeat { node, min, max, is_lazy } => {
                 (0..*min).try_for_each(|_| self.add(node))?;
@@ -135,42 +135,42 @@ impl Program {
         Ok(())
     }
 
-    fn either(&mut self, branches: &[Node]) -> Result<(), PatternError> {
+    fn alternation(&mut self, branches: &[Node]) -> Result<(), PatternError> {
         let Some((last, others)) = branches.split_last() else { return Ok(()) };
         let mut jumps = Vec::new();
         for branch in others {
-            let fork = self.gap();
+            let fork = self.reserve();
             self.add(branch)?;
-            jumps.push(self.gap());
-            self.steps[fork] = Step::Fork { first: fork + 1, second: self.steps.len() };
+            jumps.push(self.reserve());
+            self.steps[fork] = Instruction::Split { first: fork + 1, second: self.steps.len() };
         }
         self.add(last)?;
         for jump in jumps {
-            self.steps[jump] = Step::Jump(self.steps.len());
+            self.steps[jump] = Instruction::Jump(self.steps.len());
         }
         Ok(())
     }
 
-    /// A node up to `most` times, or any number of times.
+    /// A node up to `max` times, or any number of times.
     fn optional(
         &mut self,
         node: &Node,
-        most: Option<usize>,
+        max: Option<usize>,
         is_lazy: bool,
     ) -> Result<(), PatternError> {
         let mut forks = Vec::new();
-        for _ in 0..most.unwrap_or(1) {
-            let fork = self.gap();
+        for _ in 0..max.unwrap_or(1) {
+            let fork = self.reserve();
             forks.push(fork);
-            let slot = self.marked(node)?;
-            if most.is_none() {
-                self.steps.push(Step::Again { slot, to: fork });
+            let slot = self.compile_with_save(node)?;
+            if max.is_none() {
+                self.steps.push(Instruction::Loop { slot, to: fork });
             }
         }
         for fork in forks {
             let (more, enough) = (fork + 1, self.steps.len());
             let (first, second) = if is_lazy { (enough, more) } else { (more, enough) };
-            self.steps[fork] = Step::Fork { first, second };
+            self.steps[fork] = Instruction::Split { first, second };
         }
         Ok(())
     }

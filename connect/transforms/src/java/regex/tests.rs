@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn patterns_match_as_in_java() {
+fn matching_agrees_with_java() {
     for (pattern, yes, no) in [
         (r"(?!_).*", "orders", "_schemas"),
         (r".*(?<!-dlq)", "orders", "orders-dlq"),
@@ -18,17 +18,17 @@ fn patterns_match_as_in_java() {
 }
 
 #[test]
-fn groups_are_replaced_by_number_and_name() {
+fn replaces_groups_by_number_and_name() {
     let regex = Regex::new(r"(\w+)\.(?<table>\w+)").unwrap();
     let by = Replacement::new(r"${table}_$10\$", &regex).unwrap();
     assert_eq!(regex.replace_first("shop.orders", &by).unwrap(), "orders_shop0$");
-    for wrong in ["$3", "${other}", "${table", "$", "\\"] {
-        assert!(Replacement::new(wrong, &regex).is_err(), "{wrong}");
+    for invalid in ["$3", "${other}", "${table", "$", "\\"] {
+        assert!(Replacement::new(invalid, &regex).is_err(), "{invalid}");
     }
 }
 
 #[test]
-fn work_and_size_have_limits() {
+fn enforces_step_and_size_limits() {
     assert_eq!(Regex::new("(a+)+b").unwrap().matches(&"a".repeat(60)), Err(TooManySteps));
     for pattern in ["(".repeat(1000), "[".repeat(1000), "((){999}){99999999}".to_owned()] {
         assert_eq!(Regex::new(&pattern).unwrap_err(), PatternError::TooLarge);
@@ -40,7 +40,7 @@ proptest! {
     #![proptest_config(crate::tests::seeded())]
 
     #[test]
-    fn quoted_text_matches_itself_alone(text in "[^E]{0,8}") {
+    fn quoted_text_matches_literally(text in "[^E]{0,8}") {
         let regex = Regex::new(&format!(r"\Q{text}\E")).unwrap();
         prop_assert_eq!(regex.matches(&text), Ok(true));
         prop_assert_eq!(regex.matches(&format!("{text}a")), Ok(false));
@@ -52,8 +52,8 @@ proptest! {
         text in "[aé1\n]{0,6}",
     ) {
         if let Ok(regex) = Regex::new(&pattern) {
-            let itself = Replacement::new("$0", &regex).unwrap();
-            prop_assert_eq!(regex.replace_first(&text, &itself), Ok(text));
+            let identity = Replacement::new("$0", &regex).unwrap();
+            prop_assert_eq!(regex.replace_first(&text, &identity), Ok(text));
         }
     }
 }

@@ -8,9 +8,9 @@ use connect_api::ConnectRecord;
 
 use crate::cursor::Cursor;
 use crate::envelope::{Operation, Origin};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::mysql::charset::Charset;
-use crate::mysql::field::Captured;
+use crate::mysql::field::CapturedTable;
 use crate::mysql::session::Session;
 use crate::mysql::statement::ddl::Ddl;
 use crate::mysql::table_map::{self, Dialect};
@@ -30,7 +30,7 @@ pub(super) struct Tables<'a> {
     dialect: Dialect,
     has_lower_case_names: bool,
     /// The description, and the table if it is captured.
-    known: HashMap<u64, (Bytes, Option<Captured>)>,
+    known: HashMap<u64, (Bytes, Option<CapturedTable>)>,
     /// The session for catalog queries, and the time of its last use.
     session: Option<(Session, Instant)>,
 }
@@ -52,7 +52,7 @@ impl<'a> Tables<'a> {
         }
     }
 
-    async fn session(&mut self) -> Result<&mut Session, Failure> {
+    async fn session(&mut self) -> Result<&mut Session, CdcError> {
         let session = match self.session.take().filter(|(_, used)| used.elapsed() < MAX_IDLE) {
             Some((session, _)) => session,
             None => Session::open(&self.settings.server).await?,
@@ -61,18 +61,18 @@ impl<'a> Tables<'a> {
     }
 
     /// Clears an oversized cache. Call only between transactions.
-    pub(super) fn forget_if_many(&mut self) {
+    pub(super) fn evict_if_full(&mut self) {
         if self.known.len() > MAX_TABLES {
             self.known.clear();
         }
     }
 
-    pub(super) async fn describe(&mut self, table: u64, mut event: Cursor) -> Result<(), Failure> {
+    pub(super) async fn describe(&mut self, table: u64, mut event: Cursor) -> Result<(), CdcError> {
         if self.known.get(&table).is_some_and(|(described, _)| *described == event.0) {
             return Ok(());
         }
         let (described, mut captured) = (event.0.clone(), None);
-        let name = table_map::name(&mut event).ok_or_else(|| Failure::malformed("a table"))?;
+        let name = table_map::name(&mut event).ok_or_else(|| CdcError::malformed("a table"))?;
         if self.settings.selection.reads_table(&name)? {
             captured = Some(Box::pin(self.capture(name, event)).await?);
         }
@@ -80,7 +80,7 @@ impl<'a> Tables<'a> {
         Ok(())
     }
 
-    async fn capture(&mut self, name: TableName, event: Cursor) -> Result<Captured, Failure> {
+    async fn capture(&mut self, name: TableName, event: Cursor) -> Result<CapturedTable, CdcError> {
         for charset in table_map::charsets(event.clone(), &self.dialect) {
             if let Charset::Other(page) = charset {
                 page.load(self.session().await?).await?;
@@ -91,14 +91,14 @@ impl<'a> Tables<'a> {
         if self.dialect.is_mariadb {
             versioned::check_logged(self.session().await?, &description).await?;
         }
-        Captured::new(self.settings, self.options, description)
+        CapturedTable::new(self.settings, self.options, description)
     }
 
     pub(super) async fn schema_changes(
         &mut self,
         ddl: &Ddl,
         origin: &Origin<'_>,
-    ) -> Result<Vec<ConnectRecord>, Failure> {
+    ) -> Result<Vec<ConnectRecord>, CdcError> {
         let (settings, mut records) = (self.settings, Vec::new());
         for target in &ddl.targets {
             let target = self.stored_name(target.clone());
@@ -121,23 +121,26 @@ impl<'a> Tables<'a> {
     }
 
     /// None for a table that is not captured.
-    pub(super) fn get(&self, table: u64) -> Result<Option<&Captured>, Failure> {
+    pub(super) fn get(&self, table: u64) -> Result<Option<&CapturedTable>, CdcError> {
         let known = self.known.get(&table).map(|(_, captured)| captured.as_ref());
-        known.ok_or_else(|| Failure::Fatal("the log has rows of a table that it has not described; an offset must be at the start of a transaction".to_owned()))
+        known.ok_or_else(|| CdcError::Fatal("the log has rows of a table that it has not described; an offset must be at the start of a transaction".to_owned()))
     }
 
-    pub(super) fn is_captured(&self, name: &TableName) -> Result<bool, Failure> {
+    pub(super) fn is_captured(&self, name: &TableName) -> Result<bool, CdcError> {
         self.settings.selection.has_table(name)
     }
 
     /// Describes a truncated table from the catalog, since the binlog does not. Returns `None` if
     /// no record is needed.
-    pub(super) async fn truncated(&mut self, name: TableName) -> Result<Option<Captured>, Failure> {
+    pub(super) async fn truncated(
+        &mut self,
+        name: TableName,
+    ) -> Result<Option<CapturedTable>, CdcError> {
         if self.settings.skipped.contains(&Operation::Truncate) || !self.is_captured(&name)? {
             return Ok(None);
         }
         let name = self.stored_name(name);
         let description = catalog::describe(self.session().await?, name).await?;
-        Captured::new(self.settings, self.options, description).map(Some)
+        CapturedTable::new(self.settings, self.options, description).map(Some)
     }
 }

@@ -7,18 +7,18 @@ use connect_api::Value;
 use connect_databases::time::SECOND_US;
 use mysql_async::binlog::events::{BinlogEventHeader, Event as RawEvent};
 
-use self::open::Open;
+use self::open::OpenTransaction;
 use super::file;
 use super::tables::Tables;
 use crate::cursor::Cursor;
 use crate::envelope::{Operation, Origin};
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::mysql::events::{self, Event};
-use crate::mysql::field::Captured;
+use crate::mysql::field::CapturedTable;
 use crate::mysql::statement::Statement;
 use crate::mysql::{QUERY, ROW, cells, source_details};
 use crate::output::{Change, Output};
-use crate::position::Place;
+use crate::position::LogPosition;
 
 pub(super) struct Transactions<'a> {
     tables: Tables<'a>,
@@ -31,7 +31,7 @@ pub(super) struct Transactions<'a> {
     end: u64,
     /// Whether the format event was seen, which tells the driver if events have checksums.
     has_format: bool,
-    open: Open,
+    open: OpenTransaction,
 }
 
 impl<'a> Transactions<'a> {
@@ -49,7 +49,7 @@ impl<'a> Transactions<'a> {
             next_file: None,
             end: 0,
             has_format: false,
-            open: Open::default(),
+            open: OpenTransaction::default(),
         }
     }
 
@@ -57,14 +57,14 @@ impl<'a> Transactions<'a> {
         &mut self,
         raw: &RawEvent,
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         let header = raw.header();
         let event = events::parse(
             header.event_type_raw(),
             header.server_id(),
             Cursor(Bytes::copy_from_slice(raw.data())),
         );
-        let event = event.ok_or_else(|| Failure::malformed("an event"))?;
+        let event = event.ok_or_else(|| CdcError::malformed("an event"))?;
         if header.log_pos() != 0 && !matches!(event, Event::Heartbeat) {
             // Only a wrap makes a position much smaller than the last one.
             let low = u64::from(header.log_pos());
@@ -75,15 +75,15 @@ impl<'a> Transactions<'a> {
             Event::Format => self.begin_file(header, output)?,
             Event::Rotate { file, pos } if self.has_format => self.next_file = Some((file, pos)),
             Event::Begin { gtid, time_us, is_xa } => {
-                let unnamed = || format!("file={},pos={}", self.file, self.start_of(header));
+                let unnamed = || format!("file={},pos={}", self.file, self.event_start(header));
                 output.begin_transaction(
                     || gtid.clone().unwrap_or_else(unnamed),
-                    time_us.unwrap_or_else(|| time_of(header)),
+                    time_us.unwrap_or_else(|| event_time(header)),
                 );
                 let gtid = gtid.map_or(Value::Null, |gtid| Value::String(gtid.into()));
-                self.open = Open::new(gtid, time_us, is_xa);
-                self.tables.forget_if_many();
-                self.move_to(self.start_of(header), output);
+                self.open = OpenTransaction::new(gtid, time_us, is_xa);
+                self.tables.evict_if_full();
+                self.move_to(self.event_start(header), output);
             }
             Event::Commit => self.commit(output)?,
             Event::XaPrepare => {
@@ -109,12 +109,14 @@ impl<'a> Transactions<'a> {
             }
             Event::TableMap { table, rest } => self.tables.describe(table, rest).await?,
             Event::Rows { table, operation, is_whole, rows } => match self.tables.get(table)? {
-                None => output.pass_changes(rows.0.len()),
+                None => output.skip_changes(rows.0.len()),
                 Some(_) if !is_whole => {
-                    return Err(self.refuse("rows that lack columns (binlog_row_image)"));
+                    return Err(self.unsupported_error("rows that lack columns (binlog_row_image)"));
                 }
                 Some(_) if self.open.is_xa => {
-                    return Err(self.refuse("an XA transaction that changes a captured table"));
+                    return Err(
+                        self.unsupported_error("an XA transaction that changes a captured table")
+                    );
                 }
                 Some(captured) => {
                     self.rows(captured, operation, rows, header, output).await?;
@@ -122,9 +124,9 @@ impl<'a> Transactions<'a> {
                 }
             },
             Event::Unsupported { table: Some(table), .. } if self.tables.get(table)?.is_none() => {}
-            Event::Unsupported { what, .. } => return Err(self.refuse(what)),
+            Event::Unsupported { what, .. } => return Err(self.unsupported_error(what)),
             Event::Incident => {
-                return Err(Failure::Gap(
+                return Err(CdcError::LogGap(
                     "the server has failed to write a change to its log".to_owned(),
                 ));
             }
@@ -137,7 +139,7 @@ impl<'a> Transactions<'a> {
         &mut self,
         format: BinlogEventHeader,
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         if let Some((file, pos)) = self.next_file.take() {
             (self.file, self.created, self.end) = (file, Some(format.timestamp().into()), pos);
             self.move_to(pos, output);
@@ -148,18 +150,19 @@ impl<'a> Transactions<'a> {
         Ok(())
     }
 
-    fn commit(&self, output: &mut Output) -> Result<(), Failure> {
+    fn commit(&self, output: &mut Output) -> Result<(), CdcError> {
         self.move_to(self.end, output);
         output.end_transaction()
     }
 
-    /// Returns whether all events before `place` were read. Not all of them advance the position.
-    pub(super) fn has_read(&self, place: &Place) -> bool {
-        Place::Binlog { server: None, file: self.file.clone(), created: None, pos: self.end }
-            .has_reached(place)
+    /// Returns whether all events before `log_position` were read. Not all of them advance the
+    /// position.
+    pub(super) fn has_read(&self, log_position: &LogPosition) -> bool {
+        LogPosition::Binlog { server: None, file: self.file.clone(), created: None, pos: self.end }
+            .has_reached(log_position)
     }
 
-    fn start_of(&self, header: BinlogEventHeader) -> u64 {
+    fn event_start(&self, header: BinlogEventHeader) -> u64 {
         self.end.saturating_sub(header.event_size().into())
     }
 
@@ -167,7 +170,7 @@ impl<'a> Transactions<'a> {
     /// position below it.
     fn move_to(&self, pos: u64, output: &mut Output) {
         if pos <= u32::MAX.into() {
-            output.move_to(Place::Binlog {
+            output.move_to(LogPosition::Binlog {
                 server: self.server,
                 file: self.file.clone(),
                 created: self.created,
@@ -176,8 +179,8 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    fn refuse(&self, what: &str) -> Failure {
-        Failure::Fatal(format!(
+    fn unsupported_error(&self, what: &str) -> CdcError {
+        CdcError::Fatal(format!(
             "the log has {what} before {}:{}, which is not supported; reset the connector's offsets to take a new snapshot",
             self.file, self.end
         ))
@@ -188,12 +191,12 @@ impl Transactions<'_> {
     /// Handles a rows event. Uncaptured rows are not parsed, so each byte counts as one change.
     async fn rows(
         &self,
-        captured: &Captured,
+        captured: &CapturedTable,
         operation: Operation,
         mut rows: Cursor,
         header: BinlogEventHeader,
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         let (mut details, mut index) = (self.details(header), 0);
         details[QUERY] = self.open.query.clone();
         while !rows.is_empty() {
@@ -208,8 +211,8 @@ impl Transactions<'_> {
             };
             (details[ROW], index) = (Value::Int32(index), index + 1);
             output.change(&captured.table, change, &self.origin(header, &details))?;
-            output.pass_changes(length - rows.0.len() - 1);
-            output.hand_over_if_full().await;
+            output.skip_changes(length - rows.0.len() - 1);
+            output.send_batch_if_full().await;
         }
         Ok(())
     }
@@ -218,14 +221,14 @@ impl Transactions<'_> {
         source_details(
             header.server_id(),
             self.open.gtid.clone(),
-            (&self.file, self.start_of(header)),
+            (&self.file, self.event_start(header)),
             self.open.thread.clone(),
         )
     }
 
     fn origin<'b>(&self, header: BinlogEventHeader, details: &'b [Value]) -> Origin<'b> {
         static NO_SEQUENCE: Value = Value::Null;
-        let time_us = self.open.time_us.unwrap_or_else(|| time_of(header));
+        let time_us = self.open.time_us.unwrap_or_else(|| event_time(header));
         Origin { time_us, snapshot: "false", sequence: &NO_SEQUENCE, details }
     }
 
@@ -234,14 +237,14 @@ impl Transactions<'_> {
         statement: Statement,
         header: BinlogEventHeader,
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         match statement {
             Statement::Commit => self.commit(output)?,
             Statement::XaStart(id) => (self.open.is_xa, self.open.xa_id) = (true, Some(id)),
             Statement::XaCommit(id) | Statement::XaRollback(id) => {
                 let Some(position) = output.position_with_xa_unknown() else { return Ok(()) };
                 if !position.end_xa(id) && matches!(statement, Statement::XaCommit(_)) {
-                    return Err(Failure::Gap(
+                    return Err(CdcError::LogGap(
                         "the log has the commit of an XA transaction that was prepared before the connector's first start, when its user lacked XA_RECOVER_ADMIN".to_owned(),
                     ));
                 }
@@ -250,13 +253,13 @@ impl Transactions<'_> {
             }
             Statement::Savepoint(name) => self.open.set_savepoint(name),
             Statement::Rollback(to) if self.open.has_captured_rows_since(to.as_deref()) => {
-                return Err(self.refuse("a rollback of captured rows"));
+                return Err(self.unsupported_error("a rollback of captured rows"));
             }
             Statement::Write(names) => {
                 for name in names {
                     if self.tables.is_captured(&name)? {
                         let what = format!("a change of {name} as a statement (binlog_format)");
-                        return Err(self.refuse(&what));
+                        return Err(self.unsupported_error(&what));
                     }
                 }
             }
@@ -267,7 +270,7 @@ impl Transactions<'_> {
                         Change::Truncate,
                         &self.origin(header, &self.details(header)),
                     )?,
-                    None => output.pass_changes(1),
+                    None => output.skip_changes(1),
                 }
                 self.commit(output)?;
             }
@@ -277,6 +280,6 @@ impl Transactions<'_> {
     }
 }
 
-fn time_of(header: BinlogEventHeader) -> i64 {
+fn event_time(header: BinlogEventHeader) -> i64 {
     i64::from(header.timestamp()) * SECOND_US
 }

@@ -3,22 +3,22 @@
 use bytes::Bytes;
 use connect_api::{Schema, Struct, Type, Value};
 
-use super::{ColumnDefault, Field, Form, Kind};
+use super::{ColumnDefault, Field, Kind, Representation};
 use crate::cursor::Cursor;
 use crate::mapping::{self, time};
 
-impl Form {
+impl Representation {
     pub(in crate::mysql) fn integer(&self, number: i128) -> Option<Value> {
         match self {
-            Form::Plain(Type::Int16) => number.try_into().ok().map(Value::Int16),
-            Form::Plain(Type::Int32) => number.try_into().ok().map(Value::Int32),
-            Form::Plain(_) => Some(Value::Int64(number as i64)),
+            Representation::Plain(Type::Int16) => number.try_into().ok().map(Value::Int16),
+            Representation::Plain(Type::Int32) => number.try_into().ok().map(Value::Int32),
+            Representation::Plain(_) => Some(Value::Int64(number as i64)),
             _ => self.decimal(&number.to_string()),
         }
     }
 
     pub(in crate::mysql) fn decimal(&self, text: &str) -> Option<Value> {
-        let Form::Decimal(decimal) = self else { return None };
+        let Representation::Decimal(decimal) = self else { return None };
         decimal.value(text)
     }
 }
@@ -27,7 +27,7 @@ impl Field {
     /// Returns the field's default. An expression becomes zero, or the epoch.
     pub(super) fn default(
         &self,
-        form: &Form,
+        form: &Representation,
         schema: &Schema,
         default: &ColumnDefault,
     ) -> Option<Value> {
@@ -40,7 +40,7 @@ impl Field {
         Some(value.unwrap_or_else(|| mapping::zero(schema)))
     }
 
-    fn read_literal(&self, form: &Form, text: &str) -> Option<Value> {
+    fn read_literal(&self, form: &Representation, text: &str) -> Option<Value> {
         let bytes = match (&self.kind, text.strip_prefix("0x")) {
             (Kind::Text | Kind::Enum(_) | Kind::Set(_), _) => return Some(Value::string(text)),
             (Kind::Bit(bits), _) => {
@@ -53,7 +53,7 @@ impl Field {
         self.read_text(form, bytes.into())
     }
 
-    pub(in crate::mysql) fn read_text(&self, form: &Form, bytes: Bytes) -> Option<Value> {
+    pub(in crate::mysql) fn read_text(&self, form: &Representation, bytes: Bytes) -> Option<Value> {
         let text = || str::from_utf8(&bytes).ok();
         match self.kind {
             Kind::Integer { .. } | Kind::Year => form.integer(text()?.parse().ok()?),
@@ -72,27 +72,37 @@ impl Field {
 
     /// Converts days (dates) or microseconds. A zero date, `None`, becomes null, or the epoch if
     /// the column is required.
-    pub(in crate::mysql) fn time(&self, form: &Form, number: Option<i64>) -> Option<Value> {
+    pub(in crate::mysql) fn time(
+        &self,
+        form: &Representation,
+        number: Option<i64>,
+    ) -> Option<Value> {
         let Some(number) = number.or(self.is_required.then_some(0)) else {
             return Some(Value::Null);
         };
         match (&self.kind, form) {
             (Kind::Timestamp(digits), _) => time::zoned(number, *digits),
-            (_, Form::Time(unit)) => unit.value(number),
+            (_, Representation::Time(unit)) => unit.value(number),
             _ => form.integer(number.into()),
         }
     }
 
     /// Converts types that are encoded identically in snapshots and the binlog.
-    pub(in crate::mysql) fn read_bytes(&self, form: &Form, bytes: Bytes) -> Option<Value> {
+    pub(in crate::mysql) fn read_bytes(
+        &self,
+        form: &Representation,
+        bytes: Bytes,
+    ) -> Option<Value> {
         match (&self.kind, form) {
             (Kind::Bit(1), _) => Some(Value::Boolean(*bytes.first()? != 0)),
             (Kind::Bit(_), _) => Some(Value::Bytes(bytes.iter().rev().copied().collect())),
-            (Kind::Binary { padded_to }, Form::Binary(binary)) if bytes.len() < *padded_to => {
+            (Kind::Binary { padded_to }, Representation::Binary(binary))
+                if bytes.len() < *padded_to =>
+            {
                 Some(binary.value([&bytes[..], &vec![0; padded_to - bytes.len()]].concat().into()))
             }
-            (_, Form::Binary(binary)) => Some(binary.value(bytes)),
-            (_, Form::Struct(schema)) => {
+            (_, Representation::Binary(binary)) => Some(binary.value(bytes)),
+            (_, Representation::Struct(schema)) => {
                 let mut geometry = Cursor(bytes);
                 let srid = geometry
                     .read_u32_le()

@@ -2,7 +2,7 @@
 //!
 //! Statements about users, servers and routines are not reported, since they can contain secrets.
 
-use super::words::{Token, Words};
+use super::tokenizer::{Token, Tokenizer};
 use crate::selection::TableName;
 
 const MODIFIERS: [&str; 7] = ["OR", "REPLACE", "ONLINE", "IGNORE", "UNIQUE", "FULLTEXT", "SPATIAL"];
@@ -17,7 +17,7 @@ pub(in crate::mysql) struct Ddl {
 }
 
 pub(in crate::mysql) fn read(sql: &str, database: &str, sql_mode: u64) -> Option<Ddl> {
-    let mut words = Words(sql, sql_mode);
+    let mut words = Tokenizer(sql, sql_mode);
     let first = words.next()?;
     let verb =
         ["CREATE", "ALTER", "DROP", "RENAME"].into_iter().find(|verb| first.is_one_of(&[verb]))?;
@@ -28,7 +28,8 @@ pub(in crate::mysql) fn read(sql: &str, database: &str, sql_mode: u64) -> Option
         ("CREATE", "TABLE") => (Some(verb), vec![words.table(database)?]),
         ("ALTER", "TABLE") => (Some(verb), vec![new_name(words).unwrap_or(words).table(database)?]),
         ("DROP", "TABLE" | "TABLES") => {
-            let rest = tables_after(words, database, |token| matches!(token, Token::Sign(',')));
+            let rest =
+                tables_after(words, database, |token| matches!(token, Token::Punctuation(',')));
             (Some(verb), words.table(database).into_iter().chain(rest).collect())
         }
         (_, "TABLE" | "TABLES") => {
@@ -45,7 +46,7 @@ pub(in crate::mysql) fn read(sql: &str, database: &str, sql_mode: u64) -> Option
 }
 
 fn tables_after(
-    mut words: Words<'_>,
+    mut words: Tokenizer<'_>,
     database: &str,
     is_marker: fn(&Token<'_>) -> bool,
 ) -> Vec<TableName> {
@@ -59,7 +60,7 @@ fn tables_after(
 }
 
 /// Advances to the name in `ALTER TABLE ... RENAME TO`.
-fn new_name(mut words: Words<'_>) -> Option<Words<'_>> {
+fn new_name(mut words: Tokenizer<'_>) -> Option<Tokenizer<'_>> {
     while !words.find_outer(&["RENAME"]).is_empty() {
         words.skip(&["TO", "AS"]);
         let name = words;

@@ -43,7 +43,7 @@ fn parses_executable_comments() {
 }
 
 #[test]
-fn a_write_names_each_table_that_it_may_change() {
+fn write_lists_all_affected_tables() {
     for (sql, expected) in [
         ("/*!50000 DELETE FROM t */ WHERE id IN (SELECT id FROM u)", "t"),
         ("UPDATE u a JOIN shop.t b ON f(a.x, 'it\\'s SET') = b.x, v SET b.x = 1, b.y = 2", "u t v"),
@@ -62,7 +62,7 @@ fn a_write_names_each_table_that_it_may_change() {
 }
 
 #[test]
-fn a_table_that_is_created_without_a_query_has_no_rows() {
+fn create_table_without_select_is_not_a_write() {
     for sql in [
         "CREATE TABLE `t` (`select` int COMMENT 'select') START TRANSACTION",
         "CREATE TABLE t (x int) PARTITION BY LIST (x) (PARTITION p VALUES IN (1))",

@@ -28,7 +28,7 @@ impl Parts {
 
     pub(super) fn numbers(&self, part: u8) -> Vec<usize> {
         let mut input = self.get(part);
-        std::iter::from_fn(|| input.packed()).collect()
+        std::iter::from_fn(|| input.read_length_encoded_int()).collect()
     }
 
     pub(super) fn set_charsets<'a>(

@@ -6,7 +6,7 @@ use super::*;
 const EVENT: [u8; 23] =
     [2, 3, 15, 2, 44, 1, 2, 1, 1, 0x80, 2, 1, 45, 4, 4, 1, b'a', 1, b'b', 8, 1, 0, 0];
 
-fn read(bytes: &[u8]) -> Result<Description, Failure> {
+fn read(bytes: &[u8]) -> Result<Description, CdcError> {
     let dialect = Dialect { is_mariadb: false, charsets: HashMap::from([(45, Charset::Utf8)]) };
     describe(
         TableName { namespace: "shop".into(), name: "t".into() },

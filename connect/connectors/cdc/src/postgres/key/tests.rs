@@ -18,10 +18,10 @@ fn chosen(identity: &str, [columns, primary]: [&str; 2], stored: &str) -> String
     };
     let required =
         |name: char| (name.into(), Constraints { is_required: true, default: String::new() });
-    let mut details = Details {
+    let mut details = TableDetails {
         constraints: columns.chars().map(required).collect(),
         primary_key: primary.chars().map(String::from).collect(),
-        ..Details::default()
+        ..TableDetails::default()
     };
     let stored = stored.chars().map(|name| (name.into(), String::new())).collect();
     choose(&relation, &mut details, &stored).concat()

@@ -6,12 +6,12 @@ use std::fmt::Write;
 use connect_api::Value;
 
 use crate::envelope::Origin;
-use crate::error::Failure;
+use crate::error::CdcError;
 use crate::output::{Change, Output};
-use crate::position::Place;
-use crate::postgres::filtered::Published;
+use crate::position::LogPosition;
+use crate::postgres::filtered::PublishedTables;
 use crate::postgres::pgoutput::{Message, Relation};
-use crate::postgres::relation::Captured;
+use crate::postgres::relation::CapturedTable;
 use crate::postgres::wire::Connection;
 use crate::postgres::{self, Options, catalog, key};
 use crate::settings::Settings;
@@ -23,13 +23,13 @@ pub(super) struct Transactions<'a> {
     settings: &'a Settings,
     options: &'a Options,
     session: Connection,
-    published: Option<Published>,
+    published: Option<PublishedTables>,
     /// None for a table that is not captured.
-    relations: HashMap<u32, Option<Captured>>,
-    open: Option<Open>,
+    relations: HashMap<u32, Option<CapturedTable>>,
+    open: Option<OpenTransaction>,
 }
 
-struct Open {
+struct OpenTransaction {
     id: u32,
     time_us: i64,
     /// Prefix of `source.sequence`.
@@ -42,7 +42,7 @@ impl<'a> Transactions<'a> {
         settings: &'a Settings,
         options: &'a Options,
         session: Connection,
-        published: Option<Published>,
+        published: Option<PublishedTables>,
     ) -> Transactions<'a> {
         Transactions {
             settings,
@@ -55,15 +55,15 @@ impl<'a> Transactions<'a> {
     }
 
     /// Checks only between transactions, because the server would resend an open one.
-    pub(super) async fn has_table_to_publish(&mut self) -> Result<bool, Failure> {
+    pub(super) async fn has_table_to_publish(&mut self) -> Result<bool, CdcError> {
         let (Some(published), None) = (&mut self.published, &self.open) else { return Ok(false) };
-        published.lacks_table(self.settings, &mut self.session).await
+        published.has_unpublished_table(self.settings, &mut self.session).await
     }
 
     /// Advances to `lsn`. The server may report an LSN before the requested start.
-    pub(super) fn all_sent_before(&self, lsn: u64, output: &mut Output) {
+    pub(super) fn advance_to(&self, lsn: u64, output: &mut Output) {
         if self.open.is_none() {
-            output.move_to(Place::Lsn(lsn.max(postgres::lsn(output))));
+            output.move_to(LogPosition::Lsn(lsn.max(postgres::lsn(output))));
         }
     }
 
@@ -72,14 +72,14 @@ impl<'a> Transactions<'a> {
         message: Message,
         lsn: u64,
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), CdcError> {
         let settings = self.settings;
         match message {
             Message::Begin { commit_lsn, time_us, id } => {
-                output.move_to(Place::Lsn(commit_lsn));
+                output.move_to(LogPosition::Lsn(commit_lsn));
                 output.add_streamed(id);
                 output.begin_transaction(|| format!("{id}:{commit_lsn}"), time_us);
-                self.open = Some(Open {
+                self.open = Some(OpenTransaction {
                     id,
                     time_us,
                     sequence: format!("[\"{commit_lsn}\",\""),
@@ -88,7 +88,7 @@ impl<'a> Transactions<'a> {
             }
             Message::Commit { end_lsn } => {
                 self.open = None;
-                output.move_to(Place::Lsn(end_lsn));
+                output.move_to(LogPosition::Lsn(end_lsn));
                 output.end_transaction()?;
             }
             Message::Origin { lsn, name } => {
@@ -110,9 +110,9 @@ impl<'a> Transactions<'a> {
         Ok(())
     }
 
-    async fn describe(&mut self, relation: Relation, output: &mut Output) -> Result<(), Failure> {
+    async fn describe(&mut self, relation: Relation, output: &mut Output) -> Result<(), CdcError> {
         if self.relations.len() >= MAX_RELATIONS {
-            return Err(Failure::Passing(format!(
+            return Err(CdcError::Retriable(format!(
                 "the connection has seen {MAX_RELATIONS} tables"
             )));
         }
@@ -121,7 +121,8 @@ impl<'a> Transactions<'a> {
             let mut details =
                 catalog::details(&mut self.session, &relation, &self.options.publication).await?;
             let key = key::choose_and_store(&relation, &mut details, output)?;
-            captured = Some(Captured::new(self.settings, self.options, &relation, &details, key)?);
+            captured =
+                Some(CapturedTable::new(self.settings, self.options, &relation, &details, key)?);
         }
         self.relations.insert(relation.id, captured);
         Ok(())
@@ -132,11 +133,11 @@ impl<'a> Transactions<'a> {
         relation: u32,
         lsn: u64,
         output: &mut Output,
-        read: impl FnOnce(&mut Captured) -> Result<Change, Failure>,
-    ) -> Result<(), Failure> {
+        read: impl FnOnce(&mut CapturedTable) -> Result<Change, CdcError>,
+    ) -> Result<(), CdcError> {
         let known = self.relations.get_mut(&relation).zip(self.open.as_ref());
-        let (Some(captured), open) = known.ok_or_else(|| Failure::malformed("a change"))? else {
-            output.pass_changes(1);
+        let (Some(captured), open) = known.ok_or_else(|| CdcError::malformed("a change"))? else {
+            output.skip_changes(1);
             return Ok(());
         };
         let change = read(captured)?;

@@ -24,7 +24,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn arrays_and_maps_keep_their_items(items in vec(prop::option::of("[a\"\\\\{}, =>ž]{0,6}|NULL"), 0..5)) {
+    fn arrays_and_hstores_round_trip(items in vec(prop::option::of("[a\"\\\\{}, =>ž]{0,6}|NULL"), 0..5)) {
         let written: Vec<String> = items.iter().map(quoted).collect();
         prop_assert_eq!(array(&format!("{{{}}}", written.join(","))), Some(items.clone()));
         let pairs: Vec<String> = written.iter().map(|value| format!("\"k\"=>{value}")).collect();

@@ -1,20 +1,23 @@
 //! Records produced for each kind of change.
 
 use super::database::{Engine, shared};
-use super::task::{Task, brief, field, show};
+use super::task::{Task, field, show, summary};
 
 on_all!(
-    each_change_has_its_records,
-    a_task_goes_on_after_any_record_of_a_transaction,
-    lists_choose_tables_and_columns
+    emits_records_for_each_operation,
+    resumes_after_any_record_of_transaction,
+    filters_tables_and_columns
 );
 
-fn each_change_has_its_records(engine: Engine) {
+fn emits_records_for_each_operation(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().insert(0..3);
     let mut task = Task::start(&db, "skipped.operations=none", None);
     let rows = task.take(3);
-    assert_eq!(rows.iter().map(brief).collect::<Vec<_>>(), ["0 r 0,tea", "1 r 1,tea", "2 r 2,tea"]);
+    assert_eq!(
+        rows.iter().map(summary).collect::<Vec<_>>(),
+        ["0 r 0,tea", "1 r 1,tea", "2 r 2,tea"]
+    );
     assert_eq!(
         rows.iter().map(|row| show(field(row, "source.snapshot"))).collect::<Vec<_>>(),
         ["first", "true", "last"]
@@ -36,7 +39,7 @@ fn each_change_has_its_records(engine: Engine) {
         "- t -",
         "4 c 4,jam,7",
     ];
-    assert_eq!(changes.iter().map(brief).collect::<Vec<_>>(), expected);
+    assert_eq!(changes.iter().map(summary).collect::<Vec<_>>(), expected);
     assert_eq!(show(field(&changes[2], "before.id")), "1");
     assert_eq!(changes[0].record.value.schema, rows[0].record.value.schema);
     let header = &changes[6].record.headers[0];
@@ -44,7 +47,7 @@ fn each_change_has_its_records(engine: Engine) {
 }
 
 /// The later tasks capture another table too, which must not shift the positions.
-fn a_task_goes_on_after_any_record_of_a_transaction(engine: Engine) {
+fn resumes_after_any_record_of_transaction(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().run("CREATE TABLE other (id int PRIMARY KEY)");
     let (mut task, _) = Task::from_now(&db, "table.include.list=.*\\.t");
@@ -55,17 +58,17 @@ fn a_task_goes_on_after_any_record_of_a_transaction(engine: Engine) {
     let all = task.take(6);
     drop(task);
     for (index, record) in all[..5].iter().enumerate() {
-        let rest = Task::start(&db, "", Some(&record.source_offset)).briefs(5 - index);
-        assert_eq!(rest, all[index + 1..].iter().map(brief).collect::<Vec<_>>());
+        let rest = Task::start(&db, "", Some(&record.source_offset)).summaries(5 - index);
+        assert_eq!(rest, all[index + 1..].iter().map(summary).collect::<Vec<_>>());
     }
 }
 
-fn lists_choose_tables_and_columns(engine: Engine) {
+fn filters_tables_and_columns(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().run("CREATE TABLE other (id int); INSERT INTO other VALUES (1); INSERT INTO t VALUES (1, 'secret')");
     let pairs = "table.exclude.list=.*\\.OTHER;column.exclude.list=.*\\.item;tombstones.on.delete=false;skipped.operations=u,t";
     let mut task = Task::start(&db, pairs, None);
-    assert_eq!(task.briefs(1), ["1 r 1"]);
+    assert_eq!(task.summaries(1), ["1 r 1"]);
     db.run("INSERT INTO other VALUES (2); UPDATE t SET item = 'x'; DELETE FROM t; TRUNCATE t; INSERT INTO t VALUES (2, 'secret')");
-    assert_eq!(task.briefs(2), ["1 d -", "2 c 2"]);
+    assert_eq!(task.summaries(2), ["1 d -", "2 c 2"]);
 }

@@ -13,9 +13,9 @@ use futures_util::future::BoxFuture;
 use super::database::{Database, Engine, shared};
 use super::task::{Task, field};
 
-on_all!(the_source_conforms);
+on_all!(source_conforms);
 
-fn the_source_conforms(engine: Engine) {
+fn source_conforms(engine: Engine) {
     let (db, _turn) = shared(engine);
     let start = Task::from_now(db.with_table(), "").1;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -30,7 +30,7 @@ struct Capture {
 
 impl SourceUnderTest for Capture {
     fn connector(&self) -> Box<dyn SourceConnector> {
-        Box::new(Fitted(self.db.engine.connector().1, self.start.clone()))
+        Box::new(DeterministicTask(self.db.engine.connector().1, self.start.clone()))
     }
 
     fn config(&self) -> Config {
@@ -47,15 +47,15 @@ impl SourceUnderTest for Capture {
 /// Makes a task deterministic for the checks: sets a start offset and drops read timestamps and
 /// per-table offsets.
 #[derive(Debug)]
-struct Fitted<T>(T, OffsetMap);
+struct DeterministicTask<T>(T, OffsetMap);
 
-impl OffsetReader for Fitted<Arc<dyn OffsetReader>> {
+impl OffsetReader for DeterministicTask<Arc<dyn OffsetReader>> {
     fn offset(&self, partition: &OffsetMap) -> Option<OffsetMap> {
         self.0.offset(partition).or_else(|| Some(self.1.clone()))
     }
 }
 
-impl Connector for Fitted<Box<dyn SourceConnector>> {
+impl Connector for DeterministicTask<Box<dyn SourceConnector>> {
     fn config_def(&self) -> ConfigDef {
         self.0.config_def()
     }
@@ -73,19 +73,19 @@ impl Connector for Fitted<Box<dyn SourceConnector>> {
     }
 }
 
-impl SourceConnector for Fitted<Box<dyn SourceConnector>> {
+impl SourceConnector for DeterministicTask<Box<dyn SourceConnector>> {
     fn task(&self) -> Box<dyn SourceTask> {
-        Box::new(Fitted(self.0.task(), self.1.clone()))
+        Box::new(DeterministicTask(self.0.task(), self.1.clone()))
     }
 }
 
-impl SourceTask for Fitted<Box<dyn SourceTask>> {
+impl SourceTask for DeterministicTask<Box<dyn SourceTask>> {
     fn start<'a>(
         &'a mut self,
         context: SourceTaskContext,
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
-        let offsets = Arc::new(Fitted(context.offsets, self.1.clone()));
+        let offsets = Arc::new(DeterministicTask(context.offsets, self.1.clone()));
         self.0.start(SourceTaskContext { offsets, ..context }, config)
     }
 

@@ -7,7 +7,7 @@ use rustls::pki_types::pem::PemObject;
 use super::database::{Database, Engine, shared};
 use super::task::Task;
 
-on_all!(a_user_logs_in_over_tls);
+on_all!(authenticates_over_tls);
 
 fn problem(db: &Database, pairs: &str) -> String {
     db.engine
@@ -19,7 +19,7 @@ fn problem(db: &Database, pairs: &str) -> String {
         .unwrap_or_default()
 }
 
-fn a_user_logs_in_over_tls(engine: Engine) {
+fn authenticates_over_tls(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().insert(0..1);
     let tls = if engine == Engine::Postgres {
@@ -38,13 +38,13 @@ fn a_user_logs_in_over_tls(engine: Engine) {
     let with = |file: &str| format!("{login};database.sslrootcert={}", db.dir.join(file).display());
     assert_eq!(problem(&db, &with("ca.pem")), "");
     assert!(problem(&db, &with("stranger.pem")).contains("certificate"));
-    let refused = problem(&db, &format!("{};database.password=hunter2", with("ca.pem")));
-    assert!(refused.contains("reader") && !refused.contains("hunter2"), "{refused}");
+    let rejected = problem(&db, &format!("{};database.password=hunter2", with("ca.pem")));
+    assert!(rejected.contains("reader") && !rejected.contains("hunter2"), "{rejected}");
 
     let mut task = Task::start(&db, &format!("{login};database.sslrootcert=ca.pem"), None);
-    assert_eq!(task.briefs(1), ["0 r 0,tea"]);
+    assert_eq!(task.summaries(1), ["0 r 0,tea"]);
     db.insert(1..2);
-    assert_eq!(task.briefs(1), ["1 c 1,tea"]);
+    assert_eq!(task.summaries(1), ["1 c 1,tea"]);
 }
 
 #[test]
@@ -79,8 +79,8 @@ fn postgres_authenticates_with_a_client_certificate() -> anyhow::Result<()> {
     assert_eq!(problem(&db, &login(&dir, "server.key")), "");
 
     let mut task = Task::start(&db, &login("", "key.pk8"), None);
-    assert_eq!(task.briefs(1), ["0 r 0,tea"]);
+    assert_eq!(task.summaries(1), ["0 r 0,tea"]);
     db.insert(1..2);
-    assert_eq!(task.briefs(1), ["1 c 1,tea"]);
+    assert_eq!(task.summaries(1), ["1 c 1,tea"]);
     Ok(())
 }

@@ -59,8 +59,8 @@ impl Database {
     }
 
     pub(crate) fn wait_for_server(&self) {
-        let answer = wait::until("the server", DEADLINE, || self.try_run("SELECT 1"));
-        answer.unwrap_or_else(|error| {
+        let response = wait::until("the server", DEADLINE, || self.try_run("SELECT 1"));
+        response.unwrap_or_else(|error| {
             panic!("{error}\n{:?}", std::fs::read_to_string(self.dir.join("log")))
         });
     }

@@ -45,7 +45,7 @@ fn resumes_after_last_committed_chunk(engine: Engine) {
     // The log now ends with an event that is not a commit.
     db.run(if engine == Engine::Postgres { "SELECT pg_switch_wal()" } else { "FLUSH BINARY LOGS" });
     let mut task = Task::start(&db, &pairs, Some(&third.source_offset));
-    assert_eq!(task.briefs(3), ["3 r 3,tea", "4 r 4,tea", "5 r 5,tea"]);
+    assert_eq!(task.summaries(3), ["3 r 3,tea", "4 r 4,tea", "5 r 5,tea"]);
     let mut rest = std::iter::repeat_with(|| task.next().unwrap())
         .inspect(|record| assert!(record.record.topic.is_empty()));
     assert!(rest.any(|record| !record.source_offset.contains_key("incremental")));
@@ -74,9 +74,9 @@ fn reads_each_row_once_for_any_key_type(engine: Engine) {
         db.run(&format!("{create}; INSERT INTO t{index} VALUES {}", rows.join(",")));
     }
     let mut task = Task::start(&db, &with_signals(&db), None);
-    let mut initial = task.briefs(9 * keys.len());
+    let mut initial = task.summaries(9 * keys.len());
     request(&db, "");
-    let mut incremental = task.briefs(initial.len());
+    let mut incremental = task.summaries(initial.len());
     initial.sort();
     incremental.sort();
     assert_eq!(incremental, initial);
@@ -106,10 +106,10 @@ fn failed_snapshot_does_not_stop_changes(engine: Engine) {
     request(&db, "typo = 1");
     assert!(task.reports("typo").contains("keyless: it has no primary key"));
     db.run("INSERT INTO t VALUES (1, 'tea')");
-    assert_eq!(task.briefs(1), ["1 c 1,tea"]);
+    assert_eq!(task.summaries(1), ["1 c 1,tea"]);
     db.run("INSERT INTO signals VALUES ('2', 'stop-snapshot', NULL)");
     request(&db, "");
-    assert_eq!(task.briefs(1), ["1 r 1,tea"]);
+    assert_eq!(task.summaries(1), ["1 r 1,tea"]);
 }
 
 /// The update is streamed, but stays invisible while it waits for a standby that does not exist.
@@ -133,7 +133,7 @@ fn chunk_waits_until_streamed_commit_is_visible() {
         db.run("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
         waits.unwrap();
     });
-    assert_eq!(task.briefs(1), ["0 r 0,jam"]);
+    assert_eq!(task.summaries(1), ["0 r 0,jam"]);
 }
 
 #[test]

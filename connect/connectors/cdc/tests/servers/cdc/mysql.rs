@@ -3,10 +3,10 @@
 use super::database::{Engine, shared};
 use super::task::Task;
 
-on!([mariadb = MariaDb, mysql = MySql]: what_is_not_supported_fails_the_task, the_names_of_columns_are_required,
-    a_table_that_a_query_fills_is_read_or_fails_the_task, a_database_that_is_not_logged_fails_the_task);
+on!([mariadb = MariaDb, mysql = MySql]: unsupported_events_fail_task, requires_column_names_in_binlog,
+    create_table_as_select_is_captured_or_fails_task, unlogged_database_fails_task);
 
-fn what_is_not_supported_fails_the_task(engine: Engine) {
+fn unsupported_events_fail_task(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().run("CREATE TABLE other (id int)");
     let xa = |insert: &str| {
@@ -58,13 +58,13 @@ fn only_a_rollback_of_captured_rows_fails_the_task() {
     };
     undo(1, "");
     db.insert(2..3);
-    assert_eq!(task.briefs(2), ["1 c 1,tea", "2 c 2,tea"]);
+    assert_eq!(task.summaries(2), ["1 c 1,tea", "2 c 2,tea"]);
     undo(3, "INSERT INTO t VALUES (4, 'tea');");
     task.take(2);
     task.fails_with("a rollback of captured rows");
 }
 
-fn the_names_of_columns_are_required(engine: Engine) {
+fn requires_column_names_in_binlog(engine: Engine) {
     let (db, _turn) = shared(engine);
     let start = Task::from_now(db.with_table(), "").1;
     db.run("SET GLOBAL binlog_row_metadata = MINIMAL; INSERT INTO t VALUES (1, 'tea')");
@@ -90,21 +90,21 @@ fn system_versioned_table_fails_task_unless_excluded() {
     Task::start(&db, "", None).fails_with("SYSTEM VERSIONING");
     db.run("CREATE TABLE t (a bigint unsigned, b bigint unsigned, c text UNIQUE, PRIMARY KEY (a, b)); INSERT INTO t VALUES (1, 2, 'x')");
     let mut task = Task::start(&db, "table.exclude.list=.*\\.v", None);
-    assert_eq!(task.briefs(1), ["1,2 r 1,2,x"]);
+    assert_eq!(task.summaries(1), ["1,2 r 1,2,x"]);
     db.run("DELETE FROM v; INSERT INTO t VALUES (3, 4, 'y')");
-    assert_eq!(task.briefs(1), ["3,4 c 3,4,y"]);
+    assert_eq!(task.summaries(1), ["3,4 c 3,4,y"]);
 }
 
-fn a_table_that_a_query_fills_is_read_or_fails_the_task(engine: Engine) {
+fn create_table_as_select_is_captured_or_fails_task(engine: Engine) {
     let (db, _turn) = shared(engine);
     let (mut task, _) = Task::from_now(&db, "");
     db.run("CREATE TABLE t (id int PRIMARY KEY) SELECT 1 AS id");
-    assert_eq!(task.briefs(1), ["1 c 1"]);
+    assert_eq!(task.summaries(1), ["1 c 1"]);
     db.run("SET binlog_format = STATEMENT; CREATE TABLE u SELECT * FROM t");
     task.fails_with("as a statement");
 }
 
-fn a_database_that_is_not_logged_fails_the_task(engine: Engine) {
+fn unlogged_database_fails_task(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.run("CREATE DATABASE unlogged; CREATE TABLE unlogged.t (id int)");
     Task::from_now(&db, "");

@@ -77,12 +77,12 @@ fn each_type_is_read(engine: Engine) {
     let read = task.take(1).remove(0);
     db.run(&insert(2));
     let logged = task.take(1).remove(0);
-    let mut wrong = Vec::new();
+    let mut invalid = Vec::new();
     for (index, (type_, _, expected)) in cases.iter().enumerate() {
         let found = [&read, &logged].map(|record| show(field(record, &format!("after.c{index}"))));
-        wrong.extend((found != [*expected; 2]).then_some((type_, found)));
+        invalid.extend((found != [*expected; 2]).then_some((type_, found)));
     }
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(invalid.is_empty(), "{invalid:#?}");
     assert_eq!(show(&logged.record.key.value), "k,2");
     assert_eq!(
         (read.record.key.schema, read.record.value.schema),

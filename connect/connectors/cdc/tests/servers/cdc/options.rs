@@ -66,10 +66,10 @@ fn runs_configured_sql(engine: Engine) {
         "{key}={table};{key}.{table}=SELECT * FROM t WHERE id = 2 -- one;database.initial.statements={setup} {};
          heartbeat.interval.ms=100;heartbeat.action.query=INSERT INTO beat VALUES (1)", db.namespace());
     let mut task = Task::start(&db, &pairs, None);
-    assert_eq!(task.briefs(1), ["2 r 2,tea"]);
+    assert_eq!(task.summaries(1), ["2 r 2,tea"]);
     task.reports("heartbeat.action.query failed");
     db.run("CREATE TABLE beat (id int)");
-    assert_eq!(task.briefs(2), ["- c 1"; 2]);
+    assert_eq!(task.summaries(2), ["- c 1"; 2]);
 }
 
 fn transaction_counts_survive_restart(engine: Engine) {
@@ -111,5 +111,5 @@ fn writes_times_as_iso_strings(engine: Engine) {
     let stamp = if engine == Engine::Postgres { "timestamp" } else { "datetime" };
     db.run(&format!("CREATE TABLE t (a date, b time(3), c {stamp})"));
     db.run("INSERT INTO t VALUES ('1969-12-31', '01:02:03.5', '2024-02-29')");
-    assert_eq!(task.briefs(1), ["- c 1969-12-31Z,01:02:03.5Z,2024-02-29T00:00:00Z"]);
+    assert_eq!(task.summaries(1), ["- c 1969-12-31Z,01:02:03.5Z,2024-02-29T00:00:00Z"]);
 }

@@ -4,13 +4,13 @@ use super::database::{Engine, shared};
 use super::task::{Task, show};
 
 #[test]
-fn an_unchanged_large_value_comes_from_the_old_row_or_has_a_placeholder() {
+fn unchanged_toast_value_uses_old_row_or_placeholder() {
     let (db, _turn) = shared(Engine::Postgres);
     db.with_table().run("ALTER TABLE t ADD n int, ALTER item SET STORAGE EXTERNAL; INSERT INTO t VALUES (1, repeat('x', 9000))");
     let (mut task, _) = Task::from_now(&db, "");
     db.run("UPDATE t SET n = 1; ALTER TABLE t REPLICA IDENTITY FULL; UPDATE t SET n = 2");
     assert_eq!(
-        task.briefs(2),
+        task.summaries(2),
         [
             "1 u 1,__debezium_unavailable_value,1".to_owned(),
             format!("1 u 1,{},2", "x".repeat(9000))
@@ -26,11 +26,11 @@ fn reads_changes_that_predate_schema_change() {
     );
     let start = Task::from_now(&db, "").1;
     db.run("INSERT INTO t VALUES (1, NULL); UPDATE t SET n = 5; ALTER TABLE t ALTER n SET NOT NULL; INSERT INTO gone VALUES (7); DROP TABLE gone");
-    assert_eq!(Task::start(&db, "", Some(&start)).briefs(3), ["1 c 1,-", "1 u 1,0,05", "7 c 7"]);
+    assert_eq!(Task::start(&db, "", Some(&start)).summaries(3), ["1 c 1,-", "1 u 1,0,05", "7 c 7"]);
 }
 
 #[test]
-fn a_delete_keeps_its_key_when_the_table_changes_before_it_is_read() {
+fn delete_keeps_key_after_schema_change() {
     let (db, _turn) = shared(Engine::Postgres);
     let create = |name: &str, identity: &str| {
         db.run(&format!(
@@ -55,7 +55,7 @@ fn a_delete_keeps_its_key_when_the_table_changes_before_it_is_read() {
 }
 
 #[test]
-fn keys_come_from_the_primary_key_the_replica_identity_or_the_configuration() {
+fn derives_key_from_primary_key_replica_identity_or_config() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run(
         r#"CREATE TABLE a (x int, y int, z int, PRIMARY KEY (y, x) INCLUDE (z));
@@ -68,13 +68,13 @@ fn keys_come_from_the_primary_key_the_replica_identity_or_the_configuration() {
         "message.key.columns=public.c.*:Y;tombstones.on.delete=false;publication.name=It's \"mine\"",
         None,
     );
-    assert_eq!(task.briefs(3), ["2,1 r 1,2,3", "2 r 1,2", "2 r 1,2"]);
+    assert_eq!(task.summaries(3), ["2,1 r 1,2,3", "2 r 1,2", "2 r 1,2"]);
     db.run(r#"DELETE FROM a; DELETE FROM b; DELETE FROM "c'""d""#);
-    assert_eq!(task.briefs(3), ["2,1 d -", "2 d -", "2 d -"]);
+    assert_eq!(task.summaries(3), ["2,1 d -", "2 d -", "2 d -"]);
 }
 
 #[test]
-fn a_key_with_a_column_that_is_not_sent_fails_the_task() {
+fn unpublished_key_column_fails_task() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run(
         "CREATE TABLE a (x int, y int, g int GENERATED ALWAYS AS (2 * y) STORED, PRIMARY KEY (x, g));
@@ -91,5 +91,5 @@ fn a_key_with_a_column_that_is_not_sent_fails_the_task() {
         }
     }
     let pairs = "table.exclude.list=public.b;message.key.columns=public.a:x,y";
-    assert_eq!(Task::start(&db, pairs, Some(&start)).briefs(2), ["1,2 c 1,2", "1 c 1,2"]);
+    assert_eq!(Task::start(&db, pairs, Some(&start)).summaries(2), ["1,2 c 1,2", "1 c 1,2"]);
 }

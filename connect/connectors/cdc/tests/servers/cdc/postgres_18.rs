@@ -34,9 +34,9 @@ fn publication_does_not_block_tables_with_generated_columns() {
     Task::start(&db, "", None).fails_with("publishing public.v");
     let filtered = "publication.autocreate.mode=filtered;slot.failover=true";
     let mut task = Task::start(&db, &format!("{filtered};table.include.list=public.t"), None);
-    assert_eq!(task.briefs(1), ["1 r 1,1,2"]);
+    assert_eq!(task.summaries(1), ["1 r 1,1,2"]);
     Task::start(&db, filtered, None).fails_with("publishing public.v");
     db.run("UPDATE v SET n = 2; UPDATE t SET n = 2");
-    assert_eq!(task.briefs(1), ["1 u 1,2,4"]);
+    assert_eq!(task.summaries(1), ["1 u 1,2,4"]);
     assert_eq!(db.run("SELECT failover FROM pg_replication_slots"), ["t"]);
 }

@@ -7,18 +7,18 @@ use super::database::{DEADLINE, Engine, shared};
 use super::task::{Task, field, show};
 
 #[test]
-fn a_snapshot_has_the_rows_and_columns_of_the_publication() {
+fn snapshot_applies_publication_filters() {
     let (db, _turn) = shared(Engine::Postgres);
     db.with_table().run("CREATE PUBLICATION dbz_publication FOR TABLE t (id) WHERE (id % 2 = 1)");
     db.insert(0..2);
     let mut task = Task::start(&db, "", None);
-    assert_eq!(task.briefs(1), ["1 r 1"]);
+    assert_eq!(task.summaries(1), ["1 r 1"]);
     db.insert(2..4);
-    assert_eq!(task.briefs(1), ["3 c 3"]);
+    assert_eq!(task.summaries(1), ["3 c 3"]);
 }
 
 #[test]
-fn a_filtered_publication_has_the_captured_tables_and_can_join_partitions() {
+fn filtered_publication_lists_captured_tables_and_publishes_via_root() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run(
         "CREATE TABLE t (id int PRIMARY KEY, item text) PARTITION BY RANGE (id); CREATE TABLE t0 PARTITION OF t DEFAULT;
@@ -36,7 +36,7 @@ fn a_filtered_publication_has_the_captured_tables_and_can_join_partitions() {
         ["t", "t"]
     );
     db.run("INSERT INTO later VALUES (5)");
-    assert_eq!(task.briefs(1), ["- c 5"]);
+    assert_eq!(task.summaries(1), ["- c 5"]);
 }
 
 const FILTERED: &str = "publication.autocreate.mode=filtered";
@@ -48,18 +48,18 @@ fn new_table_snapshot_survives_task_restart() {
     let mut task = Task::start(&db, FILTERED, None);
     task.take(1);
     db.run("BEGIN; CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (5); COMMIT");
-    assert_eq!(task.briefs(1), ["5 r 5"]);
+    assert_eq!(task.summaries(1), ["5 r 5"]);
     let before_the_row = task.stored();
     drop(task);
     db.run("INSERT INTO t VALUES (1, 'tea')");
     let mut task = Task::start(&db, FILTERED, before_the_row.as_ref());
-    assert_eq!(task.briefs(2), ["5 r 5", "1 c 1,tea"]);
+    assert_eq!(task.summaries(2), ["5 r 5", "1 c 1,tea"]);
     db.run("DELETE FROM later");
-    assert_eq!(task.briefs(1), ["5 d -"]);
+    assert_eq!(task.summaries(1), ["5 d -"]);
 }
 
 #[test]
-fn the_snapshot_of_a_new_table_waits_for_its_open_transaction() {
+fn new_table_snapshot_waits_for_open_transaction() {
     let (db, _turn) = shared(Engine::Postgres);
     db.with_table().insert(0..1);
     let start = Task::start(&db, FILTERED, None).take(1).remove(0).source_offset;
@@ -77,9 +77,9 @@ fn the_snapshot_of_a_new_table_waits_for_its_open_transaction() {
         let note = wait::until("the note", DEADLINE / 3, || task.task.note().context("none"));
         db.run(&format!("SELECT pg_cancel_backend({pid})"));
         assert!(note.unwrap().contains("open transactions"));
-        assert_eq!(task.briefs(1), ["5 r 5"]);
+        assert_eq!(task.summaries(1), ["5 r 5"]);
         db.run("INSERT INTO later VALUES (6)");
-        assert_eq!(task.briefs(1), ["6 c 6"]);
+        assert_eq!(task.summaries(1), ["6 c 6"]);
     });
 }
 

@@ -25,7 +25,7 @@ fn wait_for(db: &Database, column: &str, expected: &str) {
 const CONFIRMED: &str = "confirmed_flush_lsn - '0/0'";
 
 #[test]
-fn the_slot_follows_the_committed_offset_also_when_only_other_tables_change() {
+fn slot_advances_when_only_uncaptured_tables_change() {
     let (db, _turn) = shared(Engine::Postgres);
     let (mut task, start) =
         Task::from_now(db.with_table(), "table.include.list=public.t;heartbeat.interval.ms=50");
@@ -48,7 +48,7 @@ fn the_slot_follows_the_committed_offset_also_when_only_other_tables_change() {
 }
 
 #[test]
-fn a_slot_that_is_ahead_or_gone_fails_the_task() {
+fn advanced_or_missing_slot_fails_task() {
     let (db, _turn) = shared(Engine::Postgres);
     let start = Task::from_now(db.with_table(), "").1;
     db.insert(0..1);
@@ -58,13 +58,13 @@ fn a_slot_that_is_ahead_or_gone_fails_the_task() {
     slot(&db, "pg_drop_replication_slot(slot_name)");
     Task::start(&db, "", Some(&start)).fails_with("is gone");
     assert_eq!(
-        Task::start(&db, "snapshot.mode=when_needed", Some(&start)).briefs(1),
+        Task::start(&db, "snapshot.mode=when_needed", Some(&start)).summaries(1),
         ["0 r 0,tea"]
     );
 }
 
 #[test]
-fn a_task_that_is_not_polled_keeps_its_connection() {
+fn unpolled_task_keeps_connection() {
     let (db, _turn) = shared(Engine::Postgres);
     db.with_table().run(&format!("ALTER DATABASE {} SET wal_sender_timeout = '2s'", db.name));
     let (mut task, _) = Task::from_now(&db, "max.batch.size=10;heartbeat.interval.ms=100");
@@ -73,11 +73,11 @@ fn a_task_that_is_not_polled_keeps_its_connection() {
     let sender = slot(&db, "active_pid");
     sleep(Duration::from_secs(3));
     assert_eq!(slot(&db, "active_pid"), sender);
-    assert_eq!(task.briefs(99)[98], "99 c 99,tea");
+    assert_eq!(task.summaries(99)[98], "99 c 99,tea");
 }
 
 #[test]
-fn changes_that_are_not_confirmed_do_not_keep_the_server_from_shutting_down() {
+fn unconfirmed_changes_do_not_block_server_shutdown() {
     let mut server = Engine::Postgres.start(&std::env::temp_dir());
     let db = Database::create(Engine::Postgres, &server);
     let (mut task, _) = Task::from_now(db.with_table(), "");
@@ -94,7 +94,7 @@ fn changes_that_are_not_confirmed_do_not_keep_the_server_from_shutting_down() {
     server.kill().and_then(|()| server.start()).unwrap();
     db.wait_for_server();
     db.insert(1..2);
-    assert_eq!(task.briefs(1), ["1 c 1,tea"]);
+    assert_eq!(task.summaries(1), ["1 c 1,tea"]);
 }
 
 #[test]
@@ -117,5 +117,5 @@ fn failover_resumes_only_from_offset_in_new_history() {
     db.run("SELECT pg_promote(); INSERT INTO t VALUES (-1, 'new')");
     db.insert(100..5000);
     Task::start(&db, "", Some(&lost)).fails_with("timeline 2 does not include");
-    assert_eq!(Task::start(&db, "", Some(&replicated)).briefs(1), ["-1 c -1,new"]);
+    assert_eq!(Task::start(&db, "", Some(&replicated)).summaries(1), ["-1 c -1,new"]);
 }

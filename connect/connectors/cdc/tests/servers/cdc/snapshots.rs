@@ -6,12 +6,12 @@ use super::database::{Engine, shared};
 use super::task::{Task, field, show};
 
 on_all!(
-    a_snapshot_beside_a_writer_has_each_row_once,
-    rows_deleted_during_an_interrupted_snapshot_get_their_deletes,
-    the_modes_say_when_a_snapshot_is_taken
+    snapshot_with_concurrent_writer_has_each_row_once,
+    emits_deletes_after_interrupted_snapshot,
+    snapshot_mode_controls_snapshots
 );
 
-fn a_snapshot_beside_a_writer_has_each_row_once(engine: Engine) {
+fn snapshot_with_concurrent_writer_has_each_row_once(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().insert(0..100);
     let pause =
@@ -35,7 +35,7 @@ fn a_snapshot_beside_a_writer_has_each_row_once(engine: Engine) {
 }
 
 /// Kafka has the first rows, and none of their offsets.
-fn rows_deleted_during_an_interrupted_snapshot_get_their_deletes(engine: Engine) {
+fn emits_deletes_after_interrupted_snapshot(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().insert(0..4);
     let mut task = Task::start(&db, "max.batch.size=1", None);
@@ -50,11 +50,11 @@ fn rows_deleted_during_an_interrupted_snapshot_get_their_deletes(engine: Engine)
     assert_eq!(last.values().collect::<Vec<_>>(), ["-", "jam", "tea", "tea"]);
 }
 
-fn the_modes_say_when_a_snapshot_is_taken(engine: Engine) {
+fn snapshot_mode_controls_snapshots(engine: Engine) {
     let (db, _turn) = shared(engine);
     db.with_table().insert(0..1);
     let mut only = Task::start(&db, "snapshot.mode=initial_only", None);
-    assert_eq!(only.briefs(1), ["0 r 0,tea"]);
+    assert_eq!(only.summaries(1), ["0 r 0,tea"]);
     e2e::wait::until("the end", super::database::DEADLINE, || {
         only.poll()?;
         anyhow::ensure!(only.task.at_end());
@@ -63,9 +63,9 @@ fn the_modes_say_when_a_snapshot_is_taken(engine: Engine) {
     .unwrap();
     let offset = Task::start(&db, "", None).take(1).remove(0).source_offset;
     db.insert(1..2);
-    assert_eq!(Task::start(&db, "", Some(&offset)).briefs(1), ["1 c 1,tea"]);
+    assert_eq!(Task::start(&db, "", Some(&offset)).summaries(1), ["1 c 1,tea"]);
     assert_eq!(
-        Task::start(&db, "snapshot.mode=always", Some(&offset)).briefs(3),
+        Task::start(&db, "snapshot.mode=always", Some(&offset)).summaries(3),
         ["0 r 0,tea", "1 r 1,tea", "1 c 1,tea"]
     );
 }

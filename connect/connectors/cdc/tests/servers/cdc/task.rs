@@ -102,8 +102,8 @@ impl Task {
         records
     }
 
-    pub(crate) fn briefs(&mut self, count: usize) -> Vec<String> {
-        self.take(count).iter().map(brief).collect()
+    pub(crate) fn summaries(&mut self, count: usize) -> Vec<String> {
+        self.take(count).iter().map(summary).collect()
     }
 
     pub(crate) fn commit(&mut self, record: &SourceRecord) {
@@ -153,6 +153,6 @@ pub(crate) fn show(value: &Value) -> String {
 }
 
 /// The key, the operation and the row after it.
-pub(crate) fn brief(record: &SourceRecord) -> String {
+pub(crate) fn summary(record: &SourceRecord) -> String {
     [&record.record.key.value, field(record, "op"), field(record, "after")].map(show).join(" ")
 }

@@ -5,9 +5,9 @@ use std::time::Instant;
 
 use connect_api::TopicPartition;
 
-use super::answer::{Operation, Outcome};
 use super::batch::{Batch, Item, Request};
-use super::trouble::Trouble;
+use super::response::{Operation, Outcome};
+use super::retry_state::RetryState;
 use super::unwritten::Unwritten;
 use super::{Limits, retry};
 use crate::rejected::{Kind, Origin};
@@ -29,7 +29,7 @@ pub(super) struct Lane {
     last_size: (usize, usize),
     /// Linger deadline of `open`.
     open_due: Option<Instant>,
-    pub(super) trouble: Option<Trouble>,
+    pub(super) retry_state: Option<RetryState>,
 }
 
 impl Lane {
@@ -45,7 +45,7 @@ impl Lane {
             open,
             last_size,
             open_due: None,
-            trouble: None,
+            retry_state: None,
         }
     }
 
@@ -95,7 +95,11 @@ impl Lane {
             true => self.open_due.map(|due| if may_linger { due } else { now })?,
             false => now,
         };
-        Some(self.trouble.as_ref().map_or(filled, |trouble| trouble.retry_at.max(filled)))
+        Some(
+            self.retry_state
+                .as_ref()
+                .map_or(filled, |retry_state| retry_state.retry_at.max(filled)),
+        )
     }
 
     pub(super) fn next_request(&mut self, now: Instant, may_linger: bool) -> Option<Request> {
@@ -104,7 +108,7 @@ impl Lane {
             self.seal();
         }
         let batch = self.sent.insert(self.full.pop_front()?);
-        let failures = self.trouble.as_ref().map_or(0, |trouble| trouble.failures);
+        let failures = self.retry_state.as_ref().map_or(0, |retry_state| retry_state.failures);
         Some(Request {
             body: batch.body.clone(),
             records: batch.items.len(),
@@ -113,9 +117,9 @@ impl Lane {
         })
     }
 
-    fn end_trouble_if_empty(&mut self) {
+    fn reset_retries_if_empty(&mut self) {
         if self.held().0 == 0 {
-            self.trouble = None;
+            self.retry_state = None;
         }
     }
 
@@ -126,7 +130,7 @@ impl Lane {
             item.origin.take_if(|origin| is_dropped(&origin.partition));
         }
         self.full = self.full.drain(..).filter_map(|batch| batch.filter(Some)).collect();
-        self.end_trouble_if_empty();
+        self.reset_retries_if_empty();
     }
 
     /// Returns the buffered record and byte counts.
@@ -143,62 +147,68 @@ impl Lane {
         sealed.chain(&self.open.items).filter_map(|item| item.origin.as_ref())
     }
 
-    pub(super) fn answered(&mut self, outcome: Outcome, now: Instant, unwritten: &mut Unwritten) {
+    pub(super) fn handle_response(
+        &mut self,
+        outcome: Outcome,
+        now: Instant,
+        unwritten: &mut Unwritten,
+    ) {
         let Some(mut batch) = self.sent.take() else { return };
         let records = batch.items.len();
         match outcome {
-            Outcome::Items(answers) => {
+            Outcome::Items(responses) => {
                 let larger = self.request_bytes + self.request_bytes.div_ceil(GROWTH);
                 self.request_bytes = larger.min(self.limits.request_bytes);
-                let again = retry::sort_out(batch, answers, unwritten);
+                let again = retry::select_retries(batch, responses, unwritten);
                 if again.as_ref().is_none_or(|(batch, _)| batch.items.len() < records) {
-                    self.trouble = None;
+                    self.retry_state = None;
                 }
-                if let Some((batch, why)) = again {
+                if let Some((batch, reason)) = again {
                     self.full.push_front(batch);
-                    self.failed(why, now);
+                    self.failed(reason, now);
                 }
             }
-            Outcome::Failed(why) => self.try_next_server(batch, why, now),
-            Outcome::Invalid(why)
+            Outcome::Failed(reason) => self.try_next_server(batch, reason, now),
+            Outcome::Invalid(reason)
                 if batch.items.iter().all(|item| item.operation != Operation::Update) =>
             {
-                self.try_next_server(batch, why, now);
+                self.try_next_server(batch, reason, now);
             }
-            Outcome::Overloaded(why) => {
-                self.put_back_halves(batch);
-                self.failed(why, now);
+            Outcome::Overloaded(reason) => {
+                self.requeue_halves(batch);
+                self.failed(reason, now);
             }
-            Outcome::TooLarge(why) | Outcome::Invalid(why) if records == 1 => {
+            Outcome::TooLarge(reason) | Outcome::Invalid(reason) if records == 1 => {
                 if let Some(origin) = batch.items.pop().and_then(|item| item.origin) {
-                    unwritten.reject(origin, Kind::Malformed, why);
+                    unwritten.reject(origin, Kind::Malformed, reason);
                 }
             }
             Outcome::TooLarge(_) => {
                 self.request_bytes = self.request_bytes.min(batch.body.len() / 2);
-                self.put_back_halves(batch);
+                self.requeue_halves(batch);
             }
-            Outcome::Invalid(_) => self.put_back_halves(batch),
+            Outcome::Invalid(_) => self.requeue_halves(batch),
         }
-        self.end_trouble_if_empty();
+        self.reset_retries_if_empty();
     }
 
-    fn try_next_server(&mut self, batch: Batch, why: String, now: Instant) {
-        self.put_back(batch.filter(Some));
+    fn try_next_server(&mut self, batch: Batch, reason: String, now: Instant) {
+        self.requeue(batch.filter(Some));
         self.server = self.server.wrapping_add(1);
-        self.failed(why, now);
+        self.failed(reason, now);
     }
 
-    fn put_back(&mut self, batch: Option<Batch>) {
+    fn requeue(&mut self, batch: Option<Batch>) {
         batch.into_iter().for_each(|batch| self.full.push_front(batch));
     }
 
-    fn put_back_halves(&mut self, mut batch: Batch) {
-        self.put_back(batch.split_off_half().filter(Some));
-        self.put_back(batch.filter(Some));
+    fn requeue_halves(&mut self, mut batch: Batch) {
+        self.requeue(batch.split_off_half().filter(Some));
+        self.requeue(batch.filter(Some));
     }
 
-    fn failed(&mut self, why: String, now: Instant) {
-        self.trouble = Some(Trouble::after(self.trouble.take(), why, now, self.limits.backoff));
+    fn failed(&mut self, reason: String, now: Instant) {
+        self.retry_state =
+            Some(RetryState::after(self.retry_state.take(), reason, now, self.limits.backoff));
     }
 }

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::tests::seeded;
 
-fn conflict(id: &str, version: i64) -> ItemAnswer {
+fn conflict(id: &str, version: i64) -> ItemResponse {
     let reason = format!(
         "[{id}]: version conflict, current version [{version}] is higher than the one provided [0]"
     );
@@ -29,12 +29,12 @@ fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
             added += 1;
         }
         let (fails, commits) = (round < 50, round >= 50 || random.bool());
-        if commits && !unwritten.conflicts.lacking_ends().is_empty() {
-            unwritten.conflicts.set_ends(&at(end));
+        if commits && !unwritten.conflicts.missing_end_offsets().is_empty() {
+            unwritten.conflicts.set_end_offsets(&at(end));
         }
         now += Duration::from_secs(5);
         if let Some(request) = lane.next_request(now, false) {
-            let answers = str::from_utf8(&request.body).unwrap().lines().map(|line| {
+            let responses = str::from_utf8(&request.body).unwrap().lines().map(|line| {
                 let offset: i64 = line.parse().unwrap();
                 match &mut versions[offset as usize % 3] {
                     _ if fails && random.u8(..4) == 0 => item(429, ""),
@@ -45,18 +45,18 @@ fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
                     }
                 }
             });
-            let answers = Outcome::Items(answers.collect());
+            let responses = Outcome::Items(responses.collect());
             let is_lost = fails && random.u8(..4) == 0;
-            lane.answered(
-                if is_lost { Outcome::Failed(String::new()) } else { answers },
+            lane.handle_response(
+                if is_lost { Outcome::Failed(String::new()) } else { responses },
                 now,
                 &mut unwritten,
             );
         }
         if commits {
-            let answered = crate::bulk::unwritten::before(&at(added), lane.unwritten());
-            unwritten.reject_lost(&answered);
-            committed = unwritten.hold_back(&answered);
+            let completed = crate::bulk::unwritten::before(&at(added), lane.unwritten());
+            unwritten.reject_lost(&completed);
+            committed = unwritten.safe_offsets(&completed);
         }
     }
     assert!(unwritten.rejected.iter().all(|one| one.kind == Kind::LowerOffset));
@@ -67,11 +67,11 @@ fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
 
 #[test]
 fn hot_key_conflict_is_reported_with_bounded_memory() {
-    let origin = |offset| Origin::of(&record(offset, Value::Null, Value::Null));
+    let origin = |offset| Origin::from_record(&record(offset, Value::Null, Value::Null));
     let mut conflicts = Unwritten::new(1).conflicts;
     assert!(conflicts.hold(origin(0), 7, 100).is_none());
     assert!(conflicts.hold(origin(1), 8, 100).is_some());
-    conflicts.set_ends(&at(5));
+    conflicts.set_end_offsets(&at(5));
     assert!(conflicts.hold(origin(2), 7, 100).is_none());
     assert_eq!(conflicts.take_lost(&at(3))[0].origin.offset, 2);
     assert!(conflicts.hold(origin(3), 8, 100).is_none());
@@ -80,8 +80,8 @@ fn hot_key_conflict_is_reported_with_bounded_memory() {
 }
 
 #[test]
-fn an_unchecked_record_is_not_committed_while_a_conflict_waits() {
-    let origin = |offset| Origin::of(&record(offset, Value::Null, Value::Null));
+fn unchecked_record_is_not_committed_while_conflict_is_pending() {
+    let origin = |offset| Origin::from_record(&record(offset, Value::Null, Value::Null));
     let (mut conflicts, other) = (Unwritten::new(1).conflicts, TopicPartition::new("T", 3));
     let mut waiting = origin(0);
     waiting.partition = other.clone();
@@ -91,7 +91,7 @@ fn an_unchecked_record_is_not_committed_while_a_conflict_waits() {
     }
     for expected in [4, 9] {
         let mut ready = at(9);
-        conflicts.hold_back_unchecked(&mut ready);
+        conflicts.cap_at_unchecked(&mut ready);
         assert_eq!(ready, at(expected));
         conflicts.forget(&other, 7);
     }

@@ -1,9 +1,9 @@
 //! Lane tests and shared helpers.
 
-mod answers;
 mod conflicts;
 mod order;
-mod repeats;
+mod redelivery;
+mod responses;
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use connect_api::Value;
 use serde_json::json;
 
-use super::answer::Outcome;
+use super::item::ItemResponse;
 use super::lane::Lane;
+use super::response::Outcome;
 use super::unwritten::Unwritten;
-use super::verdict::ItemAnswer;
 use super::{Item, Limits, Operation};
 use crate::rejected::{Kind, Origin};
 use crate::tests::record;
@@ -23,13 +23,13 @@ const LIMITS: Limits = Limits {
     lanes: 1,
     request_records: 8,
     request_bytes: 30,
-    held_records: 1000,
+    buffered_records: 1000,
     conflict_bytes: 10_000,
     linger: Duration::from_millis(1),
     backoff: Duration::from_millis(100),
 };
 
-fn item(status: u16, type_: &str) -> ItemAnswer {
+fn item(status: u16, type_: &str) -> ItemResponse {
     let error = (!type_.is_empty()).then(|| json!({ "type": type_, "reason": null }));
     serde_json::from_value(json!({ "status": status, "error": error })).unwrap()
 }
@@ -41,7 +41,7 @@ fn add(lane: &mut Lane, offset: i64, now: Instant) {
 
 /// An `Index` has its offset as its version.
 fn add_as(operation: Operation, lane: &mut Lane, offset: i64, now: Instant) {
-    let origin = Origin::of(&record(offset, Value::Null, Value::Null));
+    let origin = Origin::from_record(&record(offset, Value::Null, Value::Null));
     let item = Item::new(origin, operation, Some(offset as u64 % 3), operation == Operation::Index);
     let Ok(()) = lane.add(item, now, |body| {
         body.extend(format!("{offset}\n").bytes());
@@ -55,14 +55,14 @@ fn lane_lingers_backs_off_and_drops_revoked_partitions() {
     add(&mut lane, 0, now);
     assert_eq!(lane.due(now, true), Some(now + LIMITS.linger));
     assert_eq!(lane.next_request(now, false).unwrap().server, 0);
-    lane.answered(Outcome::Failed(String::new()), now, &mut unwritten);
+    lane.handle_response(Outcome::Failed(String::new()), now, &mut unwritten);
     assert!(lane.next_request(now, false).is_none());
     assert_eq!(lane.next_request(now + LIMITS.backoff, false).unwrap().server, 1);
     add(&mut lane, 1, now);
     lane.drop_partitions(|_| true);
     add(&mut lane, 2, now);
     assert_eq!(lane.due(now, false), None, "a request is in flight");
-    lane.answered(Outcome::Items(vec![item(400, "")]), now, &mut unwritten);
+    lane.handle_response(Outcome::Items(vec![item(400, "")]), now, &mut unwritten);
     assert!(unwritten.rejected.is_empty());
     assert_eq!(lane.next_request(now, false).unwrap().body, "2\n");
 }
@@ -78,7 +78,7 @@ fn reports_conflict_after_lost_response() {
         }
         for outcome in [first, all(409)] {
             lane.next_request(now + LIMITS.backoff, false);
-            lane.answered(outcome, now, &mut unwritten);
+            lane.handle_response(outcome, now, &mut unwritten);
         }
         let rejected: Vec<_> =
             unwritten.rejected.iter().map(|one| (one.origin.offset, one.kind)).collect();
@@ -87,13 +87,13 @@ fn reports_conflict_after_lost_response() {
 }
 
 #[test]
-fn only_an_upsert_is_blamed_for_a_request_that_cannot_be_parsed() {
+fn unparsable_request_rejects_only_upserts() {
     for (operation, rejected) in [(Operation::Update, 1), (Operation::Index, 0)] {
         let (mut lane, now, mut unwritten) =
             (Lane::new(LIMITS, 0), Instant::now(), Unwritten::new(0));
         add_as(operation, &mut lane, 0, now);
         lane.next_request(now, false);
-        lane.answered(Outcome::Invalid(String::new()), now, &mut unwritten);
+        lane.handle_response(Outcome::Invalid(String::new()), now, &mut unwritten);
         assert_eq!((unwritten.rejected.len(), lane.held().0), (rejected, 1 - rejected));
     }
 }

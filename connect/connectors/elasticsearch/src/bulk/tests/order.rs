@@ -12,7 +12,7 @@ proptest! {
 
     /// The server rejects every seventh record.
     #[test]
-    fn each_document_ends_with_its_last_write(seed: u64) {
+    fn last_write_wins_per_document(seed: u64) {
         let (mut random, mut now) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (mut lane, mut unwritten, mut added) = (Lane::new(LIMITS, 0), Unwritten::new(0), 0);
         let (mut documents, mut written) = (BTreeMap::new(), Vec::new());
@@ -24,10 +24,10 @@ proptest! {
             now += Duration::from_secs(5);
             let Some(request) = lane.next_request(now, true) else { continue };
             prop_assert!(request.records <= 8 && request.body.len() <= 30);
-            let fate = if round < 100 { random.u8(0..8) } else { 7 };
-            let lines = str::from_utf8(&request.body).unwrap().lines().filter(|_| fate > 1 || request.records == 1);
-            let answers = lines.map(|line| match line.parse::<i64>().unwrap() {
-                _ if fate < 7 && random.bool() => item(429, ""),
+            let fault = if round < 100 { random.u8(0..8) } else { 7 };
+            let lines = str::from_utf8(&request.body).unwrap().lines().filter(|_| fault > 1 || request.records == 1);
+            let responses = lines.map(|line| match line.parse::<i64>().unwrap() {
+                _ if fault < 7 && random.bool() => item(429, ""),
                 offset if offset % 7 == 0 => item(400, ""),
                 offset => {
                     documents.insert(offset % 3, offset);
@@ -35,20 +35,20 @@ proptest! {
                     item(200, "")
                 }
             });
-            let outcome = match (answers.collect::<Vec<_>>(), fate) {
-                (answers, 0) if answers.is_empty() => Outcome::TooLarge(String::new()),
-                (answers, 1) if answers.is_empty() => Outcome::Overloaded(String::new()),
+            let outcome = match (responses.collect::<Vec<_>>(), fault) {
+                (responses, 0) if responses.is_empty() => Outcome::TooLarge(String::new()),
+                (responses, 1) if responses.is_empty() => Outcome::Overloaded(String::new()),
                 (_, 2) => Outcome::Failed(String::new()),
-                (answers, _) => Outcome::Items(answers),
+                (responses, _) => Outcome::Items(responses),
             };
-            lane.answered(outcome, now, &mut unwritten);
+            lane.handle_response(outcome, now, &mut unwritten);
             let safe = lane.unwritten().map(|origin| origin.offset).min().unwrap_or(added);
             prop_assert!((0..safe).all(|offset| offset % 7 == 0 || written.contains(&offset)));
         }
         prop_assert_eq!(lane.held(), (0, 0));
         prop_assert_eq!(documents.into_values().collect::<Vec<_>>(), [57, 58, 59]);
-        let mut refused: Vec<i64> = unwritten.rejected.iter().map(|rejected| rejected.origin.offset).collect();
-        refused.sort_unstable();
-        prop_assert_eq!(refused, (0..60).step_by(7).collect::<Vec<_>>());
+        let mut invalid: Vec<i64> = unwritten.rejected.iter().map(|rejected| rejected.origin.offset).collect();
+        invalid.sort_unstable();
+        prop_assert_eq!(invalid, (0..60).step_by(7).collect::<Vec<_>>());
     }
 }

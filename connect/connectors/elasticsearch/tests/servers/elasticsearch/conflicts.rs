@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::sink::{Sink, documents, record};
 
-pub(super) async fn versions_keep_old_records_out(search: &Search) {
+pub(super) async fn versions_reject_stale_records(search: &Search) {
     let at = |offset, key| record("Versions", offset, key, json!({ "n": offset }));
     let stored = || json!(documents(search, "versions"));
     let keys = "behavior.on.null.values=delete;errors.tolerance=all;connection.compression=true";
@@ -32,7 +32,7 @@ pub(super) async fn versions_keep_old_records_out(search: &Search) {
     assert_eq!(stored(), json!({ "a/?\"": { "n": 0 } }));
 }
 
-pub(super) async fn another_document_with_the_same_header_is_reported(search: &Search) {
+pub(super) async fn reports_different_document_with_same_version_header(search: &Search) {
     let mut sink = Sink::start(search, "external.version.header=v;errors.tolerance=all").await;
     for (offset, n, reported) in [(0, 1, &[][..]), (0, 1, &[]), (1, 2, &[1])] {
         let mut record = record("headers", offset, "a", json!({ "n": n }));
@@ -42,7 +42,7 @@ pub(super) async fn another_document_with_the_same_header_is_reported(search: &S
 }
 
 /// `keys` choose the index or the data stream `name`.
-pub(super) async fn a_new_topic_does_not_take_the_ids_of_the_old(
+pub(super) async fn recreated_topic_does_not_overwrite_documents(
     search: &Search,
     keys: &str,
     name: &str,

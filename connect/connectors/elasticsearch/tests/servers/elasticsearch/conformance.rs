@@ -12,7 +12,7 @@ use super::sink::{CONFLUENT, config, connector, documents, record};
 
 const TOPIC: &str = "conformance";
 
-struct Tested<'a>(&'a Search, Link);
+struct TestSink<'a>(&'a Search, Link);
 
 struct Stall(Link);
 
@@ -22,7 +22,7 @@ impl Drop for Stall {
     }
 }
 
-impl SinkUnderTest for Tested<'_> {
+impl SinkUnderTest for TestSink<'_> {
     fn connector(&self) -> Box<dyn SinkConnector> {
         connector(CONFLUENT)
     }
@@ -59,5 +59,5 @@ impl SinkUnderTest for Tested<'_> {
 }
 
 pub(super) async fn check(search: &Search) {
-    check_sink(&mut Tested(search, Link::to(search.address()).unwrap())).await;
+    check_sink(&mut TestSink(search, Link::to(search.address()).unwrap())).await;
 }

@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::sink::{Sink, documents, record};
 
-pub(super) async fn upserts_and_deletes_keep_their_order(search: &Search) {
+pub(super) async fn preserves_order_of_upserts_and_deletes(search: &Search) {
     let keys = "write.method=upsert;behavior.on.null.values=delete;batch.size=20";
     let mut sink = Sink::start(search, keys).await;
     let document = |offset: i64| match offset / 10 {
@@ -23,7 +23,7 @@ pub(super) async fn upserts_and_deletes_keep_their_order(search: &Search) {
     );
 }
 
-pub(super) async fn a_schema_becomes_the_mapping(search: &Search) {
+pub(super) async fn derives_mapping_from_schema(search: &Search) {
     let schema = SchemaBuilder::structure()
         .field("at", SchemaBuilder::new(Type::Int64).name(logical::TIMESTAMP).build())
         .field("price", logical::decimal(0).build())

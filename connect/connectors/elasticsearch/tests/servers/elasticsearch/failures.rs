@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::sink::{Sink, record};
 
-pub(super) async fn a_bad_document_stops_the_task_only_if_asked_to(search: &Search) {
+pub(super) async fn malformed_document_fails_task_only_if_configured(search: &Search) {
     let values = [
         json!({ "n": 1 }),
         json!({ "n": { "a": 1 } }),
@@ -36,7 +36,7 @@ pub(super) async fn a_bad_document_stops_the_task_only_if_asked_to(search: &Sear
 }
 
 /// The server's limit is 1 MiB.
-pub(super) async fn a_request_that_is_too_large_is_split(search: &Search) {
+pub(super) async fn splits_oversized_request(search: &Search) {
     let records = (0..12).map(|n| {
         let text = " ".repeat(if n == 5 { 1_100_000 } else { 200_000 });
         record("split", n, &n.to_string(), json!({ "text": text }))
@@ -46,7 +46,7 @@ pub(super) async fn a_request_that_is_too_large_is_split(search: &Search) {
     assert_eq!(search.count("split").unwrap(), 11);
 }
 
-pub(super) async fn an_index_that_takes_no_writes_loses_nothing(search: &Search) {
+pub(super) async fn write_blocked_index_loses_nothing(search: &Search) {
     let run = |method, path, body| drop(search.request(method, path, body).unwrap());
     for index in ["/blocked", "/full", "/closed", "/first", "/second"] {
         run("PUT", index, "");
@@ -88,7 +88,7 @@ pub(super) async fn an_index_that_takes_no_writes_loses_nothing(search: &Search)
     }
 }
 
-pub(super) async fn an_upsert_needs_the_source_and_a_deletion_a_listed_index(search: &Search) {
+pub(super) async fn upsert_requires_source_and_delete_requires_listed_index(search: &Search) {
     search.request("PUT", "/bare", r#"{"mappings":{"_source":{"enabled":false}}}"#).unwrap();
     let mut sink = Sink::start(search, "write.method=upsert").await;
     search.request("PUT", "/bare/_doc/a", "{}").unwrap();

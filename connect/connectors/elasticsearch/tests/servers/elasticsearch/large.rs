@@ -13,7 +13,7 @@ use super::worker::config;
 const MAX_MEMORY: u64 = 400;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_thousand_partitions_and_records_of_ten_megabytes() -> Result<()> {
+async fn handles_many_partitions_and_large_records() -> Result<()> {
     let home = tempfile::tempdir()?;
     let (search, platform) =
         (Search::start(Product::OpenSearch, home.path(), &[])?, Platform::start()?);

@@ -19,8 +19,8 @@ use serde_json::Value as Json;
 pub(super) const CONFLUENT: usize = 0;
 pub(super) const AIVEN: usize = 1;
 
-pub(super) fn connector(place: usize) -> Box<dyn SinkConnector> {
-    let Plugin::Sink(_, make) = connect_elasticsearch::plugins()[place] else { panic!("no sink") };
+pub(super) fn connector(index: usize) -> Box<dyn SinkConnector> {
+    let Plugin::Sink(_, make) = connect_elasticsearch::plugins()[index] else { panic!("no sink") };
     make()
 }
 
@@ -66,12 +66,12 @@ pub(super) fn documents(search: &Search, index: &str) -> BTreeMap<String, Json> 
 }
 
 #[derive(Debug)]
-struct Errant {
+struct ErrantReporter {
     tolerates: bool,
     offsets: Mutex<Vec<i64>>,
 }
 
-impl ErrantRecordReporter for Errant {
+impl ErrantRecordReporter for ErrantReporter {
     fn report<'a>(
         &'a self,
         record: &'a SinkRecord,
@@ -84,19 +84,21 @@ impl ErrantRecordReporter for Errant {
 
 pub(super) struct Sink {
     pub(super) task: Box<dyn SinkTask>,
-    errant: Arc<Errant>,
+    errant: Arc<ErrantReporter>,
     put: SinkOffsets,
 }
 
 impl Sink {
     pub(super) async fn start(search: &Search, pairs: &str) -> Sink {
-        Sink::of(CONFLUENT, &config(&search.url(), pairs)).await
+        Sink::with_class(CONFLUENT, &config(&search.url(), pairs)).await
     }
 
-    pub(super) async fn of(place: usize, config: &Config) -> Sink {
+    pub(super) async fn with_class(place: usize, config: &Config) -> Sink {
         let tolerates = config.contains_key("errors.tolerance");
-        let (mut task, errant) =
-            (connector(place).task(), Arc::new(Errant { tolerates, offsets: Mutex::default() }));
+        let (mut task, errant) = (
+            connector(place).task(),
+            Arc::new(ErrantReporter { tolerates, offsets: Mutex::default() }),
+        );
         let connector = ConnectorContext::new("test", Path::new("/"));
         task.start(SinkTaskContext { connector, task: 0, errant: errant.clone() }, config)
             .await

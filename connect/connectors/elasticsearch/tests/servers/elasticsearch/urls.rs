@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::sink::{CONFLUENT, Sink, config, connector, record};
 
-pub(super) async fn another_url_takes_over(search: &Search) {
+pub(super) async fn fails_over_to_next_url(search: &Search) {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let broken = Link::to(search.address()).unwrap();
     broken.carry(Carries::NoAnswers);
@@ -25,6 +25,6 @@ pub(super) async fn another_url_takes_over(search: &Search) {
     assert_eq!(connector(CONFLUENT).validate_live(&config), []);
     let records: Vec<_> =
         (0..50).map(|n| record("t", n, &n.to_string(), json!({ "n": n }))).collect();
-    Sink::of(CONFLUENT, &config).await.write(&records).await;
+    Sink::with_class(CONFLUENT, &config).await.write(&records).await;
     assert_eq!(search.count("listed").unwrap(), 50);
 }

@@ -28,7 +28,7 @@ pub(super) fn config(url: &str, topic: &str) -> Value {
 }
 
 #[test]
-fn the_example_writes_a_document_and_a_dead_letter() -> Result<()> {
+fn example_writes_document_and_dead_letter() -> Result<()> {
     let home = tempfile::tempdir()?;
     let (search, platform) =
         (Search::start(Product::OpenSearch, home.path(), &[])?, Platform::start()?);
@@ -108,7 +108,7 @@ impl Route for Numbers {
 }
 
 #[test]
-fn each_record_is_one_document_after_every_fault() -> Result<()> {
+fn writes_one_document_per_record_under_faults() -> Result<()> {
     let (disk, mut platform) = (Disk::of_megabytes(64)?, Platform::start()?);
     let search = Search::start(Product::OpenSearch, disk.path(), &[])?;
     search.request("PUT", "/numbers", r#"{"settings":{"index.max_result_window":100000}}"#)?;

@@ -24,8 +24,8 @@ pub(super) fn merge_fields(old: &Json, new: &Json) -> Json {
 
 /// Names are case-insensitive in Hive and case-sensitive in Avro.
 fn add_aliases(field: &mut Json, other: &Json) {
-    let mut known = names_of(field);
-    for name in names_of(other) {
+    let mut known = names_and_aliases(field);
+    for name in names_and_aliases(other) {
         if !known.contains(&name) {
             known.push(name);
             field["aliases"] = known[1..].into();
@@ -34,7 +34,7 @@ fn add_aliases(field: &mut Json, other: &Json) {
 }
 
 /// Its name, and then its aliases.
-pub(super) fn names_of(field: &Json) -> Vec<Json> {
+pub(super) fn names_and_aliases(field: &Json) -> Vec<Json> {
     let aliases = field["aliases"].as_array().into_iter().flatten();
     [&field["name"]].into_iter().chain(aliases).cloned().collect()
 }

@@ -17,16 +17,16 @@ use super::types::{is_wider, widest_decimal};
 
 const WIDENING: [&[&str]; 2] = [&["int", "long"], &["float", "double"]];
 
-/// Merges `file` into `table`, omitting fields that match `is_left_out`. Returns `None` unless both
+/// Merges `file` into `table`, omitting fields that match `is_excluded`. Returns `None` unless both
 /// are record schemas.
 pub(super) fn merged(
     table: Option<&str>,
     file: &str,
-    is_left_out: impl Fn(&str) -> bool,
+    is_excluded: impl Fn(&str) -> bool,
 ) -> Option<Json> {
     let mut new = expanded(file)?;
     let fields = new.get_mut("fields")?.as_array_mut()?;
-    fields.retain(|field| !field["name"].as_str().is_some_and(&is_left_out));
+    fields.retain(|field| !field["name"].as_str().is_some_and(&is_excluded));
     let mut merged = match table {
         Some(table) => merge(&expanded(table).filter(|old| old["fields"].is_array())?, &new),
         // Older files can lack some fields.

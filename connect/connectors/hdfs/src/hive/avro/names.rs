@@ -75,11 +75,11 @@ fn expand(
 
 /// Hive rejects a table with excessive decimal precision. An excessive scale falls back to bytes.
 fn limit_decimal(schema: &mut Json) {
-    let most = u64::from(MAX_DECIMAL_DIGITS);
-    if schema.get("scale").is_some_and(|scale| scale.as_u64().is_none_or(|scale| scale > most)) {
+    let max = u64::from(MAX_DECIMAL_DIGITS);
+    if schema.get("scale").is_some_and(|scale| scale.as_u64().is_none_or(|scale| scale > max)) {
         schema.as_object_mut().map(|members| members.shift_remove("logicalType"));
-    } else if schema["precision"].as_u64() > Some(most) {
-        schema["precision"] = most.into();
+    } else if schema["precision"].as_u64() > Some(max) {
+        schema["precision"] = max.into();
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::fields::names_of;
+use super::fields::names_and_aliases;
 use super::names::expanded;
 use super::{kind, members};
 
@@ -14,7 +14,7 @@ pub(in crate::hive) fn unreadable_field(table: &str, file: &str) -> Option<Strin
 fn first_unreadable(table: &Json, file: &Json) -> Option<String> {
     let known = table["fields"].as_array()?;
     let unreadable = file["fields"].as_array()?.iter().find(|field| {
-        let known = known.iter().find(|known| names_of(known).contains(&field["name"]));
+        let known = known.iter().find(|known| names_and_aliases(known).contains(&field["name"]));
         known.is_some_and(|known| !reads(&known["type"], &field["type"]))
     });
     Some(unreadable?["name"].as_str()?.to_owned())

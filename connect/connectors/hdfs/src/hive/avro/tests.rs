@@ -12,7 +12,7 @@ fn merged(table: &Json, file: &Json) -> Json {
 }
 
 #[test]
-fn an_avro_schema_reads_old_and_new_files() {
+fn merged_schema_reads_old_and_new_files() {
     let place = record("Place", &[("x", json!("float"))]);
     let old = record("shop.Order", &[("id", json!("int")), ("from", place.clone())]);
     let new = record(
@@ -30,7 +30,7 @@ fn an_avro_schema_reads_old_and_new_files() {
 }
 
 #[test]
-fn two_structs_with_one_name_keep_their_fields() {
+fn structs_with_same_name_keep_their_fields() {
     let unnamed =
         |number: u32, field| record(&format!("Default{number}"), &[(field, json!("string"))]);
     let old = record("Order", &[("to", unnamed(2, "town"))]);
@@ -41,7 +41,7 @@ fn two_structs_with_one_name_keep_their_fields() {
 }
 
 #[test]
-fn avro_decimals_widen_as_far_as_hive_allows() {
+fn widens_decimals_up_to_hive_limit() {
     let decimal = |precision: u32, scale: u32| json!({"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale});
     let order = |total| record("Order", &[("total", total)]);
     let total = |old, new| merged(&order(old), &order(new))["fields"][0]["type"].clone();
@@ -51,19 +51,19 @@ fn avro_decimals_widen_as_far_as_hive_allows() {
 }
 
 #[test]
-fn a_field_whose_letter_case_changes_is_still_read() {
+fn reads_field_after_case_change() {
     let both = merged(&record("R", &[("Id", json!("int"))]), &record("R", &[("id", json!("int"))]));
     assert_eq!(both["fields"], json!([{"name": "Id", "type": "int", "aliases": ["id"]}]));
 }
 
 #[test]
-fn a_first_schema_reads_older_files_that_lack_a_field() {
+fn initial_schema_reads_older_files_without_field() {
     let first = super::merged(None, &record("R", &[("id", json!("int"))]).to_string(), |_| false);
     assert_eq!(first.unwrap()["fields"][0].get("default"), Some(&Json::Null));
 }
 
 #[test]
-fn a_field_that_nothing_reads_is_named() {
+fn reports_unreadable_field() {
     let fixed = |size: u32| json!({"type": "fixed", "name": "F", "size": size});
     let inner = |type_| record("Inner", &[("x", type_)]);
     for (old, new, is_read) in [
@@ -106,7 +106,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn a_merged_avro_schema_needs_no_further_change(a in records("R".into(), 2), b in records("R".into(), 2)) {
+    fn schema_merge_is_idempotent(a in records("R".into(), 2), b in records("R".into(), 2)) {
         let both = merged(&a, &b);
         for again in [&a, &b, &both] {
             prop_assert_eq!(&merged(&both, again), &both);

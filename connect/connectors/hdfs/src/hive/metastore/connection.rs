@@ -5,11 +5,11 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::hive::thrift::{self, ReadError, Reply, Struct};
 
-const DEADLINE: Duration = Duration::from_secs(60);
-const CONNECT_DEADLINE: Duration = Duration::from_secs(4);
+const TIMEOUT: Duration = Duration::from_secs(60);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 const READ_BYTES: usize = 256 << 10;
 
 pub(super) struct Connection {
@@ -30,7 +30,7 @@ enum TransportError {
     ConnectTimeout,
     #[error("it has closed the connection; it may ask for SASL or TLS, which are not supported")]
     Closed,
-    #[error("no response within {} s", DEADLINE.as_secs())]
+    #[error("no response within {} s", TIMEOUT.as_secs())]
     Timeout,
     #[error(transparent)]
     Io(#[from] std::io::Error),
@@ -53,29 +53,29 @@ impl Connection {
         method: &str,
         arguments: Struct,
         expected: i16,
-    ) -> Result<Result<Struct, Exception>, Failure> {
+    ) -> Result<Result<Struct, Exception>, SinkError> {
         let (request, mut causes) = (thrift::call(method, &arguments), Vec::new());
         for server in self.servers.clone() {
-            let refused = |why: &str| {
-                Failure::Passing(format!("the metastore {server} rejected {method}: {why}"))
+            let rejected = |reason: &str| {
+                SinkError::Retriable(format!("the metastore {server} rejected {method}: {reason}"))
             };
-            let reply = tokio::time::timeout(DEADLINE, self.exchange(&server, &request)).await;
+            let reply = tokio::time::timeout(TIMEOUT, self.exchange(&server, &request)).await;
             match reply.unwrap_or(Err(TransportError::Timeout)) {
-                Ok(Reply::Failed(why)) => return Err(refused(&why)),
+                Ok(Reply::Failed(reason)) => return Err(rejected(&reason)),
                 Ok(Reply::Result(fields)) => {
                     return match fields.0.keys().next().copied().unwrap_or(0) {
                         0 => Ok(Ok(fields.child(0))),
                         field if field == expected => {
                             Ok(Err(Exception { message: fields.child(field).text(1).to_owned() }))
                         }
-                        field => Err(refused(fields.child(field).text(1))),
+                        field => Err(rejected(fields.child(field).text(1))),
                     };
                 }
-                Err(why) => causes.push(format!("{server}: {why}")),
+                Err(reason) => causes.push(format!("{server}: {reason}")),
             }
             self.servers.rotate_left(1);
         }
-        Err(Failure::Passing(format!("cannot reach the metastore ({})", causes.join("; "))))
+        Err(SinkError::Retriable(format!("cannot reach the metastore ({})", causes.join("; "))))
     }
 
     async fn exchange(&mut self, server: &str, request: &[u8]) -> Result<Reply, TransportError> {
@@ -84,18 +84,18 @@ impl Connection {
             Some(connection) => connection,
             None => {
                 let connected =
-                    tokio::time::timeout(CONNECT_DEADLINE, TcpStream::connect(server)).await;
+                    tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(server)).await;
                 connected.map_err(|_| TransportError::ConnectTimeout)??
             }
         };
         connection.write_all(request).await?;
-        let mut answer = Vec::new();
+        let mut response = Vec::new();
         loop {
-            answer.reserve(READ_BYTES);
-            if connection.read_buf(&mut answer).await? == 0 {
+            response.reserve(READ_BYTES);
+            if connection.read_buf(&mut response).await? == 0 {
                 return Err(TransportError::Closed);
             }
-            match thrift::read_reply(&answer) {
+            match thrift::read_reply(&response) {
                 Err(ReadError::Incomplete) => {}
                 Err(error) => return Err(TransportError::Decode(error)),
                 Ok(reply) => {

@@ -5,7 +5,7 @@ mod connection;
 use self::connection::Connection;
 use super::partition::{DATABASE, TABLE, VALUES};
 use super::thrift::Struct;
-use crate::error::Failure;
+use crate::error::SinkError;
 
 pub(super) struct Metastore(Connection);
 
@@ -19,7 +19,7 @@ impl Metastore {
         self.0.close();
     }
 
-    pub(super) async fn has_database(&mut self, name: &str) -> Result<bool, Failure> {
+    pub(super) async fn has_database(&mut self, name: &str) -> Result<bool, SinkError> {
         const NO_SUCH_OBJECT: i16 = 1;
         Ok(self
             .0
@@ -32,7 +32,7 @@ impl Metastore {
         &mut self,
         database: &str,
         name: &str,
-    ) -> Result<Option<Struct>, Failure> {
+    ) -> Result<Option<Struct>, SinkError> {
         const NO_SUCH_OBJECT: i16 = 2;
         let request = Struct::default().with(1, database).with(2, name);
         let result =
@@ -41,7 +41,7 @@ impl Metastore {
     }
 
     /// Does nothing if it exists.
-    pub(super) async fn create_table(&mut self, table: Struct) -> Result<(), Failure> {
+    pub(super) async fn create_table(&mut self, table: Struct) -> Result<(), SinkError> {
         const ALREADY_EXISTS: i16 = 1;
         self.0
             .call("create_table", Struct::default().with(1, table), ALREADY_EXISTS)
@@ -55,7 +55,7 @@ impl Metastore {
         database: &str,
         name: &str,
         table: Struct,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<String>, SinkError> {
         const INVALID_OPERATION: i16 = 1;
         let arguments = Struct::default().with(1, database).with(2, name).with(3, table);
         // With a cascade, the partitions get the columns too: Hive reads files by those of their
@@ -66,7 +66,7 @@ impl Metastore {
     }
 
     /// Does nothing if it exists.
-    pub(super) async fn add_partition(&mut self, partition: Struct) -> Result<(), Failure> {
+    pub(super) async fn add_partition(&mut self, partition: Struct) -> Result<(), SinkError> {
         const ALREADY_EXISTS: i16 = 2;
         self.0
             .call("add_partition", Struct::default().with(1, partition), ALREADY_EXISTS)
@@ -75,21 +75,21 @@ impl Metastore {
     }
 
     /// Fetches the partition with the same table and values as `like`.
-    pub(super) async fn partition(&mut self, like: &Struct) -> Result<Option<Struct>, Failure> {
+    pub(super) async fn partition(&mut self, like: &Struct) -> Result<Option<Struct>, SinkError> {
         const NO_SUCH_OBJECT: i16 = 2;
-        let mut arguments = table_of(like);
+        let mut arguments = table_arguments(like);
         arguments.0.extend(like.0.get(&VALUES).map(|values| (3, values.clone())));
         Ok(self.0.call("get_partition", arguments, NO_SUCH_OBJECT).await?.ok())
     }
 
-    pub(super) async fn alter_partition(&mut self, partition: Struct) -> Result<(), Failure> {
+    pub(super) async fn alter_partition(&mut self, partition: Struct) -> Result<(), SinkError> {
         const NO_EXCEPTION: i16 = 0;
-        let arguments = table_of(&partition).with(3, partition);
+        let arguments = table_arguments(&partition).with(3, partition);
         self.0.call("alter_partition", arguments, NO_EXCEPTION).await.map(drop)
     }
 }
 
 /// The first two arguments of a call about a partition.
-fn table_of(partition: &Struct) -> Struct {
+fn table_arguments(partition: &Struct) -> Struct {
     Struct::default().with(1, partition.text(DATABASE)).with(2, partition.text(TABLE))
 }

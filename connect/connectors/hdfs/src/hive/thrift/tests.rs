@@ -49,7 +49,7 @@ proptest! {
 }
 
 #[test]
-fn answers_have_limits() {
+fn enforces_response_limits() {
     assert_eq!(read_reply(b"HTTP/1.1 400"), Err(ReadError::NotThrift));
     let deep = (0..40).fold(Struct::default(), |inner, _| Struct::default().with(1, inner));
     let wide = Struct::default().with(1, vec![Struct::default(); 200_000]);

@@ -15,8 +15,8 @@ const MAX_DEPTH: usize = 64;
 /// Each type holds the values of those before it.
 const WIDENING: [&[&str]; 2] = [&["tinyint", "smallint", "int", "bigint"], &["float", "double"]];
 
-pub(super) fn of(schema: &Schema) -> String {
-    let inner = |schema: Option<&Schema>| schema.map_or_else(|| "string".to_owned(), of);
+pub(super) fn from_schema(schema: &Schema) -> String {
+    let inner = |schema: Option<&Schema>| schema.map_or_else(|| "string".to_owned(), from_schema);
     let name = match (schema.type_(), schema.name()) {
         (Type::Int32, Some(logical::DATE)) => "date",
         (Type::Int64, Some(logical::TIMESTAMP)) => "timestamp",
@@ -40,10 +40,9 @@ pub(super) fn of(schema: &Schema) -> String {
             return format!("map<{},{}>", inner(schema.key_schema()), inner(schema.value_schema()));
         }
         (Type::Struct, _) => {
-            let fields = schema
-                .fields()
-                .iter()
-                .map(|field| format!("{}:{}", field.name.to_lowercase(), of(&field.schema)));
+            let fields = schema.fields().iter().map(|field| {
+                format!("{}:{}", field.name.to_lowercase(), from_schema(&field.schema))
+            });
             return format!("struct<{}>", fields.collect::<Vec<_>>().join(","));
         }
     };
@@ -68,9 +67,11 @@ fn merge_within(old: &str, new: &str, depth: usize) -> String {
                 let mut known = old
                     .iter()
                     .enumerate()
-                    .filter_map(|(at, field)| Some((at, field.split_once(':')?)));
+                    .filter_map(|(index, field)| Some((index, field.split_once(':')?)));
                 match known.find(|(_, (known, _))| known.eq_ignore_ascii_case(name)) {
-                    Some((at, (name, old))) => fields[at] = format!("{name}:{}", merge(old, type_)),
+                    Some((index, (name, old))) => {
+                        fields[index] = format!("{name}:{}", merge(old, type_));
+                    }
                     None => fields.push(format!("{name}:{type_}")),
                 }
             }

@@ -3,7 +3,7 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn types_only_grow() {
+fn types_only_widen() {
     for (old, new, merged) in [
         ("int", "bigint", "bigint"),
         ("bigint", "int", "bigint"),
@@ -21,7 +21,7 @@ fn types_only_grow() {
 }
 
 #[test]
-fn a_column_reads_only_values_of_its_kind() {
+fn column_reads_only_compatible_types() {
     for (column, file, expected) in [
         ("bigint", "int", true),
         ("varchar(9)", "string", true),
@@ -57,7 +57,7 @@ proptest! {
 
     /// Otherwise two tasks would change a table back and forth.
     #[test]
-    fn a_merged_type_needs_no_further_change(a in types(), b in types()) {
+    fn type_merge_is_idempotent(a in types(), b in types()) {
         let merged = merge(&a, &b);
         prop_assert_eq!([merge(&merged, &a), merge(&merged, &b)], [merged.clone(), merged]);
     }

@@ -17,38 +17,41 @@ enum Bug {
     /// A new owner does not finish the last batch.
     BatchNotFinished,
     /// A token that is gone counts as renamed.
-    LostAnswerCountsAsDone,
+    LostResponseCountsAsDone,
     /// An owner also removes the directories of later owners.
     RemovesLaterEpochs,
     /// The first token is created without checking for an existing one.
-    SecondFirstToken,
-    LeftoversStay,
+    DuplicateInitialToken,
+    KeepsLeftovers,
     NoFingerprint,
     NoScan,
 }
 
 #[test]
 fn each_record_is_in_exactly_one_file() {
-    let (mut fenced, mut refused) = (0, 0);
+    let (mut fenced, mut rejected) = (0, 0);
     for seed in 0..SEEDS {
         let mut world = World::new(seed, None);
         assert_eq!(world.run(), Ok(()), "seed {seed}");
         fenced += world.fenced;
-        refused += world.refused;
+        rejected += world.rejected;
     }
-    assert!(fenced > 100 && refused > 10, "{fenced} tasks were fenced, {refused} rejected a topic");
+    assert!(
+        fenced > 100 && rejected > 10,
+        "{fenced} tasks were fenced, {rejected} rejected a topic"
+    );
 }
 
 #[test]
-fn planted_bugs_are_found() {
+fn detects_planted_bugs() {
     use Bug::*;
     for bug in [
         NoFence,
         BatchNotFinished,
-        LostAnswerCountsAsDone,
+        LostResponseCountsAsDone,
         RemovesLaterEpochs,
-        SecondFirstToken,
-        LeftoversStay,
+        DuplicateInitialToken,
+        KeepsLeftovers,
         NoFingerprint,
         NoScan,
     ] {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Bug;
-use crate::protocol::{Answer, Request};
+use crate::protocol::{Request, Response};
 
 pub(super) const TOPIC: &str = "/t";
 pub(super) const COMMITS: &str = "/t/.commits/0";
@@ -27,14 +27,14 @@ impl NameNode {
         self.paths.insert(path.to_owned(), records);
     }
 
-    fn below(&self, folder: &str) -> impl Iterator<Item = (&str, &Vec<Record>)> {
-        let start = folder.len() + 1;
-        let paths = self.paths.range(format!("{folder}/")..format!("{folder}0"));
+    fn below(&self, dir: &str) -> impl Iterator<Item = (&str, &Vec<Record>)> {
+        let start = dir.len() + 1;
+        let paths = self.paths.range(format!("{dir}/")..format!("{dir}0"));
         paths.map(move |(path, records)| (&path[start..], records))
     }
 
-    pub(super) fn names(&self, folder: &str) -> Vec<String> {
-        let paths = self.below(folder).map(|(path, _)| path);
+    pub(super) fn names(&self, dir: &str) -> Vec<String> {
+        let paths = self.below(dir).map(|(path, _)| path);
         paths.filter(|path| !path.contains('/')).map(str::to_owned).collect()
     }
 
@@ -62,63 +62,63 @@ impl NameNode {
         paths.iter().filter_map(|path| self.paths.remove_entry(path)).collect()
     }
 
-    fn rename(&mut self, from: &str, to: &str) -> Answer {
+    fn rename(&mut self, from: &str, to: &str) -> Response {
         let has_dir = self.paths.contains_key(to.rsplit_once('/').unwrap().0);
         if !self.paths.contains_key(from) || !has_dir {
-            return Answer::Missing;
+            return Response::NotFound;
         }
         if self.paths.contains_key(to) {
-            return Answer::Taken;
+            return Response::AlreadyExists;
         }
         for (path, records) in self.take(from) {
             self.paths.insert(path.replacen(from, to, 1), records);
         }
-        Answer::Done
+        Response::Done
     }
 
-    pub(super) fn handle(&mut self, request: &Request) -> Answer {
-        if let Some(answer) = self.handle_with_bug(request) {
-            return answer;
+    pub(super) fn handle(&mut self, request: &Request) -> Response {
+        if let Some(response) = self.handle_with_bug(request) {
+            return response;
         }
         match request {
-            Request::List(folder) => return Answer::Names(self.names(folder)),
-            Request::ListFiles(folder) => {
-                let files = self.below(folder).filter(|(_, records)| !records.is_empty());
-                return Answer::Names(files.map(|(path, _)| path.to_owned()).collect());
+            Request::List(dir) => return Response::Names(self.names(dir)),
+            Request::ListFiles(dir) => {
+                let files = self.below(dir).filter(|(_, records)| !records.is_empty());
+                return Response::Names(files.map(|(path, _)| path.to_owned()).collect());
             }
             Request::Rename { from, to } => return self.rename(from, to),
-            Request::Exists(path) if !self.paths.contains_key(path) => return Answer::Missing,
+            Request::Exists(path) if !self.paths.contains_key(path) => return Response::NotFound,
             Request::Exists(_) => {}
-            Request::MakeFolder(path) => self.create(path, Vec::new()),
+            Request::MakeDir(path) => self.create(path, Vec::new()),
             Request::Remove(path) => drop(self.take(path)),
         }
-        Answer::Done
+        Response::Done
     }
 
-    fn handle_with_bug(&mut self, request: &Request) -> Option<Answer> {
+    fn handle_with_bug(&mut self, request: &Request) -> Option<Response> {
         match (self.bug?, request) {
             (Bug::NoFence, Request::Rename { from, to }) if from.starts_with(STATE) => {
                 self.take(STATE);
                 self.create(to, Vec::new());
             }
             (Bug::BatchNotFinished, Request::ListFiles(_)) => {
-                return Some(Answer::Names(Vec::new()));
+                return Some(Response::Names(Vec::new()));
             }
-            (Bug::LostAnswerCountsAsDone, Request::Exists(path)) if path.starts_with(STATE) => {}
+            (Bug::LostResponseCountsAsDone, Request::Exists(path)) if path.starts_with(STATE) => {}
             (Bug::RemovesLaterEpochs, Request::Remove(_)) => {
                 for name in self.names(COMMITS).iter().filter(|name| *name != "state") {
                     self.take(&format!("{COMMITS}/{name}"));
                 }
             }
-            (Bug::SecondFirstToken, Request::Rename { from, to })
+            (Bug::DuplicateInitialToken, Request::Rename { from, to })
                 if to == STATE && self.paths.contains_key(from) =>
             {
                 self.take(STATE);
                 return None;
             }
-            (Bug::LeftoversStay, Request::Remove(_)) => {}
+            (Bug::KeepsLeftovers, Request::Remove(_)) => {}
             _ => return None,
         }
-        Some(Answer::Done)
+        Some(Response::Done)
     }
 }

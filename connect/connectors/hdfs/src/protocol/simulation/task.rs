@@ -6,8 +6,10 @@ use fastrand::Rng;
 
 use super::Bug;
 use super::name_node::{NameNode, Record, TOPIC};
-use crate::error::Failure;
-use crate::protocol::{Commit, Folders, Last, Ownership, Position, Seen, Steps, Takeover};
+use crate::error::SinkError;
+use crate::protocol::{
+    Commit, LastRecord, Ownership, PartitionDirs, Position, RecordStatus, Steps, Takeover,
+};
 
 /// Number of output directories.
 const DIRS: i64 = 3;
@@ -24,7 +26,7 @@ pub(super) struct Task {
 
 impl Task {
     pub(super) fn new(topic: u64, group_offset: Option<i64>, random: u64) -> Task {
-        let takeover = Takeover::new(Folders::new(TOPIC, 0), random);
+        let takeover = Takeover::new(PartitionDirs::new(TOPIC, 0), random);
         Task { topic, group_offset, takeover, writing: None, commit: None, next: 0 }
     }
 
@@ -48,7 +50,7 @@ impl Task {
         hdfs: &mut NameNode,
         end: i64,
         rng: &mut Rng,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), SinkError> {
         if self.takeover.needs_scan() {
             let last = hdfs.published().iter().map(|(_, offset)| *offset).max();
             self.takeover.scanned(last.filter(|_| hdfs.bug != Some(Bug::NoScan)));
@@ -65,22 +67,22 @@ impl Task {
         Ok(())
     }
 
-    fn write(&mut self, hdfs: &mut NameNode, end: i64) -> Result<(), Failure> {
+    fn write(&mut self, hdfs: &mut NameNode, end: i64) -> Result<(), SinkError> {
         let (ownership, position) = self.writing.as_mut().unwrap();
-        let (mut folders, mut last) = (BTreeMap::<i64, Vec<Record>>::new(), None);
+        let (mut dirs, mut last) = (BTreeMap::<i64, Vec<Record>>::new(), None);
         let fingerprint = if hdfs.bug == Some(Bug::NoFingerprint) { 0 } else { self.topic };
         for offset in self.next..end {
-            if position.check(offset, fingerprint, TOPIC)? == Seen::New {
-                folders.entry(offset % DIRS).or_default().push((self.topic, offset));
-                last = Some(Last { offset, fingerprint: Some(fingerprint) });
+            if position.check(offset, fingerprint, TOPIC)? == RecordStatus::New {
+                dirs.entry(offset % DIRS).or_default().push((self.topic, offset));
+                last = Some(LastRecord { offset, fingerprint: Some(fingerprint) });
             }
         }
         self.next = end;
-        let files = folders.into_iter().map(|(folder, records)| {
+        let files = dirs.into_iter().map(|(dir, records)| {
             let name = format!("t+0+{}+{}", records[0].1, records[records.len() - 1].1);
             let temporary = format!("{}/{name}", ownership.temporary_dir());
             hdfs.create(&temporary, records);
-            (temporary, format!("f={folder}/{name}"))
+            (temporary, format!("f={dir}/{name}"))
         });
         let files = files.collect();
         self.commit = last.map(|last| ownership.commit(files, last));

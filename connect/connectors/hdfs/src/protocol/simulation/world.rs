@@ -5,7 +5,7 @@ use fastrand::Rng;
 use super::Bug;
 use super::name_node::{COMMITS, NameNode};
 use super::task::Task;
-use crate::error::Failure;
+use crate::error::SinkError;
 use crate::protocol::Request;
 
 const EVENTS: usize = 500;
@@ -22,9 +22,9 @@ pub(super) struct World {
     topic: u64,
     end: i64,
     group_offset: Option<i64>,
-    may_create_again: bool,
+    may_recreate: bool,
     pub(super) fenced: u32,
-    pub(super) refused: u32,
+    pub(super) rejected: u32,
 }
 
 impl World {
@@ -36,7 +36,7 @@ impl World {
             hdfs.create("/t/f=0/t+0+0+1", vec![(0, 0), (0, 1)]);
         }
         let (rng, tasks, late) = (Rng::with_seed(seed), Vec::new(), Vec::new());
-        let may_create_again = seed % 3 == 1 || seed % 6 == 3;
+        let may_recreate = seed % 3 == 1 || seed % 6 == 3;
         World {
             rng,
             hdfs,
@@ -45,9 +45,9 @@ impl World {
             topic: 0,
             end: 40,
             group_offset: has_old_files.then_some(0),
-            may_create_again,
+            may_recreate,
             fenced: 0,
-            refused: 0,
+            rejected: 0,
         }
     }
 
@@ -68,7 +68,7 @@ impl World {
             _ if self.tasks.is_empty() => self.start_task(),
             0..5 if self.tasks.len() < MAX_TASKS => self.start_task(),
             5..7 => drop(self.tasks.remove(chosen)),
-            7 if self.may_create_again => {
+            7 if self.may_recreate => {
                 (self.topic, self.end, self.group_offset) =
                     (self.topic + 1, self.rng.i64(1..60), None);
                 self.start_task();
@@ -103,7 +103,7 @@ impl World {
                 0 if has_faults => self.late.push(request),
                 1 if has_faults => drop(self.hdfs.handle(&request)),
                 _ => {
-                    let result = steps.answer(self.hdfs.handle(&request));
+                    let result = steps.handle_response(self.hdfs.handle(&request));
                     return self.end_if_failed(index, result);
                 }
             }
@@ -124,14 +124,14 @@ impl World {
         self.end_if_failed(index, result)
     }
 
-    fn end_if_failed(&mut self, index: usize, result: Result<(), Failure>) -> Result<(), String> {
+    fn end_if_failed(&mut self, index: usize, result: Result<(), SinkError>) -> Result<(), String> {
         match result {
             Ok(()) => return Ok(()),
-            Err(Failure::Restart(_)) => self.fenced += 1,
-            Err(Failure::Fatal(why)) if self.topic > 0 && why.contains("created again") => {
-                self.refused += 1;
+            Err(SinkError::Restart(_)) => self.fenced += 1,
+            Err(SinkError::Fatal(reason)) if self.topic > 0 && reason.contains("created again") => {
+                self.rejected += 1;
             }
-            Err(failure) => return Err(failure.to_string()),
+            Err(error) => return Err(error.to_string()),
         }
         self.tasks.remove(index);
         Ok(())
@@ -142,10 +142,10 @@ impl World {
         self.end += 60;
         self.start_task();
         for _ in 0..MAX_STEPS {
-            let refused = self.refused;
+            let rejected = self.rejected;
             self.step(0, false)?;
             let Some(task) = self.tasks.first_mut() else {
-                return if self.refused > refused {
+                return if self.rejected > rejected {
                     Ok(())
                 } else {
                     Err("fenced without a competing task".into())

@@ -18,30 +18,30 @@ public class Hdfs {
     static final List<NameNode> nameNodes = new ArrayList<>();
 
     public static void main(String[] arguments) throws Exception {
-        File folder = new File(arguments[0]);
+        File dir = new File(arguments[0]);
         DefaultMetricsSystem.setMiniClusterMode(true);
         if (conf.get("dfs.nameservices") == null) {
-            if (!new File(folder, "dfs/name/current").exists()) NameNode.format(conf);
+            if (!new File(dir, "dfs/name/current").exists()) NameNode.format(conf);
             nameNodes.add(NameNode.createNameNode(new String[0], conf));
         } else {
-            NameNode.format(of("a", folder));
-            FileUtil.copy(new File(folder, "a"), FileSystem.getLocal(conf).getRaw(), new Path(folder + "/b"), false, conf);
-            for (String id : List.of("a", "b")) nameNodes.add(NameNode.createNameNode(new String[0], of(id, folder)));
+            NameNode.format(of("a", dir));
+            FileUtil.copy(new File(dir, "a"), FileSystem.getLocal(conf).getRaw(), new Path(dir + "/b"), false, conf);
+            for (String id : List.of("a", "b")) nameNodes.add(NameNode.createNameNode(new String[0], of(id, dir)));
             nameNodes.get(0).getRpcServer().transitionToActive(BY_USER);
         }
         DataNode.createDataNode(new String[0], conf);
         while (nameNodes.stream().anyMatch(node -> node.isInSafeMode() || node.getNamesystem().getCapacityTotal() == 0)) Thread.sleep(50);
-        Commands.serve(arguments[1], folder, Hdfs::answer);
+        Commands.serve(arguments[1], dir, Hdfs::execute);
     }
 
-    static Configuration of(String id, File folder) {
+    static Configuration of(String id, File dir) {
         Configuration own = new Configuration(conf);
         own.set("dfs.ha.namenode.id", id);
-        own.set("dfs.namenode.name.dir", "file://" + folder + "/" + id);
+        own.set("dfs.namenode.name.dir", "file://" + dir + "/" + id);
         return own;
     }
 
-    static String answer(String[] words) throws Exception {
+    static String execute(String[] words) throws Exception {
         return switch (words[0]) {
             case "cat" -> cat(new Path(words[1]));
             case "failover" -> failOver();
@@ -69,10 +69,10 @@ public class Hdfs {
     }
 
     /** Returns the owner and contents of each file in a directory. */
-    static String cat(Path folder) throws IOException {
+    static String cat(Path dir) throws IOException {
         StringBuilder text = new StringBuilder();
         FileSystem files = FileSystem.get(conf);
-        for (FileStatus file : files.listStatus(folder)) {
+        for (FileStatus file : files.listStatus(dir)) {
             try (InputStream in = files.open(file.getPath())) {
                 text.append(file.getOwner() + ": " + new String(in.readAllBytes()));
             }

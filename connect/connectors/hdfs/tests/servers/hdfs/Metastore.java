@@ -34,7 +34,7 @@ public class Metastore {
         var served = (IHMSHandler) Proxy.newProxyInstance(Metastore.class.getClassLoader(), new Class<?>[] {IHMSHandler.class}, Metastore::handle);
         var socket = new TServerSocket(new InetSocketAddress(InetAddress.getLoopbackAddress(), Integer.parseInt(arguments[1])));
         new Thread(new TThreadPoolServer(new TThreadPoolServer.Args(socket).processor(new TSetIpAddressProcessor<>(served)))::serve).start();
-        Commands.serve(arguments[2], new File(arguments[0]), Metastore::answer);
+        Commands.serve(arguments[2], new File(arguments[0]), Metastore::execute);
     }
 
     /** Rejects changes to the first column of `strict`, like a metastore that forbids changing nested types. */
@@ -50,7 +50,7 @@ public class Metastore {
         }
     }
 
-    static String answer(String[] words) throws Exception {
+    static String execute(String[] words) throws Exception {
         Table table = handler.get_table("default", words[1]);
         return switch (words[0]) {
             case "columns" -> columns(table.getSd());
@@ -98,9 +98,9 @@ public class Metastore {
         Schema schema = new Schema.Parser().setValidateDefaults(true).parse(table.getParameters().get("avro.schema.literal"));
         var rows = new TreeSet<String>();
         for (var partition : handler.get_partitions("default", table.getTableName(), (short) -1)) {
-            Path folder = new Path(partition.getSd().getLocation());
-            for (var file : folder.getFileSystem(conf).listStatus(folder)) {
-                try (var read = new DataFileStream<>(folder.getFileSystem(conf).open(file.getPath()), new GenericDatumReader<>(schema))) {
+            Path dir = new Path(partition.getSd().getLocation());
+            for (var file : dir.getFileSystem(conf).listStatus(dir)) {
+                try (var read = new DataFileStream<>(dir.getFileSystem(conf).open(file.getPath()), new GenericDatumReader<>(schema))) {
                     for (Object row : read) rows.add(row + " " + partition.getValues());
                 }
             }

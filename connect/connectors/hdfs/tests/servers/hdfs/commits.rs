@@ -9,24 +9,24 @@ use e2e::link::{Carries, Link};
 use e2e::platform::DEADLINE;
 use e2e::wait;
 
-use super::files::Folder;
+use super::files::TopicDir;
 use super::server::SHARED;
-use super::task::{BY_LAND, Task, config};
+use super::task::{BY_COUNTRY, Task, config};
 
 fn open(topic: &str) -> Result<Task> {
-    Ok(Task::open(&config(SHARED.address(0), BY_LAND), topic)?)
+    Ok(Task::open(&config(SHARED.address(0), BY_COUNTRY), topic)?)
 }
 
 #[test]
-fn a_commit_that_was_killed_between_two_renames_is_finished() -> Result<()> {
-    let (folder, mut killed) = (Folder::new(&SHARED, "killed"), open("killed")?);
-    folder.write("land=b", "a file in the place of the second folder");
+fn completes_commit_interrupted_between_renames() -> Result<()> {
+    let (dir, mut killed) = (TopicDir::new(&SHARED, "killed"), open("killed")?);
+    dir.write("land=b", "a file in the place of the second folder");
     killed.put_orders(0..8)?;
     assert_eq!(killed.commit()?, 0);
     assert!(killed.put_orders(8..9).unwrap_err().is_retriable());
     drop(killed);
-    folder.remove("land=b");
-    assert_eq!(folder.numbers()?, [0, 3]);
+    dir.remove("land=b");
+    assert_eq!(dir.numbers()?, [0, 3]);
 
     let mut next = open("killed")?;
     assert_eq!(next.start, Some(5));
@@ -34,18 +34,18 @@ fn a_commit_that_was_killed_between_two_renames_is_finished() -> Result<()> {
         "land=a/killed+0+0000000000+0000000003.json",
         "land=b/killed+0+0000000001+0000000004.json",
     ];
-    assert_eq!(folder.names()?[..2], names);
+    assert_eq!(dir.names()?[..2], names);
     next.put_orders(5..14)?;
     assert_eq!(next.commit()?, 12);
     next.close();
-    assert_eq!(folder.numbers()?, Vec::from_iter(0..14));
-    assert_eq!(folder.children(".commits/0")?, ["state"]);
+    assert_eq!(dir.numbers()?, Vec::from_iter(0..14));
+    assert_eq!(dir.children(".commits/0")?, ["state"]);
     Ok(())
 }
 
 #[test]
-fn a_task_that_wakes_after_a_rebalance_commits_nothing() -> Result<()> {
-    let folder = Folder::new(&SHARED, "frozen");
+fn zombie_task_commits_nothing_after_rebalance() -> Result<()> {
+    let dir = TopicDir::new(&SHARED, "frozen");
     let (mut first, mut second) = (open("frozen")?, open("frozen")?);
     // One has sent its files before it loses the partition, and one sends them afterwards.
     second.put_orders(0..6)?;
@@ -57,30 +57,30 @@ fn a_task_that_wakes_after_a_rebalance_commits_nothing() -> Result<()> {
         assert!(error.is_retriable() && error.to_string().contains("another task"), "{error}");
         frozen.close();
     }
-    assert_eq!(folder.names()?.len(), 0);
+    assert_eq!(dir.names()?.len(), 0);
     owner.close();
     open("frozen")?.close();
-    assert_eq!(folder.numbers()?, [0, 1, 2, 3]);
-    assert_eq!(folder.children(".commits/0")?, ["state"]);
+    assert_eq!(dir.numbers()?, [0, 1, 2, 3]);
+    assert_eq!(dir.children(".commits/0")?, ["state"]);
     Ok(())
 }
 
 #[test]
 fn does_not_replace_foreign_file() -> Result<()> {
-    let (folder, mut task) = (Folder::new(&SHARED, "taken"), open("taken")?);
+    let (dir, mut task) = (TopicDir::new(&SHARED, "taken"), open("taken")?);
     let name = "land=a/taken+0+0000000000+0000000003.json";
-    folder.write(name, "theirs");
+    dir.write(name, "theirs");
     task.put_orders(0..6)?;
     let error = task.commit().unwrap_err();
     assert!(!error.is_retriable() && error.to_string().contains(name), "{error}");
-    assert_eq!(folder.read(name)?, "theirs");
+    assert_eq!(dir.read(name)?, "theirs");
     Ok(())
 }
 
 #[test]
-fn lost_answers_need_no_restart() -> Result<()> {
+fn survives_lost_responses_without_restart() -> Result<()> {
     let link = &Link::to(SHARED.address(0))?;
-    let mut task = Task::open(&config(link.address(), BY_LAND), "lossy")?;
+    let mut task = Task::open(&config(link.address(), BY_COUNTRY), "lossy")?;
     thread::scope(|scope| {
         // Dropped by a panic too.
         let (_is_writing, end) = mpsc::channel::<()>();
@@ -100,6 +100,6 @@ fn lost_answers_need_no_restart() -> Result<()> {
             })
         })
     })?;
-    assert_eq!(Folder::new(&SHARED, "lossy").numbers()?, Vec::from_iter(0..60));
+    assert_eq!(TopicDir::new(&SHARED, "lossy").numbers()?, Vec::from_iter(0..60));
     Ok(())
 }

@@ -5,13 +5,13 @@ use connect_testing::{SinkUnderTest, check_sink};
 use e2e::link::{Carries, Link};
 use futures_util::future::BoxFuture;
 
-use super::files::Folder;
+use super::files::TopicDir;
 use super::server::SHARED;
-use super::task::{BY_LAND, config, order, record};
+use super::task::{BY_COUNTRY, config, order, record};
 
 const TOPIC: &str = "conformance";
 
-struct Sink(Link, Folder);
+struct Sink(Link, TopicDir);
 
 struct Stall(Link);
 
@@ -27,7 +27,7 @@ impl SinkUnderTest for Sink {
     }
 
     fn config(&self) -> Config {
-        config(self.0.address(), &format!("{BY_LAND};flush.size=1"))
+        config(self.0.address(), &format!("{BY_COUNTRY};flush.size=1"))
     }
 
     fn record(&self, offset: i64) -> SinkRecord {
@@ -57,13 +57,13 @@ impl SinkUnderTest for Sink {
 }
 
 #[test]
-fn the_sink_conforms() {
-    let mut sink = Sink(Link::to(SHARED.address(0)).unwrap(), Folder::new(&SHARED, TOPIC));
+fn sink_conforms() {
+    let mut sink = Sink(Link::to(SHARED.address(0)).unwrap(), TopicDir::new(&SHARED, TOPIC));
     tokio::runtime::Runtime::new().unwrap().block_on(check_sink(&mut sink));
 }
 
 #[test]
-fn a_check_finds_out_whether_hdfs_answers() {
+fn validation_checks_hdfs_connectivity() {
     let link = Link::to(SHARED.address(0)).unwrap();
     let check = || HdfsSinkConnector.validate_live(&config(link.address(), ""));
     assert_eq!(check(), []);

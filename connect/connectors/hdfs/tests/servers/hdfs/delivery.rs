@@ -7,22 +7,22 @@ use e2e::disk::Disk;
 use e2e::link::Link;
 use e2e::platform::Platform;
 
-use super::files::Folder;
+use super::files::TopicDir;
 use super::server::Hdfs;
 use super::worker::{create, produce, text_sink};
 
 const TOPIC: &str = "numbers";
 
-struct ToHdfs {
+struct HdfsDelivery {
     hdfs: Hdfs,
     disk: Disk,
     link: Link,
-    folder: Folder,
+    dir: TopicDir,
     /// Files never change, so each is read once.
     read: BTreeMap<String, Vec<u64>>,
 }
 
-impl Route for ToHdfs {
+impl Route for HdfsDelivery {
     fn is_sink(&self) -> bool {
         true
     }
@@ -33,9 +33,9 @@ impl Route for ToHdfs {
 
     fn arrived(&mut self, _: &Platform) -> Result<Vec<u64>> {
         let mut numbers = Vec::new();
-        for name in self.folder.names()? {
+        for name in self.dir.names()? {
             if !self.read.contains_key(&name) {
-                let file = self.folder.read(&name)?;
+                let file = self.dir.read(&name)?;
                 self.read.insert(
                     name.clone(),
                     str::from_utf8(&file)?.lines().map(str::parse).collect::<Result<_, _>>()?,
@@ -74,12 +74,12 @@ fn each_record_arrives_exactly_once() -> Result<()> {
         "dfs.datanode.round-robin-volume-choosing-policy.additional-available-space=0".into(),
         "dfs.blocksize=1m".into(),
     ])?;
-    let (link, folder) = (Link::to(hdfs.address(0))?, Folder::new(&hdfs, TOPIC));
+    let (link, dir) = (Link::to(hdfs.address(0))?, TopicDir::new(&hdfs, TOPIC));
     let pairs = "tasks.max=2;flush.size=200;rotate.schedule.interval.ms=1500;partitioner.class=TimeBasedPartitioner;\
                  partition.duration.ms=1000;path.format=HHmmss";
     create(&platform, TOPIC, 3)?;
     platform.put_connector(TOPIC, &text_sink(link.address(), TOPIC, pairs))?;
-    let mut route = ToHdfs { hdfs, disk, link, folder, read: BTreeMap::new() };
+    let mut route = HdfsDelivery { hdfs, disk, link, dir, read: BTreeMap::new() };
     delivery::check(&mut platform, &mut route, Promise::ExactlyOnce)?;
     route.read.clear();
     let mut numbers = route.arrived(&platform)?;

@@ -9,14 +9,14 @@ use tokio::runtime::Runtime;
 use super::server::Hdfs;
 
 /// The directory of one topic.
-pub(super) struct Folder {
+pub(super) struct TopicDir {
     runtime: Runtime,
     client: Client,
     path: String,
 }
 
-impl Folder {
-    pub(super) fn new(hdfs: &Hdfs, topic: &str) -> Folder {
+impl TopicDir {
+    pub(super) fn new(hdfs: &Hdfs, topic: &str) -> TopicDir {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
@@ -25,7 +25,7 @@ impl Folder {
         let client =
             ClientBuilder::new().with_url(hdfs.url()).with_config_dir(hdfs.dir().to_string_lossy());
         let client = client.with_io_runtime(runtime.handle().clone()).build().unwrap();
-        Folder { runtime, client, path: format!("/topics/{topic}") }
+        TopicDir { runtime, client, path: format!("/topics/{topic}") }
     }
 
     /// Blocks on a dedicated thread, so async tests can call it.
@@ -53,8 +53,8 @@ impl Folder {
     /// The files that a query engine would read.
     pub(super) fn names(&self) -> Result<Vec<String>> {
         let mut names = Vec::new();
-        for folder in self.children("")?.iter().filter(|name| !name.starts_with('.')) {
-            names.extend(self.files_in(folder)?.iter().map(|name| format!("{folder}/{name}")));
+        for dir in self.children("")?.iter().filter(|name| !name.starts_with('.')) {
+            names.extend(self.files_in(dir)?.iter().map(|name| format!("{dir}/{name}")));
         }
         Ok(names)
     }

@@ -4,15 +4,15 @@ use connect_api::{Connector, Schema, SchemaAndValue, Value};
 use connect_hdfs::HdfsSinkConnector;
 use e2e::link::{Carries, Link};
 
-use super::files::Folder;
+use super::files::TopicDir;
 use super::metastore::METASTORE;
 use super::server::SHARED;
-use super::task::{BY_LAND, Task, config, structure};
+use super::task::{BY_COUNTRY, Task, build_struct, config};
 
 fn with_hive(format: &str, servers: &[&Link]) -> Config {
     let urls: Vec<_> = servers.iter().map(|link| format!("thrift://{}", link.address())).collect();
     let hive = format!("hive.integration=true;hive.metastore.uris={}", urls.join(" , "));
-    config(SHARED.address(0), &format!("{BY_LAND};flush.size=1;format.class={format};{hive}"))
+    config(SHARED.address(0), &format!("{BY_COUNTRY};flush.size=1;format.class={format};{hive}"))
 }
 
 fn value(land: &str, fields: &[(&str, Value)]) -> SchemaAndValue {
@@ -21,26 +21,29 @@ fn value(land: &str, fields: &[(&str, Value)]) -> SchemaAndValue {
         other => connect_api::SchemaBuilder::new(other.type_().unwrap()).build(),
     };
     let fields = fields.iter().map(|(name, value)| (*name, schema(value), value.clone()));
-    structure(fields.chain([("land", Schema::string(), Value::string(land))]).collect())
+    build_struct(fields.chain([("land", Schema::string(), Value::string(land))]).collect())
 }
 
 #[test]
-fn an_avro_table_grows_and_reads_all_its_files() -> Result<()> {
+fn evolved_avro_table_reads_all_files() -> Result<()> {
     let link = Link::to(METASTORE.address)?;
     let mut task = Task::open(&with_hive("AvroFormat", &[&link]), "Avro-orders.v1")?;
     task.put(0, [value("a/b ü", &[("id", Value::Int32(1)), ("oldNote", Value::string("x"))])])?;
     assert_eq!(task.commit()?, 1);
-    METASTORE.ask("decorate avro_orders_v1")?;
+    METASTORE.run_command("decorate avro_orders_v1")?;
     task.put(1, [value("c", &[("paid", Value::Boolean(true)), ("id", Value::Int64(2))])])?;
     assert_eq!(task.commit()?, 2);
 
-    assert_eq!(METASTORE.ask("columns avro_orders_v1")?, "id bigint; oldnote string; paid boolean");
+    assert_eq!(
+        METASTORE.run_command("columns avro_orders_v1")?,
+        "id bigint; oldnote string; paid boolean"
+    );
     let rows = [
         r#"{"id": 1, "oldNote": "x", "paid": null} [a/b ü]"#,
         r#"{"id": 2, "oldNote": null, "paid": true} [c]"#,
     ];
-    assert_eq!(METASTORE.ask("rows avro_orders_v1")?, rows.join("\n"));
-    let table = METASTORE.ask("describe avro_orders_v1")?;
+    assert_eq!(METASTORE.run_command("rows avro_orders_v1")?, rows.join("\n"));
+    let table = METASTORE.run_command("describe avro_orders_v1")?;
     for kept in [
         "owner:analyst",
         "retention:77",
@@ -54,17 +57,17 @@ fn an_avro_table_grows_and_reads_all_its_files() -> Result<()> {
 }
 
 #[test]
-fn no_file_appears_before_its_partition() -> Result<()> {
-    let (link, folder) = (Link::to(METASTORE.address)?, Folder::new(&SHARED, "parquet"));
+fn creates_partition_before_committing_file() -> Result<()> {
+    let (link, dir) = (Link::to(METASTORE.address)?, TopicDir::new(&SHARED, "parquet"));
     let (config, id) = (with_hive("ParquetFormat", &[&link]), |id| [("id", Value::Int32(id))]);
-    folder.write("land=old/parquet+1+0000000000+0000000000.parquet", "from before the table");
+    dir.write("land=old/parquet+1+0000000000+0000000000.parquet", "from before the table");
     let mut killed = Task::open(&config, "parquet")?;
     killed.put(0, [value("a", &id(0))])?;
     assert_eq!(killed.commit()?, 1);
     // The task is killed while the metastore does not answer.
     link.carry(Carries::NoAnswers);
     killed.put(1, [value("b", &id(1))])?;
-    assert_eq!((killed.commit()?, folder.names()?.len()), (1, 2));
+    assert_eq!((killed.commit()?, dir.names()?.len()), (1, 2));
     assert!(killed.put(2, []).unwrap_err().to_string().contains("metastore"));
     drop(killed);
 
@@ -73,13 +76,13 @@ fn no_file_appears_before_its_partition() -> Result<()> {
         "parquet",
     )?;
     next.put(0, [value("a", &id(0)), value("b", &id(1))])?;
-    assert_eq!((next.commit()?, folder.names()?.len()), (2, 3));
-    assert_eq!(METASTORE.ask("partitions parquet")?, "land=a; land=b; land=old");
+    assert_eq!((next.commit()?, dir.names()?.len()), (2, 3));
+    assert_eq!(METASTORE.run_command("partitions parquet")?, "land=a; land=b; land=old");
     Ok(())
 }
 
 #[test]
-fn a_nested_struct_grows_if_the_metastore_lets_it() -> Result<()> {
+fn evolves_nested_struct_if_metastore_allows() -> Result<()> {
     let config = with_hive("ParquetFormat", &[&Link::to(METASTORE.address)?]);
     let (old, new) = (value("x", &[]), value("x", &[("town", Value::string("y"))]));
     let values = [
@@ -89,7 +92,10 @@ fn a_nested_struct_grows_if_the_metastore_lets_it() -> Result<()> {
     let mut task = Task::open(&config, "nested")?;
     task.put(0, values.clone())?;
     assert_eq!(task.commit()?, 2);
-    assert_eq!(METASTORE.ask("columns nested")?, "at struct<land:string,town:string>; id tinyint");
+    assert_eq!(
+        METASTORE.run_command("columns nested")?,
+        "at struct<land:string,town:string>; id tinyint"
+    );
 
     let mut task = Task::open(&config, "strict")?;
     task.put(0, values)?;
@@ -100,7 +106,7 @@ fn a_nested_struct_grows_if_the_metastore_lets_it() -> Result<()> {
 }
 
 #[test]
-fn columns_that_another_task_has_overwritten_come_back() -> Result<()> {
+fn restores_columns_overwritten_by_other_task() -> Result<()> {
     let config = with_hive("ParquetFormat", &[&Link::to(METASTORE.address)?]);
     let (id, paid) = (("id", Value::Int32(1)), ("paid", Value::Boolean(true)));
     let values = [value("a", std::slice::from_ref(&id)), value("a", &[id, paid])];
@@ -109,19 +115,19 @@ fn columns_that_another_task_has_overwritten_come_back() -> Result<()> {
         let first = (offset - 1).max(0);
         task.put(first, (first..=offset).map(|_| value.clone()))?;
         assert_eq!(task.commit()?, offset + 1);
-        METASTORE.ask("partition-columns raced land=a")
+        METASTORE.run_command("partition-columns raced land=a")
     };
     assert_eq!(write(0, &values[0])?, "id int");
     assert_eq!(write(1, &values[1])?, "id int; paid boolean");
     for (offset, damage) in [(2, "overwrite raced"), (3, "narrow raced land=a")] {
-        METASTORE.ask(damage)?;
+        METASTORE.run_command(damage)?;
         assert_eq!(write(offset, &values[0])?, "id int; paid boolean", "{damage}");
     }
     Ok(())
 }
 
 #[test]
-fn a_check_looks_for_the_database() -> Result<()> {
+fn validation_checks_database_exists() -> Result<()> {
     let mut config = with_hive("AvroFormat", &[&Link::to(METASTORE.address)?]);
     assert_eq!(HdfsSinkConnector.validate_live(&config), []);
     config.insert("hive.database".into(), "nowhere".into());

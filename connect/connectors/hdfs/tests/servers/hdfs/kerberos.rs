@@ -78,7 +78,7 @@ impl Worker {
 }
 
 #[test]
-fn a_keytab_lets_the_sink_write_to_whichever_name_node_is_active() -> Result<()> {
+fn authenticates_with_keytab_and_follows_name_node_failover() -> Result<()> {
     let hdfs = Hdfs::new()?;
     let realm = Realm::start(hdfs.dir(), &[SERVICE, "connect", "other"])?;
     let hdfs = secure(hdfs, &realm)?;
@@ -110,14 +110,14 @@ fn a_keytab_lets_the_sink_write_to_whichever_name_node_is_active() -> Result<()>
     let write = |line, expected: &str| {
         run("produce safe", line)?;
         let has_it = || {
-            let found = hdfs.ask("cat /topics/safe/partition=0")?;
+            let found = hdfs.run_command("cat /topics/safe/partition=0")?;
             ensure!(found == expected, "{found}");
             Ok(())
         };
         wait::until(expected, DEADLINE, has_it).with_context(|| worker.server.log())
     };
     write("before\n", "connect: before\n")?;
-    hdfs.ask("failover")?;
+    hdfs.run_command("failover")?;
     write("after\n", "connect: before\nconnect: after\n")?;
 
     worker.server.terminate()?;

@@ -8,7 +8,7 @@ use e2e::install;
 use e2e::vltava::{Server, free_ports};
 use tempfile::TempDir;
 
-use super::server::{ask, local};
+use super::server::{local, run_command};
 
 const SOURCE: &str = concat!(include_str!("Metastore.java"), include_str!("Commands.java"));
 const ARTIFACTS: [&str; 5] = [
@@ -36,7 +36,7 @@ impl Metastore {
         Ok(Metastore { _server: server, _dir: dir, address: local(port) })
     }
 
-    pub(super) fn ask(&self, command: &str) -> Result<String> {
-        ask(local(self.address.port() + 1), command)
+    pub(super) fn run_command(&self, command: &str) -> Result<String> {
+        run_command(local(self.address.port() + 1), command)
     }
 }

@@ -34,13 +34,13 @@ pub(super) fn local(port: u16) -> SocketAddr {
     ([127, 0, 0, 1], port).into()
 }
 
-pub(super) fn ask(address: SocketAddr, command: &str) -> Result<String> {
-    let (mut connection, mut answer) = (TcpStream::connect(address)?, String::new());
+pub(super) fn run_command(address: SocketAddr, command: &str) -> Result<String> {
+    let (mut connection, mut response) = (TcpStream::connect(address)?, String::new());
     connection.set_read_timeout(Some(DEADLINE))?;
     writeln!(connection, "{command}")?;
-    connection.read_to_string(&mut answer)?;
-    ensure!(!answer.starts_with("error: "), "{command}: {answer}");
-    Ok(answer)
+    connection.read_to_string(&mut response)?;
+    ensure!(!response.starts_with("error: "), "{command}: {response}");
+    Ok(response)
 }
 
 impl Hdfs {
@@ -117,7 +117,7 @@ impl Hdfs {
         self.server = None;
     }
 
-    pub(super) fn ask(&self, command: &str) -> Result<String> {
-        ask(self.address(6), command)
+    pub(super) fn run_command(&self, command: &str) -> Result<String> {
+        run_command(self.address(6), command)
     }
 }

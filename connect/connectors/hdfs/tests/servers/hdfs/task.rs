@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use tokio::runtime::Runtime;
 
 /// Orders rotate through `land=a`, `land=b` and `land=c`.
-pub(super) const BY_LAND: &str = "partitioner.class=FieldPartitioner;partition.field.name=land";
+pub(super) const BY_COUNTRY: &str = "partitioner.class=FieldPartitioner;partition.field.name=land";
 
 /// JSON files of 6 records, unless `pairs` say otherwise. They are separated by semicolons.
 pub(super) fn config(name_node: SocketAddr, pairs: &str) -> Config {
@@ -24,7 +24,7 @@ pub(super) fn config(name_node: SocketAddr, pairs: &str) -> Config {
         .collect()
 }
 
-pub(super) fn structure(fields: Vec<(&str, Schema, Value)>) -> SchemaAndValue {
+pub(super) fn build_struct(fields: Vec<(&str, Schema, Value)>) -> SchemaAndValue {
     let schema = fields
         .iter()
         .fold(SchemaBuilder::structure(), |all, (name, schema, _)| all.field(*name, schema.clone()))
@@ -35,7 +35,7 @@ pub(super) fn structure(fields: Vec<(&str, Schema, Value)>) -> SchemaAndValue {
 
 pub(super) fn order(id: i64) -> SchemaAndValue {
     let land = Value::string(["a", "b", "c"][id as usize % 3]);
-    structure(vec![("id", Schema::int64(), Value::Int64(id)), ("land", Schema::string(), land)])
+    build_struct(vec![("id", Schema::int64(), Value::Int64(id)), ("land", Schema::string(), land)])
 }
 
 pub(super) fn record(topic: &str, offset: i64, value: SchemaAndValue) -> SinkRecord {

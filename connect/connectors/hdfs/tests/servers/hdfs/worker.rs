@@ -10,7 +10,7 @@ use e2e::platform::{self, DEADLINE, Part, Platform};
 use e2e::wait;
 use serde_json::{Value as Json, json};
 
-use super::files::Folder;
+use super::files::TopicDir;
 use super::metastore::METASTORE;
 use super::server::SHARED;
 use super::task::config;
@@ -39,11 +39,11 @@ pub(super) fn create(platform: &Platform, topic: &str, partitions: u32) -> Resul
 
 pub(super) fn wait_for_numbers(
     platform: &Platform,
-    folder: &Folder,
+    dir: &TopicDir,
     numbers: Range<i64>,
 ) -> Result<()> {
     let found = wait::until("the files", DEADLINE, || {
-        let found = folder.numbers()?;
+        let found = dir.numbers()?;
         ensure!(found.len() >= numbers.clone().count(), "they have {} records", found.len());
         Ok(found)
     });
@@ -60,7 +60,7 @@ pub(super) fn wait_for_status(worker: SocketAddr, connector: &str, text: &str) -
 }
 
 #[test]
-fn the_example_makes_a_table_of_parquet_files() -> Result<()> {
+fn example_creates_parquet_table() -> Result<()> {
     let block =
         |language| DOCS.split("```").find_map(|block| block.strip_prefix(language)).unwrap();
     let pairs = block("properties").lines().filter_map(|line| line.split_once('='));
@@ -73,29 +73,32 @@ fn the_example_makes_a_table_of_parquet_files() -> Result<()> {
     platform.vltava(&["produce", "orders"], &format!("{}\n", block("json").replace('\n', "")))?;
     platform.put_connector(&config["name"], &json!(config))?;
 
-    let (folder, name) = (Folder::new(&SHARED, "orders"), block("text").trim());
-    let file = wait::until(name, DEADLINE, || folder.read(name))
+    let (dir, name) = (TopicDir::new(&SHARED, "orders"), block("text").trim());
+    let file = wait::until(name, DEADLINE, || dir.read(name))
         .with_context(|| platform.log(Part::Worker))?;
     assert_eq!(FileFormat::parse(&config).unwrap().read_all(&file)?.len(), 1);
-    assert_eq!(METASTORE.ask("columns orders")?, "id bigint; item string; placed timestamp");
-    assert_eq!(METASTORE.ask("partitions orders")?, "year=2026/month=03/day=14");
+    assert_eq!(
+        METASTORE.run_command("columns orders")?,
+        "id bigint; item string; placed timestamp"
+    );
+    assert_eq!(METASTORE.run_command("partitions orders")?, "year=2026/month=03/day=14");
     Ok(())
 }
 
 #[test]
 fn recreated_topic_needs_new_directory() -> Result<()> {
-    let (platform, folder) = (Platform::start()?, Folder::new(&SHARED, "anew"));
+    let (platform, dir) = (Platform::start()?, TopicDir::new(&SHARED, "anew"));
     let sink = |pairs| platform.put_connector("anew", &text_sink(SHARED.address(0), "anew", pairs));
     create(&platform, "anew", 1)?;
     produce(&platform, "anew", 0..8)?;
     sink("")?;
-    wait_for_numbers(&platform, &folder, 0..6)?;
+    wait_for_numbers(&platform, &dir, 0..6)?;
     platform.vltava(&["topic", "delete", "anew"], "")?;
     create(&platform, "anew", 1)?;
     produce(&platform, "anew", 100..112)?;
     wait_for_status(platform.address(Part::Worker), "anew", "created again")?;
     // The open file of the old topic was committed.
-    wait_for_numbers(&platform, &folder, 0..8)?;
+    wait_for_numbers(&platform, &dir, 0..8)?;
     sink("topics.dir=topics/second")?;
-    wait_for_numbers(&platform, &Folder::new(&SHARED, "second/anew"), 100..112)
+    wait_for_numbers(&platform, &TopicDir::new(&SHARED, "second/anew"), 100..112)
 }

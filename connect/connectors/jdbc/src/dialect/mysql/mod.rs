@@ -1,10 +1,10 @@
 //! MySQL and MariaDB.
 
-mod open_work;
+mod activity;
 mod session;
 mod wire;
 
-use super::{Answer, Dialect, Purpose, Session};
+use super::{DbFuture, Dialect, Purpose, Session};
 use crate::cell::SqlType;
 use crate::semantic::Semantic;
 use crate::url::Url;
@@ -18,7 +18,7 @@ const MAX_SCALE: i32 = 30;
 pub(super) struct MySql;
 
 impl Dialect for MySql {
-    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>> {
+    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> DbFuture<'a, Box<dyn Session>> {
         Box::pin(session::connect(url, purpose))
     }
 
@@ -30,7 +30,7 @@ impl Dialect for MySql {
         name.to_owned()
     }
 
-    fn takes_name(&self, name: &str) -> bool {
+    fn is_valid_name(&self, name: &str) -> bool {
         (1..=MAX_NAME_CHARS).contains(&name.chars().count())
             && name.chars().all(|c| ('\u{1}'..='\u{ffff}').contains(&c))
             && !name.ends_with(' ')

@@ -6,12 +6,12 @@ use futures_util::future::BoxFuture;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Error, OptsBuilder, Row};
 
-use super::{open_work, wire};
+use super::{activity, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
-    Answer, KEEPALIVE, MAX_STATEMENTS, OpenWork, Purpose, Rows, Session, Statement, Watch,
+    Activity, DbFuture, KEEPALIVE, MAX_STATEMENTS, Purpose, Rows, Session, Statement, WatchedWork,
 };
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::url::Url;
 
 /// Tolerates an hour's pause, and reads only committed data.
@@ -25,7 +25,7 @@ const WRITING: [&str; 1] = [
     "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')",
 ];
 
-pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, Failure> {
+pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, DbError> {
     let options = OptsBuilder::default()
         .ip_or_hostname(&url.host)
         .tcp_port(url.port)
@@ -35,60 +35,60 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
         .db_name(url.database.as_ref())
         .stmt_cache_size(MAX_STATEMENTS)
         .init(if purpose == Purpose::Read { READING.to_vec() } else { WRITING.to_vec() });
-    Ok(Box::new(Connection::open(options, &url.tls).await.map_err(failure)?))
+    Ok(Box::new(Connection::open(options, &url.tls).await.map_err(to_db_error)?))
 }
 
 impl Session for Connection {
-    fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()> {
-        Box::pin(
-            async move { self.conn().map_err(failure)?.query_drop(sql).await.map_err(failure) },
-        )
+    fn run<'a>(&'a mut self, sql: &'a str) -> DbFuture<'a, ()> {
+        Box::pin(async move {
+            self.conn().map_err(to_db_error)?.query_drop(sql).await.map_err(to_db_error)
+        })
     }
 
-    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> Answer<'a, ()> {
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, ()> {
         Box::pin(async move {
             for Statement { sql, parameters } in statements {
                 let parameters = wire::parameters(parameters.iter().copied())?;
                 self.conn()
-                    .map_err(failure)?
+                    .map_err(to_db_error)?
                     .exec_drop(&**sql, parameters)
                     .await
-                    .map_err(failure)?;
+                    .map_err(to_db_error)?;
             }
             Ok(())
         })
     }
 
-    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>> {
+    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
         Box::pin(async move {
             let parameters = wire::parameters(parameters.iter())?;
             let rows = self
                 .conn()
-                .map_err(failure)?
+                .map_err(to_db_error)?
                 .exec_stream::<Row, _, _>(sql, parameters)
                 .await
-                .map_err(failure)?;
-            Ok(rows.map(|row| row.map(wire::cells).map_err(failure)).boxed())
+                .map_err(to_db_error)?;
+            Ok(rows.map(|row| row.map(wire::cells).map_err(to_db_error)).boxed())
         })
     }
 
-    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>> {
+    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>> {
         Box::pin(async move {
             let result = self
                 .conn()
-                .map_err(failure)?
+                .map_err(to_db_error)?
                 .query_iter(format!("SELECT * FROM {from} t LIMIT 0"))
                 .await
-                .map_err(failure)?;
+                .map_err(to_db_error)?;
             let columns =
                 result.columns_ref().iter().map(|column| wire::column(column, is_table)).collect();
-            result.drop_result().await.map_err(failure)?;
+            result.drop_result().await.map_err(to_db_error)?;
             Ok(columns)
         })
     }
 
-    fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork> {
-        Box::pin(async move { open_work::list(self.conn().map_err(failure)?, watch).await })
+    fn activity(&mut self, watch: WatchedWork) -> DbFuture<'_, Activity> {
+        Box::pin(async move { activity::list(self.conn().map_err(to_db_error)?, watch).await })
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
@@ -96,16 +96,16 @@ impl Session for Connection {
     }
 }
 
-pub(super) fn failure(error: Error) -> Failure {
-    let Error::Server(server) = error else { return Failure::Passing(error.to_string()) };
+pub(super) fn to_db_error(error: Error) -> DbError {
+    let Error::Server(server) = error else { return DbError::Retriable(error.to_string()) };
     match (server.code, server.state.get(..2)) {
-        (1146, _) => Failure::NoTable(server.message),
+        (1146, _) => DbError::NoTable(server.message),
         // These name only a column or a constraint: null, range, length, default, reference, check.
         (1048 | 1264 | 1265 | 1364 | 1406 | 1451 | 1452 | 3819 | 3988, _) => {
-            Failure::Row(server.message)
+            DbError::Row(server.message)
         }
         // Not of the column's type or character set; data, constraints, a trigger's signal.
-        (1366, _) | (_, Some("22" | "23" | "45")) => Failure::value(&server.state, server.message),
-        _ => Failure::Passing(server.message),
+        (1366, _) | (_, Some("22" | "23" | "45")) => DbError::value(&server.state, server.message),
+        _ => DbError::Retriable(server.message),
     }
 }

@@ -6,7 +6,7 @@ use mysql_async::{Params, Row, Value};
 use protocol::Str;
 
 use crate::cell::{Cell, Column, SqlType, Target};
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::time::{self, DAY_US, SECOND_US};
 
 /// The id of the `binary` character set.
@@ -24,7 +24,7 @@ pub(super) fn column(column: &mysql_async::Column, is_table: bool) -> Column {
             _ => type_.into(),
         },
         nullable: !(is_table && flags.contains(ColumnFlags::NOT_NULL_FLAG)),
-        numbered: flags.contains(ColumnFlags::AUTO_INCREMENT_FLAG),
+        is_generated: flags.contains(ColumnFlags::AUTO_INCREMENT_FLAG),
     }
 }
 
@@ -108,10 +108,10 @@ fn time_us(hour: u8, minute: u8, second: u8, us: u32) -> i64 {
         + i64::from(us)
 }
 
-pub(super) fn parameters<'a>(cells: impl Iterator<Item = &'a Cell>) -> Result<Params, Failure> {
+pub(super) fn parameters<'a>(cells: impl Iterator<Item = &'a Cell>) -> Result<Params, DbError> {
     let values: Option<Vec<Value>> = cells.map(parameter).collect();
-    let unfit = "MySQL has no arrays, no NaN or infinity, and no years outside 0 to 9999";
-    values.map(Params::from).ok_or_else(|| Failure::Row(unfit.to_owned()))
+    let invalid = "MySQL has no arrays, no NaN or infinity, and no years outside 0 to 9999";
+    values.map(Params::from).ok_or_else(|| DbError::Row(invalid.to_owned()))
 }
 
 fn parameter(cell: &Cell) -> Option<Value> {
@@ -127,11 +127,11 @@ fn parameter(cell: &Cell) -> Option<Value> {
         }
         Cell::Text(text) => Value::Bytes(text.as_bytes().to_vec()),
         Cell::Bytes(bytes) => Value::Bytes(bytes.to_vec()),
-        Cell::Date(days) => moment(i64::from(*days).checked_mul(DAY_US)?)?,
-        Cell::WallClock(us) | Cell::Instant(us) => moment(*us)?,
+        Cell::Date(days) => datetime(i64::from(*days).checked_mul(DAY_US)?)?,
+        Cell::WallClock(us) | Cell::Instant(us) => datetime(*us)?,
         Cell::Time(us) => {
             let Value::Date(.., hour, minute, second, rest_us) =
-                moment(us.checked_abs()? % DAY_US)?
+                datetime(us.checked_abs()? % DAY_US)?
             else {
                 return None;
             };
@@ -148,7 +148,7 @@ fn parameter(cell: &Cell) -> Option<Value> {
     })
 }
 
-fn moment(us: i64) -> Option<Value> {
+fn datetime(us: i64) -> Option<Value> {
     let at = time::civil(us)?;
     let [month, day, hour, minute, second] =
         [at.month(), at.day(), at.hour(), at.minute(), at.second()].map(i8::cast_unsigned);

@@ -1,13 +1,13 @@
 //! PostgreSQL.
 
-mod open_work;
+mod activity;
 mod pipeline;
 mod session;
 mod tls;
 mod unnamed;
 mod wire;
 
-use super::{Answer, Dialect, Purpose, Session};
+use super::{DbFuture, Dialect, Purpose, Session};
 use crate::cell::SqlType;
 use crate::semantic::Semantic;
 use crate::url::Url;
@@ -19,7 +19,7 @@ const MAX_NAME_BYTES: usize = 63;
 pub(super) struct Postgres;
 
 impl Dialect for Postgres {
-    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> Answer<'a, Box<dyn Session>> {
+    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> DbFuture<'a, Box<dyn Session>> {
         Box::pin(session::connect(url, purpose))
     }
 
@@ -31,7 +31,7 @@ impl Dialect for Postgres {
         name.to_ascii_lowercase()
     }
 
-    fn takes_name(&self, name: &str) -> bool {
+    fn is_valid_name(&self, name: &str) -> bool {
         (1..=MAX_NAME_BYTES).contains(&name.len()) && !name.contains('\0')
     }
 

@@ -8,12 +8,12 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::{Client, Config};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{open_work, pipeline, tls, unnamed, wire};
+use super::{activity, pipeline, tls, unnamed, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
-    Answer, KEEPALIVE, OpenWork, Purpose, READER, Rows, Session, Statement, Watch,
+    Activity, DbFuture, KEEPALIVE, Purpose, READER, Rows, Session, Statement, WatchedWork,
 };
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::url::{TlsMode, Url};
 
 /// For each column of a table: its name, whether it is `NOT NULL`, and whether a sequence numbers
@@ -30,7 +30,7 @@ struct Connection {
     socket: AbortOnDropHandle<Result<(), tokio_postgres::Error>>,
 }
 
-pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, Failure> {
+pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, DbError> {
     let mut config = Config::new();
     config
         .host(&url.host)
@@ -58,51 +58,51 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
         let escaped: String = schema.chars().flat_map(|c| ['\\', c]).collect();
         config.options(format!("-c search_path={escaped}"));
     }
-    let (client, socket) = config.connect(tls::Connector::new(url)?).await.map_err(failure)?;
+    let (client, socket) = config.connect(tls::Connector::new(url)?).await.map_err(to_db_error)?;
     let socket = AbortOnDropHandle::new(tokio::spawn(socket));
     Ok(Box::new(Connection { client, named_statements: url.named_statements, socket }))
 }
 
 impl Session for Connection {
-    fn run<'a>(&'a mut self, sql: &'a str) -> Answer<'a, ()> {
-        Box::pin(async move { self.client.batch_execute(sql).await.map_err(failure) })
+    fn run<'a>(&'a mut self, sql: &'a str) -> DbFuture<'a, ()> {
+        Box::pin(async move { self.client.batch_execute(sql).await.map_err(to_db_error) })
     }
 
-    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> Answer<'a, ()> {
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, ()> {
         Box::pin(async move {
             pipeline::execute(&self.client, statements, self.named_statements)
                 .await
-                .map_err(failure)
+                .map_err(to_db_error)
         })
     }
 
-    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> Answer<'a, Rows<'a>> {
+    fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
         Box::pin(async move {
             let rows = if self.named_statements {
                 self.client.query_raw(sql, parameters).await
             } else {
                 unnamed::query(&self.client, sql, parameters).await
             };
-            let rows = rows.map_err(failure)?;
-            Ok(rows.map(|row| row.and_then(|row| wire::cells(&row)).map_err(failure)).boxed())
+            let rows = rows.map_err(to_db_error)?;
+            Ok(rows.map(|row| row.and_then(|row| wire::cells(&row)).map_err(to_db_error)).boxed())
         })
     }
 
-    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> Answer<'a, Vec<Column>> {
+    fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>> {
         Box::pin(async move {
             let mut columns = if self.named_statements {
                 let all = self.client.prepare(&format!("SELECT * FROM {from} t")).await;
-                all.map_err(failure)?.columns().iter().map(wire::column).collect()
+                all.map_err(to_db_error)?.columns().iter().map(wire::column).collect()
             } else {
-                unnamed::columns(&self.client, from).await.map_err(failure)?
+                unnamed::columns(&self.client, from).await.map_err(to_db_error)?
             };
             if is_table {
                 for row in self.rows(ATTRIBUTES, &[Cell::Text(from.to_owned().into())]).await? {
-                    if let [Cell::Text(name), Cell::Boolean(required), Cell::Boolean(numbered)] =
+                    if let [Cell::Text(name), Cell::Boolean(required), Cell::Boolean(is_generated)] =
                         &row[..]
                         && let Some(column) = columns.iter_mut().find(|column| *name == column.name)
                     {
-                        (column.nullable, column.numbered) = (!required, *numbered);
+                        (column.nullable, column.is_generated) = (!required, *is_generated);
                     }
                 }
             }
@@ -110,8 +110,8 @@ impl Session for Connection {
         })
     }
 
-    fn open_work(&mut self, watch: Watch) -> Answer<'_, OpenWork> {
-        Box::pin(open_work::list(self, watch))
+    fn activity(&mut self, watch: WatchedWork) -> DbFuture<'_, Activity> {
+        Box::pin(activity::list(self, watch))
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
@@ -122,34 +122,34 @@ impl Session for Connection {
 }
 
 /// Leaves out the error's detail, which quotes the whole row.
-fn failure(error: tokio_postgres::Error) -> Failure {
+fn to_db_error(error: tokio_postgres::Error) -> DbError {
     let Some(server) = error.as_db_error() else {
         if error.source().is_some_and(|cause| cause.is::<std::fmt::Error>()) {
-            return Failure::Row(
+            return DbError::Row(
                 "a date or timestamp is beyond the years -9999 to 9999".to_owned(),
             );
         }
         let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
-        return Failure::Passing(format!("{error}{cause}"));
+        return DbError::Retriable(format!("{error}{cause}"));
     };
     let (code, message) = (server.code().code(), server.message().to_owned());
     match (code, code.get(..2)) {
-        ("42P01", _) => Failure::NoTable(message),
+        ("42P01", _) => DbError::NoTable(message),
         // A sequence is used up.
-        ("2200H", _) => Failure::Passing(message),
+        ("2200H", _) => DbError::Retriable(message),
         // A value is too large for its index. The server has the same code for taking no more
         // writes at all.
         ("54000", _) if server.table().is_some() || message.starts_with("index row") => {
-            Failure::Row(message)
+            DbError::Row(message)
         }
         // A key twice in a statement, length, division by zero; constraints, a view's check. The
         // server's messages for these quote no value.
         ("21000" | "22001" | "22012", _) | (_, Some("23" | "44"))
             if server.routine() != Some("exec_stmt_raise") =>
         {
-            Failure::Row(message)
+            DbError::Row(message)
         }
-        ("P0001" | "21000", _) | (_, Some("22" | "23" | "44")) => Failure::value(code, message),
-        _ => Failure::Passing(message),
+        ("P0001" | "21000", _) | (_, Some("22" | "23" | "44")) => DbError::value(code, message),
+        _ => DbError::Retriable(message),
     }
 }

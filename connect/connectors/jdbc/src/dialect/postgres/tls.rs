@@ -11,7 +11,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_postgres::Socket;
 use tokio_postgres::tls::{ChannelBinding, MakeTlsConnect, TlsConnect, TlsStream};
 
-use crate::error::Failure;
+use crate::error::DbError;
 use crate::url::Url;
 
 #[derive(Clone)]
@@ -21,15 +21,15 @@ pub(super) struct Connector {
 }
 
 impl Connector {
-    pub(super) fn new(url: &Url) -> Result<Connector, Failure> {
+    pub(super) fn new(url: &Url) -> Result<Connector, DbError> {
         let config = connect_databases::tls::client_config(&url.tls)
-            .map_err(|error| Failure::Passing(error.to_string()))?;
+            .map_err(|error| DbError::Retriable(error.to_string()))?;
         Ok(Connector { tls: Arc::new(config).into(), host: url.host.clone() })
     }
 }
 
 impl MakeTlsConnect<Socket> for Connector {
-    type Stream = Encrypted;
+    type Stream = TlsConnection;
     type TlsConnect = Connector;
     type Error = io::Error;
 
@@ -39,27 +39,27 @@ impl MakeTlsConnect<Socket> for Connector {
 }
 
 impl TlsConnect<Socket> for Connector {
-    type Stream = Encrypted;
+    type Stream = TlsConnection;
     type Error = io::Error;
-    type Future = BoxFuture<'static, io::Result<Encrypted>>;
+    type Future = BoxFuture<'static, io::Result<TlsConnection>>;
 
     fn connect(self, socket: Socket) -> Self::Future {
         Box::pin(async move {
             let name = ServerName::try_from(self.host).map_err(io::Error::other)?;
-            self.tls.connect(name, socket).await.map(Encrypted)
+            self.tls.connect(name, socket).await.map(TlsConnection)
         })
     }
 }
 
-pub(super) struct Encrypted(tokio_rustls::client::TlsStream<Socket>);
+pub(super) struct TlsConnection(tokio_rustls::client::TlsStream<Socket>);
 
-impl TlsStream for Encrypted {
+impl TlsStream for TlsConnection {
     fn channel_binding(&self) -> ChannelBinding {
         ChannelBinding::none()
     }
 }
 
-impl AsyncRead for Encrypted {
+impl AsyncRead for TlsConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -69,7 +69,7 @@ impl AsyncRead for Encrypted {
     }
 }
 
-impl AsyncWrite for Encrypted {
+impl AsyncWrite for TlsConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

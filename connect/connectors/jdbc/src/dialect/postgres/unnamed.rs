@@ -49,8 +49,8 @@ pub(super) async fn columns(client: &Client, from: &str) -> Result<Vec<Column>, 
     );
     let types = client.query_typed_one(&sql, &[]).await?;
     let mut list = Vec::new();
-    for (at, name) in names.into_iter().enumerate() {
-        let is_built_in = Type::from_oid(types.try_get(at)?).is_some();
+    for (index, name) in names.into_iter().enumerate() {
+        let is_built_in = Type::from_oid(types.try_get(index)?).is_some();
         list.push(if is_built_in { name } else { format!("NULL::text AS {name}") });
     }
     let row = client.query_typed_one(&one_row(list), &[]).await?;

@@ -32,7 +32,7 @@ pub(super) fn column(column: &tokio_postgres::Column) -> Column {
         _ => sql_type(element, modifier).into(),
     };
     let type_ = sql_type(type_, modifier);
-    Column { name: column.name().to_owned(), type_, target, nullable: true, numbered: false }
+    Column { name: column.name().to_owned(), type_, target, nullable: true, is_generated: false }
 }
 
 fn sql_type(type_: &Type, modifier: i32) -> SqlType {
@@ -142,9 +142,9 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
         Cell::WallClock(us) | Cell::Instant(us) if us.div_euclid(1000) == INFINITE_MS.1 => {
             out.write_str("infinity")
         }
-        Cell::Date(days) => write_moment(i64::from(*days).saturating_mul(DAY_US), None, out),
-        Cell::WallClock(us) => write_moment(*us, Some(""), out),
-        Cell::Instant(us) => write_moment(*us, Some("+00"), out),
+        Cell::Date(days) => write_timestamp(i64::from(*days).saturating_mul(DAY_US), None, out),
+        Cell::WallClock(us) => write_timestamp(*us, Some(""), out),
+        Cell::Instant(us) => write_timestamp(*us, Some("+00"), out),
         Cell::Time(us) => {
             let (sign, us) = (if *us < 0 { "-" } else { "" }, us.unsigned_abs());
             let (minutes, us) = (us / 60_000_000, us % 60_000_000);
@@ -162,7 +162,7 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
 }
 
 /// A date, with its time where `zone` is given. Fails beyond the calendar.
-fn write_moment(us: i64, zone: Option<&str>, out: &mut BytesMut) -> std::fmt::Result {
+fn write_timestamp(us: i64, zone: Option<&str>, out: &mut BytesMut) -> std::fmt::Result {
     let at = time::civil(us).ok_or(std::fmt::Error)?;
     let (year, era) = if at.year() > 0 { (at.year(), "") } else { (1 - at.year(), " BC") };
     // The year 10000 BC has a fifth digit.
@@ -196,8 +196,8 @@ fn put_digits(digits: &mut [u8], mut number: i32) {
 fn write_array(items: &[Cell], out: &mut BytesMut) -> std::fmt::Result {
     out.put_u8(b'{');
     let mut text = BytesMut::new();
-    for (at, item) in items.iter().enumerate() {
-        out.put_slice(if at == 0 { b"" } else { b"," });
+    for (index, item) in items.iter().enumerate() {
+        out.put_slice(if index == 0 { b"" } else { b"," });
         let quote: &[u8] = if *item == Cell::Null { b"" } else { b"\"" };
         write_text(item, &mut text)?;
         out.put_slice(quote);
@@ -226,7 +226,7 @@ mod tests {
             ("-009999-01-01T00:00", None, "10000-01-01 BC"),
         ] {
             let mut out = BytesMut::new();
-            write_moment(time::from_civil(time.parse().unwrap()), zone, &mut out).unwrap();
+            write_timestamp(time::from_civil(time.parse().unwrap()), zone, &mut out).unwrap();
             assert_eq!(out, expected);
         }
     }

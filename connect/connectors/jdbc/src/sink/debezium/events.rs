@@ -132,7 +132,7 @@ impl Events {
                  IDENTITY FULL on the source table, skip this record and snapshot the row again"
             )));
         }
-        structure(members.filter(is_written))
+        build_struct(members.filter(is_written))
     }
 }
 
@@ -158,14 +158,16 @@ fn with_schema(value: &Value) -> SchemaAndValue {
 }
 
 fn from_headers(headers: &[Header]) -> Result<SchemaAndValue, DataError> {
-    structure(headers.iter().filter_map(|Header { key, value }| {
+    build_struct(headers.iter().filter_map(|Header { key, value }| {
         Some((key.as_str(), value.schema.as_ref()?, &value.value))
     }))
 }
 
 type Member<'a> = (&'a str, &'a Schema, &'a Value);
 
-fn structure<'a>(members: impl Iterator<Item = Member<'a>>) -> Result<SchemaAndValue, DataError> {
+fn build_struct<'a>(
+    members: impl Iterator<Item = Member<'a>>,
+) -> Result<SchemaAndValue, DataError> {
     let (mut builder, mut values) = (SchemaBuilder::structure(), Vec::new());
     for (name, schema, value) in members {
         builder = builder.field(name, schema.clone());

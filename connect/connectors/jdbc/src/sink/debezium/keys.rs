@@ -19,14 +19,14 @@ const EVOLUTION: &str = "schema.evolution";
 const TRUNCATE: &str = "truncate.enabled";
 const QUOTED: &str = "quote.identifiers";
 const ZONE: &str = "use.time.zone";
-const OLD_ZONE: &str = "database.time_zone";
+const DEPRECATED_ZONE: &str = "database.time_zone";
 const INCLUDE: &str = "field.include.list";
 const EXCLUDE: &str = "field.exclude.list";
 const RETRIES: &str = "flush.max.retries";
 const RETRY_DELAY: &str = "flush.retry.delay.ms";
 
 /// Keys that tune Hibernate, its connection pool or Debezium's buffers, or concern other databases.
-const WITHOUT_EFFECT: [&str; 13] = [
+const IGNORED_KEYS: [&str; 13] = [
     "connection.provider",
     "connection.pool.min_size",
     "connection.pool.max_size",
@@ -77,7 +77,7 @@ pub(super) fn def() -> ConfigDef {
         ),
         flag(QUOTED, false, "Whether PostgreSQL names keep their case."),
         optional(ZONE, Text, "The time zone of columns that have none, by default UTC."),
-        optional(OLD_ZONE, Text, "Deprecated name of `use.time.zone`."),
+        optional(DEPRECATED_ZONE, Text, "Deprecated name of `use.time.zone`."),
         optional(INCLUDE, List, "The value's fields to write, as `field` or `topic:field`."),
         optional(EXCLUDE, List, "The value's fields to omit, in the same form."),
         number(BATCH, 500, (0, MAX_BATCH_ROWS), "Most records in a transaction."),
@@ -105,7 +105,7 @@ pub(super) fn def() -> ConfigDef {
             r".*CloudEvents\.Envelope$"
         ),
     ];
-    let ignored = WITHOUT_EFFECT.map(|key| optional(key, Text, "Differs: has no effect."));
+    let ignored = IGNORED_KEYS.map(|key| optional(key, Text, "Differs: has no effect."));
     shared.chain(own).chain(ignored).fold(ConfigDef::new(), ConfigDef::define)
 }
 
@@ -177,7 +177,7 @@ fn translate(config: &Config, values: &Values, key_mode: &str) -> Result<Config,
         (confluent::EVOLVE, evolves),
         (confluent::DEFAULTS, "false"),
         (QUOTE, if values.is_true(QUOTED) { "always" } else { "never" }),
-        (TIMEZONE, values.text(ZONE).or(values.text(OLD_ZONE)).unwrap_or("UTC")),
+        (TIMEZONE, values.text(ZONE).or(values.text(DEPRECATED_ZONE)).unwrap_or("UTC")),
     ];
     translated.extend(derived.map(|(key, value)| (key.to_owned(), value.to_owned())));
     Ok(translated)

@@ -26,7 +26,7 @@ pub(super) fn body(content: Content, type_: Option<i8>, content_type: &str) -> B
 
 fn stream(items: Vec<Amqp>) -> Body {
     let items = items.into_iter().enumerate();
-    Body::Stream(items.map(|(at, item)| (at.to_string(), primitive(item))).collect())
+    Body::Stream(items.map(|(index, item)| (index.to_string(), primitive(item))).collect())
 }
 
 fn empty(type_: Option<i8>) -> Body {

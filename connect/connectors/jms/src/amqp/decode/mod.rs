@@ -10,11 +10,11 @@ use connect_api::Value;
 
 use super::value::{Amqp, entry, uuid};
 use super::{DESTINATION_KIND, MESSAGE_TYPE, REPLY_TO_KIND};
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::message::{DEFAULT_PRIORITY, Destination, Incoming, Kind};
 use sections::Sections;
 
-pub(crate) fn message(bytes: &Bytes) -> Result<Incoming, Failure> {
+pub(crate) fn message(bytes: &Bytes) -> Result<Incoming, JmsError> {
     let Sections { header, annotations, fields, properties, content } = Sections::read(bytes)?;
     let annotation = |name| {
         let (_, value) = annotations.iter().find(|(key, _)| key.text() == Some(name))?;
@@ -55,11 +55,11 @@ pub(crate) fn message(bytes: &Bytes) -> Result<Incoming, Failure> {
         type_: subject.text().map(str::to_owned),
         reply_to: reply_to
             .text()
-            .map(|to| Destination::of_address(to, kind(REPLY_TO_KIND).unwrap_or(Kind::Queue))),
+            .map(|to| Destination::from_address(to, kind(REPLY_TO_KIND).unwrap_or(Kind::Queue))),
         destination: to
             .text()
             .zip(kind(DESTINATION_KIND))
-            .map(|(to, kind)| Destination::of_address(to, kind)),
+            .map(|(to, kind)| Destination::from_address(to, kind)),
         properties,
         body: body::body(content, annotation(MESSAGE_TYPE), &content_type),
     })

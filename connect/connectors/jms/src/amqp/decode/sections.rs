@@ -5,7 +5,7 @@ use connect_api::Value;
 
 use crate::amqp::reader::{Reader, malformed};
 use crate::amqp::value::Amqp;
-use crate::error::Failure;
+use crate::error::JmsError;
 
 const DESCRIPTORS: [(u64, &str); 9] = [
     (0x70, "amqp:header:list"),
@@ -40,7 +40,7 @@ pub(super) enum Content {
 }
 
 impl Sections {
-    pub(super) fn read(bytes: &Bytes) -> Result<Sections, Failure> {
+    pub(super) fn read(bytes: &Bytes) -> Result<Sections, JmsError> {
         let (mut reader, mut sections) = (Reader::new(bytes), Sections::default());
         while !reader.rest.is_empty() {
             let (descriptor, value) = reader.described()?;
@@ -52,7 +52,7 @@ impl Sections {
         Ok(sections)
     }
 
-    fn add(&mut self, code: u64, value: Amqp) -> Result<(), Failure> {
+    fn add(&mut self, code: u64, value: Amqp) -> Result<(), JmsError> {
         match (code, value, &mut self.content) {
             (0x71 | 0x78, ..) | (0x70..=0x76, Amqp::Plain(Value::Null), _) => {}
             (0x70, Amqp::List(fields), _) => self.header = fields,

@@ -10,12 +10,12 @@ const BODY: &[u8] = &[0, 0x53, 0x77];
 const ANNOTATION: &[u8] = &[0, 0x53, 0x72, 0xc1, 255, 2, 0xa3, 1, b'x'];
 const LIST: &[u8] = &[0xc0, 255, 1];
 
-fn decode(parts: &[&[u8]]) -> Result<Incoming, Failure> {
+fn decode(parts: &[&[u8]]) -> Result<Incoming, JmsError> {
     message(&parts.concat().into())
 }
 
 #[test]
-fn each_type_is_read_as_another_program_writes_it() {
+fn decodes_each_type_from_other_encoder() {
     let (text, long) = (Value::string, "ž".repeat(200));
     for (written, expected) in [
         (Their::Null, Value::Null),
@@ -53,7 +53,7 @@ fn each_type_is_read_as_another_program_writes_it() {
 }
 
 #[test]
-fn the_fields_are_those_of_jms() {
+fn maps_fields_to_jms_headers() {
     let fields = Properties::builder().message_id(5_u64).user_id(b"ann".to_vec());
     let written = Message::builder()
         .header(Header { delivery_count: 2, ..Header::default() })
@@ -88,9 +88,9 @@ fn rejects_input_that_would_exhaust_stack_or_memory() {
         (&[BODY, &[0xc1, 2, 1, 0x40]], "has no value"),
     ];
     for (parts, expected) in cases {
-        let Err(Failure::Message(text)) = decode(parts) else { panic!("no {expected}") };
+        let Err(JmsError::Message(text)) = decode(parts) else { panic!("no {expected}") };
         assert!(text.contains(expected), "{text}");
     }
     assert!(decode(&[BODY, &LIST.repeat(MAX_DEPTH), &[0x40]]).is_ok());
-    assert!(decode(&[BODY, nulls]).unwrap().size_of_entries() > 20_000_000);
+    assert!(decode(&[BODY, nulls]).unwrap().entries_size() > 20_000_000);
 }

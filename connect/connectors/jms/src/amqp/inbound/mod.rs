@@ -20,14 +20,14 @@ use tokio_util::codec::FramedRead;
 use super::frames::{Frame, Frames};
 use super::peer::Peer;
 use super::{IDLE_TIMEOUT_MS, decode};
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::message::Incoming;
 use crate::window::Window;
 
-const HEART_BEAT: &[u8] = &[0, 0, 0, 8, 2, 0, 0, 0];
+const HEARTBEAT_INTERVAL: &[u8] = &[0, 0, 0, 8, 2, 0, 0, 0];
 
 /// A message, with the number that the library has in its place.
-pub(super) type Numbered = (u64, Result<Incoming, Failure>);
+pub(super) type SequencedMessage = (u64, Result<Incoming, JmsError>);
 
 #[derive(Debug)]
 pub(super) struct Inbound<R> {
@@ -35,18 +35,21 @@ pub(super) struct Inbound<R> {
     /// The rest of the frame that the library is reading.
     unread: Bytes,
     /// The window limits how much waits here.
-    messages: UnboundedSender<Numbered>,
+    messages: UnboundedSender<SequencedMessage>,
     window: Arc<Window>,
-    beats: Interval,
+    heartbeats: Interval,
 }
 
 impl<R: AsyncRead> Inbound<R> {
-    pub(super) fn new(socket: R, window: Arc<Window>) -> (Inbound<R>, UnboundedReceiver<Numbered>) {
+    pub(super) fn new(
+        socket: R,
+        window: Arc<Window>,
+    ) -> (Inbound<R>, UnboundedReceiver<SequencedMessage>) {
         let (messages, received) = unbounded_channel();
-        let mut beats = interval(Duration::from_millis(IDLE_TIMEOUT_MS.into()) / 6);
-        beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut heartbeats = interval(Duration::from_millis(IDLE_TIMEOUT_MS.into()) / 6);
+        heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let frames = FramedRead::new(socket, Frames::default());
-        (Inbound { frames, unread: Bytes::new(), messages, window, beats }, received)
+        (Inbound { frames, unread: Bytes::new(), messages, window, heartbeats }, received)
     }
 
     /// Returns the broker's announcements, which are set once the connection is open.
@@ -59,7 +62,7 @@ impl<R: AsyncRead> Inbound<R> {
         let Some((number, bytes)) = frame.message else { return };
         let size = bytes.as_ref().map_or(0, Bytes::len);
         let message = bytes.and_then(|bytes| decode::message(&bytes));
-        self.window.hold(size + message.as_ref().map_or(0, Incoming::size_of_entries));
+        self.window.hold(size + message.as_ref().map_or(0, Incoming::entries_size));
         // The receiver is gone while the connection closes.
         self.messages.send((number, message)).ok();
     }
@@ -75,8 +78,8 @@ impl<R: AsyncRead + Unpin> AsyncRead for Inbound<R> {
             if !self.messages.is_closed() && self.window.poll_space(context).is_pending() {
                 // The broker's heart-beats are not read now. Without these the library would end
                 // the connection.
-                ready!(self.beats.poll_tick(context));
-                self.unread = HEART_BEAT.into();
+                ready!(self.heartbeats.poll_tick(context));
+                self.unread = HEARTBEAT_INTERVAL.into();
             } else if let Some(frame) = ready!(self.frames.poll_next_unpin(context)) {
                 self.take(frame?);
             }

@@ -4,7 +4,7 @@ use tokio::time::timeout;
 use super::*;
 use crate::message::{Body, Destination, Kind};
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const TEXT: &[u8] = b"\0\x53\x77\xa1\x02hi";
 
 fn transfer(more: bool, aborted: bool, payload: &[u8]) -> Vec<u8> {
@@ -21,7 +21,7 @@ fn numbered(number: u8) -> Vec<u8> {
 
 async fn read(inbound: &mut Inbound<&[u8]>) -> Vec<u8> {
     let mut frame = Vec::with_capacity(100);
-    timeout(DEADLINE, inbound.read_buf(&mut frame)).await.unwrap().unwrap();
+    timeout(TIMEOUT, inbound.read_buf(&mut frame)).await.unwrap().unwrap();
     frame
 }
 
@@ -33,7 +33,7 @@ async fn library_receives_numbers_and_errors_keep_their_order() {
         transfer(true, false, b"given up"),
         transfer(true, true, b""),
         transfer(true, false, &TEXT[..4]),
-        HEART_BEAT.to_vec(),
+        HEARTBEAT_INTERVAL.to_vec(),
         transfer(false, false, &TEXT[4..]),
         part.repeat(340),
         transfer(false, false, b""),
@@ -41,26 +41,34 @@ async fn library_receives_numbers_and_errors_keep_their_order() {
     .concat();
     let (mut inbound, mut messages) = Inbound::new(&*stream, Arc::default());
     let mut passed = Vec::new();
-    timeout(DEADLINE, inbound.read_to_end(&mut passed)).await.unwrap().unwrap();
+    timeout(TIMEOUT, inbound.read_to_end(&mut passed)).await.unwrap().unwrap();
     let empty = transfer(true, false, b"");
     let (aborted, many) = (transfer(true, true, b""), empty.repeat(340));
-    let expected =
-        [&stream[..8], &empty, &aborted, &empty, HEART_BEAT, &numbered(1), &many, &numbered(2)];
+    let expected = [
+        &stream[..8],
+        &empty,
+        &aborted,
+        &empty,
+        HEARTBEAT_INTERVAL,
+        &numbered(1),
+        &many,
+        &numbered(2),
+    ];
     assert_eq!(passed, expected.concat());
     let (number, first) = messages.try_recv().unwrap();
     assert_eq!((number, first.unwrap().body), (1, Body::Text(Some("hi".into()))));
-    let refusal = Failure::Message("the next message has more than 67108864 bytes".to_owned());
-    assert_eq!(messages.try_recv(), Ok((2, Err(refusal))));
+    let rejection = JmsError::Message("the next message has more than 67108864 bytes".to_owned());
+    assert_eq!(messages.try_recv(), Ok((2, Err(rejection))));
 }
 
 #[tokio::test]
-async fn a_full_window_stops_the_messages_and_keeps_the_connection() {
+async fn full_window_blocks_messages_and_keeps_connection() {
     // Few bytes, but 65,536 items.
     let nulls = transfer(false, false, &[0, 0x53, 0x77, 0xf0, 0, 0, 0, 5, 0, 1, 0, 0, 0x40]);
     let (stream, window) = (nulls.repeat(2), Arc::new(Window::default()));
     let (mut inbound, messages) = Inbound::new(&*stream, Arc::clone(&window));
     assert_eq!(read(&mut inbound).await, numbered(1));
-    assert_eq!(read(&mut inbound).await, HEART_BEAT);
+    assert_eq!(read(&mut inbound).await, HEARTBEAT_INTERVAL);
     assert_eq!(messages.len(), 1);
     window.release(1);
     assert_eq!(read(&mut inbound).await, numbered(2));

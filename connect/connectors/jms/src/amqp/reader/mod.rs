@@ -5,7 +5,7 @@ use connect_api::Value;
 use protocol::Str;
 
 use super::value::Amqp;
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::window::too_large;
 
 pub(super) const MAX_DEPTH: usize = 64;
@@ -13,8 +13,8 @@ pub(super) const MAX_DEPTH: usize = 64;
 pub(super) const MAX_VALUES: usize = 100_000;
 const DESCRIBED: u8 = 0;
 
-pub(super) fn malformed(why: &str) -> Failure {
-    Failure::Message(format!("the next message is not valid AMQP: {why}"))
+pub(super) fn malformed(reason: &str) -> JmsError {
+    JmsError::Message(format!("the next message is not valid AMQP: {reason}"))
 }
 
 pub(super) struct Reader<'a> {
@@ -30,38 +30,38 @@ impl<'a> Reader<'a> {
     }
 
     /// The descriptor and the value of a message's section, or of the beginning of a frame.
-    pub(super) fn described(&mut self) -> Result<(Amqp, Amqp), Failure> {
+    pub(super) fn described(&mut self) -> Result<(Amqp, Amqp), JmsError> {
         if self.fixed()? != [DESCRIBED] {
             return Err(malformed("a section has no descriptor"));
         }
         Ok((self.value(0)?, self.value(0)?))
     }
 
-    fn take(&mut self, count: usize) -> Result<&'a [u8], Failure> {
+    fn take(&mut self, count: usize) -> Result<&'a [u8], JmsError> {
         self.rest.split_off(..count).ok_or_else(|| malformed("it ends within a value"))
     }
 
-    fn fixed<const N: usize>(&mut self) -> Result<[u8; N], Failure> {
+    fn fixed<const N: usize>(&mut self) -> Result<[u8; N], JmsError> {
         let mut bytes = [0; N];
         bytes.copy_from_slice(self.take(N)?);
         Ok(bytes)
     }
 
-    fn number(&mut self, width: usize) -> Result<u64, Failure> {
+    fn number(&mut self, width: usize) -> Result<u64, JmsError> {
         Ok(self.take(width)?.iter().fold(0, |number, byte| (number << 8) | u64::from(*byte)))
     }
 
-    fn bytes(&mut self, count: usize) -> Result<Bytes, Failure> {
+    fn bytes(&mut self, count: usize) -> Result<Bytes, JmsError> {
         self.take(count).map(|part| self.whole.slice_ref(part))
     }
 
-    fn value(&mut self, depth: usize) -> Result<Amqp, Failure> {
+    fn value(&mut self, depth: usize) -> Result<Amqp, JmsError> {
         let code = self.constructor(depth)?;
         self.data(code, depth)
     }
 
     /// The code of a type. JMS has no use for the descriptors before it.
-    fn constructor(&mut self, depth: usize) -> Result<u8, Failure> {
+    fn constructor(&mut self, depth: usize) -> Result<u8, JmsError> {
         if depth > MAX_DEPTH {
             return Err(too_large("levels of nested values", MAX_DEPTH));
         }
@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn data(&mut self, code: u8, depth: usize) -> Result<Amqp, Failure> {
+    fn data(&mut self, code: u8, depth: usize) -> Result<Amqp, JmsError> {
         self.values += 1;
         if self.values > MAX_VALUES {
             return Err(too_large("values", MAX_VALUES));
@@ -100,7 +100,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The items of an array have one constructor.
-    fn items(&mut self, is_array: bool, width: usize, depth: usize) -> Result<Vec<Amqp>, Failure> {
+    fn items(&mut self, is_array: bool, width: usize, depth: usize) -> Result<Vec<Amqp>, JmsError> {
         let (size, count) = (self.number(width)? as usize, self.number(width)?);
         if !is_array {
             return (0..count).map(|_| self.value(depth)).collect();
@@ -117,7 +117,7 @@ impl<'a> Reader<'a> {
 impl Reader<'_> {
     /// A number without a sign becomes a wider one. A decimal, and text that is not UTF-8, become
     /// bytes.
-    fn plain(&mut self, code: u8, width: usize) -> Result<Value, Failure> {
+    fn plain(&mut self, code: u8, width: usize) -> Result<Value, JmsError> {
         Ok(match code {
             0x40 => Value::Null,
             0x41 | 0x42 => Value::Boolean(code == 0x41),

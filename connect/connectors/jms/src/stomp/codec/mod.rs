@@ -7,7 +7,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use tokio_util::codec::Decoder;
 
 use super::frame::{CONTENT_LENGTH, Frame, has_escapes};
-use crate::error::Failure;
+use crate::error::JmsError;
 use crate::window::{MAX_MESSAGE_BYTES, too_large};
 
 /// Of the command and all headers together.
@@ -24,8 +24,8 @@ pub(crate) struct Codec {
     searched: usize,
 }
 
-fn malformed(why: &str) -> Failure {
-    Failure::Passing(format!("the broker's response is not STOMP 1.2: {why}"))
+fn malformed(reason: &str) -> JmsError {
+    JmsError::Retriable(format!("the broker's response is not STOMP 1.2: {reason}"))
 }
 
 impl Codec {
@@ -37,7 +37,7 @@ impl Codec {
     }
 
     /// Returns false if the buffer has no whole line.
-    fn take_line(&mut self, buffer: &mut BytesMut) -> Result<bool, Failure> {
+    fn take_line(&mut self, buffer: &mut BytesMut) -> Result<bool, JmsError> {
         let end = self.find(buffer, b'\n');
         if self.head_bytes + end.unwrap_or(buffer.len()) > MAX_HEAD_BYTES {
             return Err(too_large("bytes of headers", MAX_HEAD_BYTES));
@@ -67,7 +67,7 @@ impl Codec {
         Ok(true)
     }
 
-    fn take_body(&mut self, buffer: &mut BytesMut) -> Result<Option<Bytes>, Failure> {
+    fn take_body(&mut self, buffer: &mut BytesMut) -> Result<Option<Bytes>, JmsError> {
         let length = match self.frame.header(CONTENT_LENGTH) {
             Some(text) => {
                 Some(text.trim().parse().map_err(|_| malformed("a length is not a number"))?)
@@ -93,7 +93,7 @@ impl Codec {
 fn unescape(text: &str) -> String {
     let (mut plain, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, after)) = rest.split_once('\\') {
-        let (meant, length) = match after.bytes().next() {
+        let (resolved, length) = match after.bytes().next() {
             Some(b'n') => ('\n', 1),
             Some(b'r') => ('\r', 1),
             Some(b'c') => (':', 1),
@@ -101,7 +101,7 @@ fn unescape(text: &str) -> String {
             _ => ('\\', 0),
         };
         plain.push_str(before);
-        plain.push(meant);
+        plain.push(resolved);
         rest = &after[length..];
     }
     plain + rest
@@ -109,9 +109,9 @@ fn unescape(text: &str) -> String {
 
 impl Decoder for Codec {
     type Item = Frame;
-    type Error = Failure;
+    type Error = JmsError;
 
-    fn decode(&mut self, buffer: &mut BytesMut) -> Result<Option<Frame>, Failure> {
+    fn decode(&mut self, buffer: &mut BytesMut) -> Result<Option<Frame>, JmsError> {
         while !self.is_in_body {
             if !self.take_line(buffer)? {
                 return Ok(None);

@@ -2,7 +2,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn read(bytes: &[u8], piece: usize) -> Result<Vec<Frame>, Failure> {
+fn read(bytes: &[u8], piece: usize) -> Result<Vec<Frame>, JmsError> {
     let (mut codec, mut buffer, mut frames) = (Codec::default(), BytesMut::new(), Vec::new());
     for piece in bytes.chunks(piece) {
         buffer.extend_from_slice(piece);
@@ -14,7 +14,7 @@ fn read(bytes: &[u8], piece: usize) -> Result<Vec<Frame>, Failure> {
 }
 
 #[test]
-fn frames_are_read_as_the_specification_has_them() {
+fn parses_frames_per_specification() {
     let bytes = b"\n\r\nCONNECTED\r\nserver:a\\cb:c\r\n\r\n\0\nMESSAGE\na:x\\c\\n\\\\n\na:2\nb:\n\n\n\nhi\0";
     let frames = read(bytes, 1).unwrap();
     assert_eq!(frames[0], Frame::new("CONNECTED").with("server", "a\\cb:c"));
@@ -41,7 +41,7 @@ fn rejects_malformed_or_oversized_frames() {
 }
 
 #[test]
-fn a_header_cannot_end_its_frame_or_its_line() {
+fn header_cannot_terminate_frame_or_line() {
     let error =
         Frame::new("CONNECT").with("passcode", "secret\nhost:b").encode().unwrap_err().to_string();
     assert!(error.contains("passcode") && !error.contains("secret"), "{error}");
@@ -55,7 +55,7 @@ fn frame() -> impl Strategy<Value = Frame> {
         |(headers, body, has_length)| {
             let length = (has_length || body.contains(&0)).then_some(body.len());
             Frame { headers, body: body.into(), ..Frame::new("MESSAGE") }
-                .with_some(CONTENT_LENGTH, length)
+                .with_optional(CONTENT_LENGTH, length)
         },
     )
 }
@@ -66,11 +66,11 @@ proptest! {
     #[test]
     fn frames_round_trip_with_any_chunking(
         frames in prop::collection::vec(frame(), 1..4),
-        beats in "(\n|\r\n){0,2}",
+        heartbeats in "(\n|\r\n){0,2}",
         piece in 1..50_usize,
     ) {
         let bytes: Vec<_> = frames.iter().map(|frame| frame.encode().unwrap()).collect();
-        prop_assert_eq!(read(&bytes.join(beats.as_bytes()), piece), Ok(frames));
+        prop_assert_eq!(read(&bytes.join(heartbeats.as_bytes()), piece), Ok(frames));
     }
 
     #[test]

@@ -15,7 +15,7 @@ use e2e::{install, wait};
 use parking_lot::Mutex;
 use tempfile::TempDir;
 
-pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 const ARTIFACTS: [&str; 4] = [
     "org.apache.artemis:artemis-server:2.57.0",
@@ -54,9 +54,9 @@ impl Artemis {
     pub(crate) fn new(disk: Option<&Path>) -> Result<Artemis> {
         let logs = TempDir::new()?;
         let data = disk.unwrap_or(logs.path()).to_owned();
-        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
-        std::fs::write(data.join("ca.pem"), made.cert.pem())?;
-        std::fs::write(data.join("key.der"), made.signing_key.serialize_der())?;
+        let created = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
+        std::fs::write(data.join("ca.pem"), created.cert.pem())?;
+        std::fs::write(data.join("key.der"), created.signing_key.serialize_der())?;
         let max_disk_usage = disk.map_or(-1, |_| 90);
         let mut artemis =
             Artemis { server: None, port: free_ports(3)?, data, max_disk_usage, logs };
@@ -104,17 +104,22 @@ impl Artemis {
     }
 
     pub(crate) fn run(&self, command: &str) -> Result<Vec<String>> {
-        let (mut stream, mut answer) = (TcpStream::connect(self.at(2))?, String::new());
-        stream.set_read_timeout(Some(DEADLINE))?;
+        let (mut stream, mut response) = (TcpStream::connect(self.at(2))?, String::new());
+        stream.set_read_timeout(Some(TIMEOUT))?;
         writeln!(stream, "{command}")?;
-        stream.read_to_string(&mut answer)?;
+        stream.read_to_string(&mut response)?;
         let log = || self.server.as_ref().map(Server::log).unwrap_or_default();
-        Ok(answer.strip_suffix("done").with_context(log)?.lines().map(str::to_owned).collect())
+        Ok(response.strip_suffix("done").with_context(log)?.lines().map(str::to_owned).collect())
     }
 
     /// TextMessages with a number and so many blanks, and with that number as the property `n`.
-    pub(crate) fn send(&self, destination: &str, numbers: Range<u64>, blanks: usize) -> Result<()> {
-        self.run(&format!("send {destination} {} {} {blanks}", numbers.start, numbers.end))
+    pub(crate) fn send(
+        &self,
+        destination: &str,
+        numbers: Range<u64>,
+        padding: usize,
+    ) -> Result<()> {
+        self.run(&format!("send {destination} {} {} {padding}", numbers.start, numbers.end))
             .map(drop)
     }
 
@@ -134,17 +139,18 @@ impl Artemis {
     }
 
     /// Waits without blocking other tasks.
-    pub(crate) async fn until(
+    pub(crate) async fn wait_until(
         self: &Arc<Self>,
         destination: &str,
         holds: fn(Counts) -> bool,
     ) -> Result<()> {
         let (artemis, name) = (Arc::clone(self), destination.to_owned());
-        let look = move || {
+        let read_counts = move || {
             let counts = artemis.counts(&name)?;
             ensure!(holds(counts), "{name} has {counts:?}");
             Ok(())
         };
-        tokio::task::spawn_blocking(|| wait::until("the broker's counts", DEADLINE, look)).await?
+        tokio::task::spawn_blocking(|| wait::until("the broker's counts", TIMEOUT, read_counts))
+            .await?
     }
 }

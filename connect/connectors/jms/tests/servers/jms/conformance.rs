@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use super::artemis::Artemis;
 use super::worker;
 
-by_both!(the_source_conforms, the_sink_conforms);
+by_both!(source_conforms, sink_conforms);
 
 struct Queue {
     artemis: Arc<Artemis>,
@@ -30,13 +30,13 @@ impl Queue {
     }
 }
 
-async fn the_source_conforms(scheme: &'static str) -> Result<()> {
+async fn source_conforms(scheme: &'static str) -> Result<()> {
     let mut queue = Queue::new(scheme, "source")?;
     check_source(&mut queue).await;
-    queue.artemis.until(&queue.name, |counts| counts.messages == 0).await
+    queue.artemis.wait_until(&queue.name, |counts| counts.messages == 0).await
 }
 
-async fn the_sink_conforms(scheme: &'static str) -> Result<()> {
+async fn sink_conforms(scheme: &'static str) -> Result<()> {
     check_sink(&mut Queue::new(scheme, "sink")?).await;
     Ok(())
 }

@@ -5,13 +5,9 @@ use e2e::link::{Carries, Link};
 use super::artemis::Artemis;
 use super::worker::{self, read_numbers, record};
 
-by_both!(
-    a_wrong_password_is_found_before_the_start,
-    tls_checks_the_broker,
-    the_next_broker_of_a_list_is_tried
-);
+by_both!(validation_rejects_wrong_password, verifies_broker_certificate, fails_over_to_next_broker);
 
-async fn a_wrong_password_is_found_before_the_start(scheme: &str) -> Result<()> {
+async fn validation_rejects_wrong_password(scheme: &str) -> Result<()> {
     let artemis = Artemis::shared()?;
     let check =
         |more| worker::source_connector().validate_live(&artemis.config(scheme, "unused", more));
@@ -22,7 +18,7 @@ async fn a_wrong_password_is_found_before_the_start(scheme: &str) -> Result<()> 
     Ok(())
 }
 
-async fn tls_checks_the_broker(scheme: &str) -> Result<()> {
+async fn verifies_broker_certificate(scheme: &str) -> Result<()> {
     let artemis = Artemis::shared()?;
     let ((address, certificate), queue) = (artemis.tls(), format!("tls.{scheme}"));
     let url = format!("java.naming.provider.url={scheme}+ssl://{address}");
@@ -36,7 +32,7 @@ async fn tls_checks_the_broker(scheme: &str) -> Result<()> {
     Ok(())
 }
 
-async fn the_next_broker_of_a_list_is_tried(scheme: &str) -> Result<()> {
+async fn fails_over_to_next_broker(scheme: &str) -> Result<()> {
     let artemis = Artemis::shared()?;
     let (first, queue) = (Link::to(artemis.address())?, format!("failover.{scheme}"));
     let list =

@@ -12,7 +12,7 @@ use super::artemis::Artemis;
 
 const QUEUE: &str = "numbers";
 /// Enough for the broker's journal to need more files.
-const BLANKS: usize = 500;
+const PADDING: usize = 500;
 
 /// A source with only the text of messages as values, or a sink. The topic is `numbers`.
 pub(crate) fn put_connector(
@@ -53,9 +53,9 @@ impl Route for Queue {
 
     fn write(&mut self, platform: &Platform, numbers: Range<u64>) -> Result<()> {
         if !self.is_sink {
-            return self.artemis.send(QUEUE, numbers, BLANKS);
+            return self.artemis.send(QUEUE, numbers, PADDING);
         }
-        let lines: String = numbers.map(|n| format!("{n:<BLANKS$}\n")).collect();
+        let lines: String = numbers.map(|n| format!("{n:<PADDING$}\n")).collect();
         platform.vltava(&["produce", "numbers"], &lines).map(drop)
     }
 
@@ -102,21 +102,21 @@ fn loses_nothing(scheme: &str, is_sink: bool) -> Result<()> {
 }
 
 #[test]
-fn the_source_loses_nothing_by_amqp() -> Result<()> {
+fn amqp_source_loses_nothing() -> Result<()> {
     loses_nothing("amqp", false)
 }
 
 #[test]
-fn the_source_loses_nothing_by_stomp() -> Result<()> {
+fn stomp_source_loses_nothing() -> Result<()> {
     loses_nothing("stomp", false)
 }
 
 #[test]
-fn the_sink_loses_nothing_by_amqp() -> Result<()> {
+fn amqp_sink_loses_nothing() -> Result<()> {
     loses_nothing("amqp", true)
 }
 
 #[test]
-fn the_sink_loses_nothing_by_stomp() -> Result<()> {
+fn stomp_sink_loses_nothing() -> Result<()> {
     loses_nothing("stomp", true)
 }

@@ -4,12 +4,12 @@ use anyhow::{Result, ensure};
 use e2e::platform::{Part, Platform};
 use e2e::wait;
 
-use super::artemis::{Artemis, DEADLINE};
+use super::artemis::{Artemis, TIMEOUT};
 
 const DOCS: &str = include_str!("../../../../../../docs/connectors/jms.md");
 
 #[tokio::test]
-async fn the_example_moves_messages_through_kafka() -> Result<()> {
+async fn example_moves_messages_through_kafka() -> Result<()> {
     let (artemis, platform) = (Artemis::shared()?, Platform::start()?);
     artemis.send("orders", 0..3, 0)?;
     for block in DOCS.split("```").filter_map(|block| block.strip_prefix("properties")) {
@@ -20,12 +20,12 @@ async fn the_example_moves_messages_through_kafka() -> Result<()> {
         platform.put_connector(config["name"].as_str().unwrap(), &config)?;
     }
     let mut numbers = Vec::new();
-    wait::until("the messages", DEADLINE, || {
+    wait::until("the messages", TIMEOUT, || {
         numbers.extend(artemis.take_numbers("invoices")?);
         ensure!(numbers.len() >= 3, "{}", platform.log(Part::Worker));
         Ok(())
     })?;
     numbers.sort_unstable();
     assert_eq!(numbers, [0, 1, 2]);
-    artemis.until("orders", |counts| counts.messages == 0).await
+    artemis.wait_until("orders", |counts| counts.messages == 0).await
 }

@@ -12,34 +12,30 @@ const MEGABYTE: usize = 1_000_000;
 /// In MiB. A source and a sink in one worker carry 600 MB between them.
 const MEMORY_BUDGET: u64 = 256;
 
-by_both!(
-    few_bytes_are_read_ahead_of_kafka,
-    messages_of_ten_megabytes_go_there_and_back,
-    a_thousand_partitions_go_to_one_queue
-);
+by_both!(limits_read_ahead_bytes, large_messages_round_trip, writes_many_partitions_to_one_queue);
 
-async fn few_bytes_are_read_ahead_of_kafka(scheme: &str) -> Result<()> {
+async fn limits_read_ahead_bytes(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("ahead.{scheme}"));
     artemis.send(&queue, 0..40, MEGABYTE)?;
     let mut task = worker::source(&artemis.config(scheme, &queue, "")).await?;
-    let (mut numbers, mut held, mut most, mut empty_polls) = (Vec::new(), 0, 0, 0);
+    let (mut numbers, mut held, mut max, mut empty_polls) = (Vec::new(), 0, 0, 0);
     while numbers.len() < 40 {
         let polled = task.poll().await?;
         numbers.extend(polled.iter().map(number));
         held += polled.len();
-        most = most.max(held);
+        max = max.max(held);
         empty_polls += usize::from(polled.is_empty());
         ensure!(empty_polls < 1200, "only {numbers:?} have come");
         if polled.is_empty() && (held >= 16 || scheme == "stomp") {
             task.acknowledged(&vec![None; std::mem::take(&mut held)]);
         }
     }
-    assert!(most <= 18, "{most} MB were held");
+    assert!(max <= 18, "{max} MB were held");
     assert_eq!(numbers, Vec::from_iter(0..40));
     Ok(())
 }
 
-async fn messages_of_ten_megabytes_go_there_and_back(scheme: &str) -> Result<()> {
+async fn large_messages_round_trip(scheme: &str) -> Result<()> {
     let (artemis, platform) = (Artemis::shared()?, Platform::start()?);
     let (from, to) = (format!("large.from.{scheme}"), format!("large.to.{scheme}"));
     platform
@@ -54,7 +50,7 @@ async fn messages_of_ten_megabytes_go_there_and_back(scheme: &str) -> Result<()>
     arrive(&artemis, &platform, &to, 30)
 }
 
-async fn a_thousand_partitions_go_to_one_queue(scheme: &str) -> Result<()> {
+async fn writes_many_partitions_to_one_queue(scheme: &str) -> Result<()> {
     let (artemis, platform, to) =
         (Artemis::shared()?, Platform::start()?, format!("wide.{scheme}"));
     platform.vltava(&["topic", "create", "numbers", "--partitions", "1000"], "")?;

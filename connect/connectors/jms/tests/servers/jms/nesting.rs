@@ -4,12 +4,11 @@ use fe2o3_amqp::types::messaging::Target;
 use fe2o3_amqp::types::primitives::{Symbol, Value};
 use fe2o3_amqp::{Connection, Sender, Session};
 
-use super::artemis::{Artemis, DEADLINE};
+use super::artemis::{Artemis, TIMEOUT};
 use super::worker;
 
 #[tokio::test]
-async fn a_message_that_is_nested_too_deeply_fails_the_task_and_stays_with_the_broker() -> Result<()>
-{
+async fn deeply_nested_message_fails_task_and_stays_unacknowledged() -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, "nested");
     let sending = async {
         let login = SaslProfile::Plain { username: "connect".into(), password: "secret".into() };
@@ -24,7 +23,7 @@ async fn a_message_that_is_nested_too_deeply_fails_the_task_and_stays_with_the_b
         sender.send((0..70).fold(Value::Null, |inner, _| Value::List(vec![inner]))).await?;
         anyhow::Ok(())
     };
-    tokio::time::timeout(DEADLINE, Box::pin(sending)).await??;
+    tokio::time::timeout(TIMEOUT, Box::pin(sending)).await??;
 
     let mut task = worker::source(&artemis.config("amqp", queue, "")).await?;
     assert_eq!(worker::read_numbers(&mut *task, 1).await?, [7]);
@@ -33,5 +32,5 @@ async fn a_message_that_is_nested_too_deeply_fails_the_task_and_stays_with_the_b
     // The message before it is still acknowledged.
     task.acknowledged(&[Some(0)]);
     task.stop().await;
-    artemis.until(queue, |counts| counts.messages == 1 && counts.consumers == 0).await
+    artemis.wait_until(queue, |counts| counts.messages == 1 && counts.consumers == 0).await
 }

@@ -4,16 +4,16 @@ use anyhow::{Result, ensure};
 use connect_api::{Header, Schema, SchemaAndValue, SchemaBuilder, Struct, Value};
 use e2e::wait;
 
-use super::artemis::{Artemis, DEADLINE};
+use super::artemis::{Artemis, TIMEOUT};
 use super::worker::{self, record};
 
 by_both!(
-    a_jms_client_reads_each_format,
-    key_headers_and_metadata_are_forwarded,
-    a_full_queue_is_waited_for
+    jms_client_reads_each_format,
+    forwards_key_headers_and_metadata,
+    waits_while_queue_is_full
 );
 
-async fn a_jms_client_reads_each_format(scheme: &str) -> Result<()> {
+async fn jms_client_reads_each_format(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("formats.{scheme}"));
     let schema = SchemaBuilder::structure()
         .field("id", Schema::int32())
@@ -52,7 +52,7 @@ async fn a_jms_client_reads_each_format(scheme: &str) -> Result<()> {
     Ok(())
 }
 
-async fn key_headers_and_metadata_are_forwarded(scheme: &str) -> Result<()> {
+async fn forwards_key_headers_and_metadata(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("forward.{scheme}"));
     let more = "jms.forward.kafka.key=true;jms.forward.kafka.headers=true;jms.forward.kafka.metadata=true;\
                 jms.producer.delivery.mode=non_persistent;jms.producer.time.to.live.ms=3600000";
@@ -82,7 +82,7 @@ async fn key_headers_and_metadata_are_forwarded(scheme: &str) -> Result<()> {
 }
 
 /// The broker limits this queue to 4,000 bytes.
-async fn a_full_queue_is_waited_for(scheme: &str) -> Result<()> {
+async fn waits_while_queue_is_full(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("small.{scheme}"));
     let mut sink = worker::sink(&artemis.config(scheme, &queue, "")).await?;
     let records: Vec<_> = (0..12).map(|n| record(n, Value::Int64(n))).collect();
@@ -90,7 +90,7 @@ async fn a_full_queue_is_waited_for(scheme: &str) -> Result<()> {
     assert!(error.is_retriable(), "{error}");
     let taking = tokio::task::spawn_blocking(move || {
         let mut numbers = Vec::new();
-        wait::until("all messages", DEADLINE, || {
+        wait::until("all messages", TIMEOUT, || {
             numbers.extend(artemis.take_numbers(&queue)?);
             ensure!((0..12).all(|n| numbers.contains(&n)), "only {numbers:?} have come");
             Ok(())

@@ -6,13 +6,13 @@ use super::artemis::Artemis;
 use super::worker::{self, field, read, read_numbers};
 
 by_both!(
-    messages_of_a_jms_client_become_records,
-    a_new_connection_acknowledges_nothing_of_the_old_one,
-    no_more_messages_are_read_than_may_be_pending,
-    a_message_of_several_frames_arrives_whole,
+    converts_jms_messages_to_records,
+    reconnect_discards_stale_acknowledgements,
+    respects_max_pending_messages,
+    reassembles_multi_frame_message,
 );
 
-async fn messages_of_a_jms_client_become_records(scheme: &str) -> Result<()> {
+async fn converts_jms_messages_to_records(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("types.{scheme}"));
     artemis.run(&format!("types {queue} {scheme}"))?;
     let mut task = worker::source(&artemis.config(scheme, &queue, "")).await?;
@@ -50,8 +50,8 @@ async fn messages_of_a_jms_client_become_records(scheme: &str) -> Result<()> {
         ],
         _ => vec![(0, "properties.small.string", text("2"))],
     };
-    for (at, path, expected) in common.into_iter().chain(own) {
-        assert_eq!(*field(&records[at], path), expected, "{path} of message {at}");
+    for (index, path, expected) in common.into_iter().chain(own) {
+        assert_eq!(*field(&records[index], path), expected, "{path} of message {index}");
     }
     let sent = records[0].record.timestamp_ms.unwrap();
     assert_eq!(*field(&records[0], "timestamp"), Value::Int64(sent));
@@ -62,7 +62,7 @@ async fn messages_of_a_jms_client_become_records(scheme: &str) -> Result<()> {
     Ok(())
 }
 
-async fn a_new_connection_acknowledges_nothing_of_the_old_one(scheme: &str) -> Result<()> {
+async fn reconnect_discards_stale_acknowledgements(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("reconnect.{scheme}"));
     let link = Link::to(artemis.address())?;
     let url = format!("java.naming.provider.url={scheme}://{}", link.address());
@@ -73,7 +73,9 @@ async fn a_new_connection_acknowledges_nothing_of_the_old_one(scheme: &str) -> R
     artemis.send(&queue, 3..4, 0)?;
     assert!(worker::failure(&mut *task).await?.is_retriable());
     assert!(task.is_waiting_for_source() && task.note().is_some());
-    artemis.until(&queue, |counts| counts.consumers == 0 && counts.unacknowledged == 0).await?;
+    artemis
+        .wait_until(&queue, |counts| counts.consumers == 0 && counts.unacknowledged == 0)
+        .await?;
     link.carry(Carries::Everything);
 
     let again = read(&mut *task, 4).await?;
@@ -86,7 +88,7 @@ async fn a_new_connection_acknowledges_nothing_of_the_old_one(scheme: &str) -> R
     Ok(())
 }
 
-async fn no_more_messages_are_read_than_may_be_pending(scheme: &str) -> Result<()> {
+async fn respects_max_pending_messages(scheme: &str) -> Result<()> {
     let (artemis, queue) = (Artemis::shared()?, format!("pending.{scheme}"));
     artemis.send(&queue, 0..20, 0)?;
     let config =
@@ -97,10 +99,10 @@ async fn no_more_messages_are_read_than_may_be_pending(scheme: &str) -> Result<(
     task.acknowledged(&[Some(0), Some(1)]);
     assert_eq!(read_numbers(&mut *task, 2).await?, [14, 15]);
     assert!(task.poll().await?.is_empty());
-    artemis.until(&queue, |counts| counts.messages == 18).await
+    artemis.wait_until(&queue, |counts| counts.messages == 18).await
 }
 
-async fn a_message_of_several_frames_arrives_whole(scheme: &str) -> Result<()> {
+async fn reassembles_multi_frame_message(scheme: &str) -> Result<()> {
     let artemis = Artemis::shared()?;
     let config = artemis.config(scheme, &format!("frames.{scheme}"), "");
     let text = Value::string(&(0..100_000).map(|n| format!("{n}ž")).collect::<String>());

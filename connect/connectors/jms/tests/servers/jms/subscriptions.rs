@@ -4,13 +4,13 @@ use connect_api::Value;
 use super::artemis::Artemis;
 use super::worker::{self, field, number, read, read_numbers, record};
 
-by_both!(a_topic_goes_from_the_sink_to_each_source, a_durable_subscription_outlasts_its_tasks);
+by_both!(topic_delivers_to_each_source, durable_subscription_survives_task_restart);
 
-async fn a_topic_goes_from_the_sink_to_each_source(scheme: &str) -> Result<()> {
+async fn topic_delivers_to_each_source(scheme: &str) -> Result<()> {
     let (artemis, topic) = (Artemis::shared()?, format!("topic.plain.{scheme}"));
     let config = artemis.config(scheme, &topic, "");
     let tasks = [worker::source(&config).await?, worker::source(&config).await?];
-    artemis.until(&topic, |counts| counts.consumers == 2).await?;
+    artemis.wait_until(&topic, |counts| counts.consumers == 2).await?;
     worker::sink(&config).await?.put(&[record(0, Value::Int64(7))]).await?;
     for mut task in tasks {
         let record = read(&mut *task, 1).await?.remove(0);
@@ -20,13 +20,13 @@ async fn a_topic_goes_from_the_sink_to_each_source(scheme: &str) -> Result<()> {
     Ok(())
 }
 
-async fn a_durable_subscription_outlasts_its_tasks(scheme: &str) -> Result<()> {
+async fn durable_subscription_survives_task_restart(scheme: &str) -> Result<()> {
     let (artemis, topic) = (Artemis::shared()?, format!("topic.durable.{scheme}"));
     let durable =
         format!("jms.subscription.durable=true;jms.subscription.name=a;jms.client.id={scheme}");
     let config = artemis.config(scheme, &topic, &durable);
     let mut stopped = worker::source(&config).await?;
-    artemis.until(&topic, |counts| counts.consumers == 1).await?;
+    artemis.wait_until(&topic, |counts| counts.consumers == 1).await?;
     artemis.send(&topic, 0..2, 0)?;
     assert_eq!(read_numbers(&mut *stopped, 2).await?, [0, 1]);
     stopped.acknowledged(&[Some(0)]);
@@ -36,7 +36,9 @@ async fn a_durable_subscription_outlasts_its_tasks(scheme: &str) -> Result<()> {
     let mut dropped = worker::source(&config).await?;
     assert_eq!(read_numbers(&mut *dropped, 2).await?, [1, 2]);
     drop(dropped);
-    artemis.until(&topic, |counts| counts.consumers == 0 && counts.unacknowledged == 0).await?;
+    artemis
+        .wait_until(&topic, |counts| counts.consumers == 0 && counts.unacknowledged == 0)
+        .await?;
 
     artemis.send(&topic, 3..4, 0)?;
     assert_eq!(read_numbers(&mut *worker::source(&config).await?, 3).await?, [1, 2, 3]);
@@ -57,7 +59,7 @@ async fn tasks_divide_the_messages_of_a_shared_subscription() -> Result<()> {
         );
         let config = artemis.config("amqp", &topic, &shared);
         let (mut one, mut other) = (worker::source(&config).await?, worker::source(&config).await?);
-        artemis.until(&topic, |counts| counts.consumers == 2).await?;
+        artemis.wait_until(&topic, |counts| counts.consumers == 2).await?;
         artemis.send(&topic, 0..10, 0)?;
         let mut numbers =
             [read_numbers(&mut *one, 5).await?, read_numbers(&mut *other, 5).await?].concat();

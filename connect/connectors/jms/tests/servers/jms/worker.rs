@@ -10,7 +10,7 @@ use connect_api::*;
 use futures_util::future::BoxFuture;
 use tokio::time::{sleep, timeout};
 
-use super::artemis::DEADLINE;
+use super::artemis::TIMEOUT;
 
 pub(crate) fn source_connector() -> Box<dyn SourceConnector> {
     let Plugin::Source(_, make) = connect_jms::plugins()[0] else { panic!("no source") };
@@ -68,7 +68,7 @@ pub(crate) async fn read(task: &mut dyn SourceTask, count: usize) -> Result<Vec<
         }
         Ok(())
     };
-    timeout(DEADLINE, reading).await.unwrap_or(Ok(()))?;
+    timeout(TIMEOUT, reading).await.unwrap_or(Ok(()))?;
     ensure!(records.len() == count, "{} records of {count}; {last_error:?}", records.len());
     Ok(records)
 }
@@ -87,7 +87,7 @@ pub(crate) async fn failure(task: &mut dyn SourceTask) -> Result<ConnectError> {
             sleep(Duration::from_millis(1)).await;
         }
     };
-    Ok(timeout(DEADLINE, polling).await?)
+    Ok(timeout(TIMEOUT, polling).await?)
 }
 
 /// The value at a path of fields and keys, such as `properties.n.integer`.

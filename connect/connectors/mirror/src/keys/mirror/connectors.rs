@@ -3,16 +3,16 @@
 use connect_api::config::ConfigType::{Boolean, List, Long, String as Text};
 use connect_api::config::{ConfigDef, Validator};
 
-use super::{LOCAL_CONFIGS, common, excluded, of_topics, own_class};
-use crate::keys::{clients, def_of, key, one_of, periodic, provenance, replication_factor};
+use super::{LOCAL_CONFIGS, common, custom_class_key, excluded, topic_keys};
+use crate::keys::{clients, define_all, key, one_of, periodic, provenance, replication_factor};
 
 pub(crate) fn source() -> ConfigDef {
     let defaults = "With source, a copy also gets the configs that the source topic inherits from its brokers; \
      with target, only those needed to retain as much data.";
     let lag = "The approximate maximum number of offsets between two offset syncs.";
-    let keys = def_of([
+    let keys = define_all([
         replication_factor("replication.factor", "the copies"),
-        own_class("config.property.filter.class"),
+        custom_class_key("config.property.filter.class"),
         key("use.defaults.from", Text, "target", defaults)
             .check(Validator::Custom(|value| one_of(value, &["source", "target"]))),
         key(
@@ -31,7 +31,7 @@ pub(crate) fn source() -> ConfigDef {
         replication_factor("offset-syncs.topic.replication.factor", "the topic of offset syncs"),
         provenance(),
     ]);
-    of_topics()
+    topic_keys()
         .extend(periodic("refresh.topics", true, "600", "Look for new topics."))
         .extend(periodic("sync.topic.configs", true, "600", "Copy changes of the topics' configs."))
         .extend(periodic(
@@ -50,19 +50,19 @@ pub(crate) fn source() -> ConfigDef {
 }
 
 pub(crate) fn checkpoint() -> ConfigDef {
-    let keys = def_of([
+    let keys = define_all([
         key(
             "groups",
             List,
             ".*",
             "Regular expressions for the groups whose offsets are translated.",
         ),
-        own_class("group.filter.class"),
+        custom_class_key("group.filter.class"),
         replication_factor("checkpoints.topic.replication.factor", "the topic of checkpoints"),
     ]);
     let commit =
         "Commit the translated offsets on the target, for groups that have no members there.";
-    of_topics()
+    topic_keys()
         .extend(keys)
         .extend(excluded(
             "groups",

@@ -9,7 +9,7 @@ use client::{
 use tokio::time::Instant;
 
 use crate::POLL_WAIT;
-use crate::error::{During, Failure};
+use crate::error::{ClusterError, ErrorContext};
 
 /// Longest time without progress. An open transaction of another producer holds the reader up.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -20,8 +20,8 @@ pub(super) async fn find(
     target: &Client,
     copy: &TopicPartition,
     offsets: Range<i64>,
-    mut is_wanted: impl FnMut(&ConsumerRecord) -> bool,
-) -> Result<Option<ConsumerRecord>, Failure> {
+    mut is_selected: impl FnMut(&ConsumerRecord) -> bool,
+) -> Result<Option<ConsumerRecord>, ClusterError> {
     let action = format!("read {copy} on the target, to look for records of other producers");
     let config = ConsumerConfig {
         auto_offset_reset: AutoOffsetReset::Earliest,
@@ -31,16 +31,18 @@ pub(super) async fn find(
     };
     let consumer = Consumer::new(target, config);
     consumer.assign(vec![copy.clone()]);
-    consumer.seek(copy, offsets.start).during(&action)?;
+    consumer.seek(copy, offsets.start).context(&action)?;
     let (mut position, mut moved) = (offsets.start, Instant::now());
     while position < offsets.end {
-        let mut records = consumer.poll(POLL_WAIT).await.during(&action)?.into_iter();
-        if let Some(record) = records.find(|it| offsets.contains(&it.offset) && is_wanted(it)) {
+        let mut records = consumer.poll(POLL_WAIT).await.context(&action)?.into_iter();
+        if let Some(record) =
+            records.find(|item| offsets.contains(&item.offset) && is_selected(item))
+        {
             return Ok(Some(record));
         }
         match consumer.position(copy) {
             Some(later) if later > position => (position, moved) = (later, Instant::now()),
-            _ if moved.elapsed() > STALL_TIMEOUT => return Err(Failure::Late(action)),
+            _ if moved.elapsed() > STALL_TIMEOUT => return Err(ClusterError::Timeout(action)),
             _ => {}
         }
     }

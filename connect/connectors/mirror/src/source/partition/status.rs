@@ -6,8 +6,9 @@ use super::Partition;
 
 impl Partition {
     pub(in crate::source) fn note(&self) -> Option<String> {
-        let absence = self.absence.as_ref().map(|why| format!("waits for {}: {why}", self.id));
-        absence.or_else(|| self.last_loss.map(|loss| format!("{}: {loss}", self.id)))
+        let unavailable =
+            self.unavailable.as_ref().map(|reason| format!("waits for {}: {reason}", self.id));
+        unavailable.or_else(|| self.last_loss.map(|loss| format!("{}: {loss}", self.id)))
     }
 
     /// `unread` is how far the consumer is before the partition's end, if that is known.

@@ -9,14 +9,14 @@ import org.apache.kafka.connect.mirror.*;
 
 /** An application that writes numbers and reads them in a group; or, with an address, Kafka's readers of MirrorMaker's records. */
 public class MirrorClients {
-    static Path folder;
+    static Path dir;
 
     public static void main(String[] arguments) throws Exception {
         if (arguments[0].equals("inspect")) {
             inspect(arguments[1]);
             return;
         }
-        folder = Path.of(arguments[1]);
+        dir = Path.of(arguments[1]);
         var threads = Executors.newCachedThreadPool();
         var orders = new LinkedBlockingQueue<Integer>();
         var failure = new ExecutorCompletionService<Void>(threads);
@@ -38,7 +38,7 @@ public class MirrorClients {
 
     /** The address that a client is to use; empty while it is to be closed. */
     static String address(String client) throws Exception {
-        return Files.readString(folder.resolve(client));
+        return Files.readString(dir.resolve(client));
     }
 
     static String awaitAddress(String client) throws Exception {

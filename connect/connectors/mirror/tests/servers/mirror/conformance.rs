@@ -5,7 +5,7 @@ use connect_api::{Plugin, SourceConnector};
 use connect_testing::{SourceUnderTest, check_source};
 use futures_util::future::BoxFuture;
 
-use super::records::{client_of, create, write};
+use super::records::{client_for, create, write};
 use super::site::{MANUAL, example};
 
 struct Mirror {
@@ -18,7 +18,7 @@ impl SourceUnderTest for Mirror {
     fn connector(&self) -> Box<dyn SourceConnector> {
         match connect_mirror::plugins()
             .into_iter()
-            .find(|it| it.class() == self.config["connector.class"])
+            .find(|item| item.class() == self.config["connector.class"])
         {
             Some(Plugin::Source(_, make)) => make(),
             other => panic!("{other:?}"),
@@ -32,7 +32,7 @@ impl SourceUnderTest for Mirror {
     fn add(&mut self, count: usize) -> BoxFuture<'_, ()> {
         let numbers = self.written..self.written + count as u64;
         self.written = numbers.end;
-        Box::pin(async { write(&client_of(&self.source), "orders", numbers).await })
+        Box::pin(async { write(&client_for(&self.source), "orders", numbers).await })
     }
 }
 
@@ -40,7 +40,7 @@ impl SourceUnderTest for Mirror {
 async fn both_dialects_conform() {
     for name in ["east-topics", "east-replicator"] {
         let (east, west) = (TestBroker::start(&[]).await, TestBroker::start(&[]).await);
-        create(&client_of(&east.bootstrap()), NewTopic::new("orders").with_partitions(1)).await;
+        create(&client_for(&east.bootstrap()), NewTopic::new("orders").with_partitions(1)).await;
         let more = "source.consumer.max.poll.records=50\nsrc.consumer.max.poll.records=50";
         let config = example(MANUAL, name, (&east.bootstrap(), &west.bootstrap()), more);
         check_source(&mut Mirror { source: east.bootstrap(), config, written: 0 }).await;

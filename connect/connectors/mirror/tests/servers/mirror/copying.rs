@@ -8,15 +8,15 @@ use client::{
     TransactionalProducer,
 };
 
-use super::records::{client_of, create, numbered, read, send, until_numbers, write};
-use super::site::{MANUAL, Site, example, until};
+use super::records::{client_for, create, numbered, read, send, wait_for_numbers, write};
+use super::site::{MANUAL, Site, example, wait_until};
 
-async fn until_copied(east: &Client, west: &Client, count: usize) {
+async fn wait_until_copied(east: &Client, west: &Client, count: usize) {
     let without_place = |record| ConsumerRecord { topic: "".into(), offset: 0, ..record };
     let originals =
         Vec::from_iter(read(east, "orders").await.unwrap().into_iter().map(without_place));
     assert_eq!(originals.len(), count);
-    until("the copies", async || {
+    wait_until("the copies", async || {
         let copies =
             Vec::from_iter(read(west, "east.orders").await?.into_iter().map(without_place));
         ensure!(copies == originals, "{copies:?}");
@@ -25,13 +25,14 @@ async fn until_copied(east: &Client, west: &Client, count: usize) {
     .await;
 }
 
-async fn until_configs(west: &Client, expected: &[&str]) {
-    until("the configs", async || {
+async fn wait_for_configs(west: &Client, expected: &[&str]) {
+    wait_until("the configs", async || {
         let entries =
             west.admin().describe_topic_configs(&["east.orders".into()]).await?.remove(0).1?;
         let own = entries.into_iter().filter(|entry| entry.is_of_topic());
-        let mut own =
-            Vec::from_iter(own.map(|it| format!("{}={}", it.name, it.value.unwrap_or_default())));
+        let mut own = Vec::from_iter(
+            own.map(|item| format!("{}={}", item.name, item.value.unwrap_or_default())),
+        );
         own.sort();
         ensure!(own == expected, "{own:?}");
         Ok(())
@@ -61,9 +62,9 @@ async fn write_in_transactions(east: &Client) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_are_kept_byte_for_byte_and_copies_follow_their_originals() {
+async fn replicates_exact_bytes_and_follows_source_changes() {
     let (mut broker, west) = (TestBroker::start(&[]).await, Site::start(true).await);
-    let east = client_of(&broker.bootstrap());
+    let east = client_for(&broker.bootstrap());
     let topic = NewTopic::new("orders").with_partitions(2).with_config("segment.ms", "3600000");
     create(&east, topic.with_config("unclean.leader.election.enable", "true")).await;
     let bytes = [None, Some(Bytes::new()), Some(Bytes::from_static(&[0, 255, b'"']))];
@@ -82,8 +83,8 @@ async fn records_are_kept_byte_for_byte_and_copies_follow_their_originals() {
     west.put(&example(MANUAL, "east-topics", (&broker.bootstrap(), &west.address), quick))
         .await
         .unwrap();
-    until_copied(&east, &west.client, 10).await;
-    until_configs(&west.client, &["segment.ms=3600000"]).await;
+    wait_until_copied(&east, &west.client, 10).await;
+    wait_for_configs(&west.client, &["segment.ms=3600000"]).await;
 
     let changes =
         [("segment.ms", ConfigOp::Delete), ("max.message.bytes", ConfigOp::Set("2000000".into()))];
@@ -91,43 +92,45 @@ async fn records_are_kept_byte_for_byte_and_copies_follow_their_originals() {
         .alter_topic_configs("orders", changes.map(|(key, op)| (key.into(), op)).into())
         .await
         .unwrap();
-    until_configs(&west.client, &["max.message.bytes=2000000"]).await;
+    wait_for_configs(&west.client, &["max.message.bytes=2000000"]).await;
     east.admin().create_partitions(&[("orders".into(), 4)]).await.unwrap();
     send(&east, numbered("orders", 4, 0..8)).await.unwrap();
     for topic in ["other", "orders-new"] {
         write(&east, topic, 0..3).await;
     }
-    until_numbers(&west.client, "east.orders-new", 0..3).await;
+    wait_for_numbers(&west.client, "east.orders-new", 0..3).await;
     assert!(read(&west.client, "east.other").await.is_err());
-    until_copied(&east, &west.client, 18).await;
-    west.until_gauge("lag_offsets", |lag| lag == 0.0).await;
+    wait_until_copied(&east, &west.client, 18).await;
+    west.wait_for_gauge("lag_offsets", |lag| lag == 0.0).await;
 
     broker.stop().await;
-    west.until_status_has("east-topics", "cannot reach the source").await;
+    west.wait_for_status("east-topics", "cannot reach the source").await;
     broker.start_again().await;
     write(&east, "orders-new", 3..6).await;
-    until_numbers(&west.client, "east.orders-new", 0..6).await;
+    wait_for_numbers(&west.client, "east.orders-new", 0..6).await;
     west.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_copy_keeps_what_the_defaults_of_the_source_keep() {
+async fn target_inherits_source_retention_defaults() {
     let broker = TestBroker::start(&[("log.retention.ms", "-1")]).await;
-    let (east, west) = (client_of(&broker.bootstrap()), Site::start(false).await);
+    let (east, west) = (client_for(&broker.bootstrap()), Site::start(false).await);
     for topic in ["orders", "orders-old"] {
         write(&east, topic, 0..3).await;
     }
     create(&west.client, NewTopic::new("east.orders-old")).await;
     let config = |more| example(MANUAL, "east-topics", (&broker.bootstrap(), &west.address), more);
     west.put(&config("sync.topic.configs.enabled=false")).await.unwrap();
-    until_configs(&west.client, &["retention.ms=-1"]).await;
-    west.until_status_has("east-topics", "east.orders-old may delete records").await;
+    wait_for_configs(&west.client, &["retention.ms=-1"]).await;
+    west.wait_for_status("east-topics", "east.orders-old may delete records").await;
     west.put(&config("")).await.unwrap();
-    until("the retention", async || {
+    wait_until("the retention", async || {
         let described =
             west.client.admin().describe_topic_configs(&["east.orders-old".into()]).await;
         let mut entries = described?.remove(0).1?.into_iter();
-        ensure!(entries.any(|it| it.name == "retention.ms" && it.value.as_deref() == Some("-1")));
+        ensure!(
+            entries.any(|item| item.name == "retention.ms" && item.value.as_deref() == Some("-1"))
+        );
         Ok(())
     })
     .await;

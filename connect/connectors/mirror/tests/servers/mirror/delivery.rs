@@ -12,7 +12,7 @@ use e2e::vltava::Server;
 use tokio::runtime::Runtime;
 
 use super::node::Node;
-use super::records::{client_of, create, number, numbered, read, send};
+use super::records::{client_for, create, number, numbered, read, send};
 use super::site::{MANUAL, example};
 
 struct Source {
@@ -28,11 +28,11 @@ impl Route for Source {
     }
 
     fn write(&mut self, _: &Platform, numbers: Range<u64>) -> Result<()> {
-        self.runtime.block_on(send(&client_of(&self.node.address), numbered("orders", 3, numbers)))
+        self.runtime.block_on(send(&client_for(&self.node.address), numbered("orders", 3, numbers)))
     }
 
     fn arrived(&mut self, platform: &Platform) -> Result<Vec<u64>> {
-        let target = client_of(&platform.address(Part::Broker).to_string());
+        let target = client_for(&platform.address(Part::Broker).to_string());
         self.runtime.block_on(read(&target, "east.orders"))?.iter().map(number).collect()
     }
 
@@ -49,7 +49,7 @@ impl Route for Source {
     }
 
     fn start_server(&mut self) -> Result<()> {
-        self.server = Some(self.node.start_ours()?);
+        self.server = Some(self.node.start_vltava()?);
         Ok(())
     }
 }
@@ -61,7 +61,7 @@ fn each_record_is_copied_exactly_once() -> Result<()> {
         Source { server: None, node: Node::new(disk.path())?, disk, runtime: Runtime::new()? };
     source.start_server()?;
     source.runtime.block_on(create(
-        &client_of(&source.node.address),
+        &client_for(&source.node.address),
         NewTopic::new("orders").with_partitions(3),
     ));
     let addresses =

@@ -9,8 +9,8 @@ use client::{
 use reqwest::Method;
 use serde_json::json;
 
-use super::records::{client_of, create, read, until_numbers, write};
-use super::site::{MANUAL, Site, TIMEOUT, example, until};
+use super::records::{client_for, create, read, wait_for_numbers, write};
+use super::site::{MANUAL, Site, TIMEOUT, example, wait_until};
 
 /// A transformation that changes nothing, but needs decoded records.
 const DECODING: &str = "transforms=t\ntransforms.t.type=org.apache.kafka.connect.transforms.DropHeaders\ntransforms.t.headers=absent";
@@ -62,10 +62,10 @@ async fn first_codec(client: &Client, topic: &'static str) -> Compression {
     polled[0].batches[0].whole_batch().unwrap().header().compression().unwrap()
 }
 
-async fn until_equal(west: &Site, copy: &'static str, originals: &[ConsumerRecord]) {
+async fn wait_until_equal(west: &Site, copy: &'static str, originals: &[ConsumerRecord]) {
     let content =
         |record: &ConsumerRecord| ConsumerRecord { topic: "".into(), offset: 0, ..record.clone() };
-    until(copy, async || {
+    wait_until(copy, async || {
         let copies = read(&west.client, copy).await?;
         ensure!(
             copies.iter().map(content).eq(originals.iter().map(content)),
@@ -80,7 +80,7 @@ async fn until_equal(west: &Site, copy: &'static str, originals: &[ConsumerRecor
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_are_equal_whether_batches_are_forwarded_merged_or_decoded() {
     let broker = TestBroker::start(&[]).await;
-    let east = client_of(&broker.bootstrap());
+    let east = client_for(&broker.bootstrap());
     create(
         &east,
         NewTopic::new("orders-timed").with_config("message.timestamp.type", "LogAppendTime"),
@@ -111,8 +111,8 @@ async fn copies_are_equal_whether_batches_are_forwarded_merged_or_decoded() {
         west.put(&example(MANUAL, "east-topics", (&broker.bootstrap(), &west.address), more))
             .await
             .unwrap();
-        until_equal(&west, "east.orders", &orders).await;
-        until_equal(&west, "east.orders-timed", &timed).await;
+        wait_until_equal(&west, "east.orders", &orders).await;
+        wait_until_equal(&west, "east.orders-timed", &timed).await;
         assert_eq!(first_codec(&west.client, "east.orders").await, codec, "{more}");
 
         let partition = json!({"cluster": "east", "partition": 0, "topic": "orders"});
@@ -123,7 +123,7 @@ async fn copies_are_equal_whether_batches_are_forwarded_merged_or_decoded() {
                 .unwrap();
         })
         .await;
-        until_equal(&west, "east.orders", &[&orders, &orders[10..]].concat()).await;
+        wait_until_equal(&west, "east.orders", &[&orders, &orders[10..]].concat()).await;
         west.stop().await;
     }
 }
@@ -131,7 +131,7 @@ async fn copies_are_equal_whether_batches_are_forwarded_merged_or_decoded() {
 #[tokio::test(flavor = "multi_thread")]
 async fn only_oversized_records_of_a_batch_fail() {
     let broker = TestBroker::start(&[]).await;
-    let east = client_of(&broker.bootstrap());
+    let east = client_for(&broker.bootstrap());
     let records = padded("orders", 100, |number| if number == 70 { 9000 } else { 100 });
     write_batch(&east, &records, Compression::Lz4, true).await;
     write(&east, "orders", 100..101).await;
@@ -151,23 +151,23 @@ async fn only_oversized_records_of_a_batch_fail() {
     };
 
     let west = start(true, "").await;
-    until_numbers(&west.client, "east.orders", 0..101).await;
+    wait_for_numbers(&west.client, "east.orders", 0..101).await;
     west.stop().await;
 
     let west = start(false, "").await;
-    west.until_status_has("east-topics", "FAILED").await;
+    west.wait_for_status("east-topics", "FAILED").await;
     let offsets = west.get("/connectors/east-topics/offsets").await.unwrap();
     assert!(offsets.contains(r#""offset":69"#), "{offsets}");
     west.stop().await;
 
     let west = start(false, "errors.tolerance=all").await;
-    until_numbers(&west.client, "east.orders", (0..70).chain(71..101)).await;
+    wait_for_numbers(&west.client, "east.orders", (0..70).chain(71..101)).await;
     west.stop().await;
 
     let letters = "errors.tolerance=all\nerrors.deadletterqueue.topic.name=letters\nproducer.override.max.request.size=5000";
     let west = start(false, letters).await;
-    until_numbers(&west.client, "east.orders", (0..70).chain(71..101)).await;
-    until("the dead letter", async || {
+    wait_for_numbers(&west.client, "east.orders", (0..70).chain(71..101)).await;
+    wait_until("the dead letter", async || {
         ensure!(read(&west.client, "letters").await?.len() == 1);
         Ok(())
     })

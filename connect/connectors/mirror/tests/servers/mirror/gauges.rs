@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 
-use super::site::{Site, until};
+use super::site::{Site, wait_until};
 
 impl Site {
     /// The sum of a gauge over all its labels.
@@ -13,18 +13,18 @@ impl Site {
         values.reduce(|sum, value| sum + value).with_context(|| format!("no {name} in {text}"))
     }
 
-    pub(super) async fn until_gauge(&self, name: &str, is_right: impl Fn(f64) -> bool) {
-        until(name, async || {
+    pub(super) async fn wait_for_gauge(&self, name: &str, is_valid: impl Fn(f64) -> bool) {
+        wait_until(name, async || {
             let value = self.gauge(name).await?;
-            ensure!(is_right(value), "it is {value}");
+            ensure!(is_valid(value), "it is {value}");
             Ok(())
         })
         .await;
     }
 
     /// Waits until a round has committed offsets that it has read after this call.
-    pub(super) async fn until_group_is_synced(&self) {
+    pub(super) async fn wait_until_group_synced(&self) {
         let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
-        self.until_gauge("group_synced_timestamp_seconds", |read| read > now).await;
+        self.wait_for_gauge("group_synced_timestamp_seconds", |read| read > now).await;
     }
 }

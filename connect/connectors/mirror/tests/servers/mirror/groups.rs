@@ -5,8 +5,8 @@ use std::time::Duration;
 use anyhow::ensure;
 use client::{AutoOffsetReset, Consumer, ConsumerConfig, NewTopic, TopicPartition};
 
-use super::records::{create, until_numbers, write};
-use super::site::{MANUAL, Site, example, until};
+use super::records::{create, wait_for_numbers, write};
+use super::site::{MANUAL, Site, example, wait_until};
 
 const GROUP: &str = "billing";
 
@@ -28,8 +28,8 @@ async fn committed(site: &Site, topic: &'static str) -> Option<i64> {
         .copied()
 }
 
-async fn until_committed(site: &Site, topic: &'static str, offset: i64) {
-    until("the translated offset", async || {
+async fn wait_until_committed(site: &Site, topic: &'static str, offset: i64) {
+    wait_until("the translated offset", async || {
         let found = committed(site, topic).await;
         ensure!(found == Some(offset), "{found:?} in place of {offset}");
         Ok(())
@@ -38,7 +38,7 @@ async fn until_committed(site: &Site, topic: &'static str, offset: i64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offsets_are_exact_in_both_directions_and_leave_a_group_with_members_alone() {
+async fn syncs_exact_offsets_both_ways_and_skips_active_group() {
     let (east, west) = (Site::start(false).await, Site::start(true).await);
     write(&east.client, "orders", 0..100).await;
     east.client.admin().delete_records(&[(TopicPartition::new("orders", 0), 20)]).await.unwrap();
@@ -46,11 +46,11 @@ async fn offsets_are_exact_in_both_directions_and_leave_a_group_with_members_alo
     for name in ["east-topics", "east-groups"] {
         west.put(&example(MANUAL, name, (&east.address, &west.address), "")).await.unwrap();
     }
-    until_numbers(&west.client, "east.orders", 20..100).await;
+    wait_for_numbers(&west.client, "east.orders", 20..100).await;
     write(&east.client, "orders", 100..150).await;
-    let copies = until_numbers(&west.client, "east.orders", 20..150).await;
-    let copy_of = |number: usize| copies[number - 20].offset;
-    until_committed(&west, "east.orders", copy_of(57)).await;
+    let copies = wait_for_numbers(&west.client, "east.orders", 20..150).await;
+    let target_offset = |number: usize| copies[number - 20].offset;
+    wait_until_committed(&west, "east.orders", target_offset(57)).await;
 
     let (group_id, auto_offset_reset) = (Some(GROUP.to_owned()), AutoOffsetReset::None);
     for join in [Consumer::classic, Consumer::assigned_by_coordinator] {
@@ -59,7 +59,7 @@ async fn offsets_are_exact_in_both_directions_and_leave_a_group_with_members_alo
             ConsumerConfig { group_id: group_id.clone(), auto_offset_reset, ..Default::default() },
         );
         member.subscribe(vec!["east.orders".into()]).unwrap();
-        let first = until("a record", async || {
+        let first = wait_until("a record", async || {
             let records = member.poll(Duration::from_millis(100)).await?;
             records.first().map(|record| record.offset).ok_or_else(|| anyhow::anyhow!("none"))
         })
@@ -67,31 +67,31 @@ async fn offsets_are_exact_in_both_directions_and_leave_a_group_with_members_alo
         assert_eq!(Some(first), committed(&west, "east.orders").await);
         // The gauge shows that a round has seen an offset beyond what is copied.
         commit(&east, "orders", 157).await;
-        west.until_gauge("group_repeated_offsets", |repeated| repeated == 7.0).await;
+        west.wait_for_gauge("group_repeated_offsets", |repeated| repeated == 7.0).await;
         assert_eq!(Some(first), committed(&west, "east.orders").await);
         assert!(!west.get("/connectors/east-groups/status").await.unwrap().contains("cannot"));
         commit(&east, "orders", 30).await;
-        west.until_gauge("group_repeated_offsets", |repeated| repeated == 0.0).await;
+        west.wait_for_gauge("group_repeated_offsets", |repeated| repeated == 0.0).await;
         member.close().await;
     }
-    west.until_group_is_synced().await;
-    assert_eq!(committed(&west, "east.orders").await, Some(copy_of(57)));
+    west.wait_until_group_synced().await;
+    assert_eq!(committed(&west, "east.orders").await, Some(target_offset(57)));
 
     let back = "source.cluster.alias=west\ntarget.cluster.alias=east";
-    commit(&west, "east.orders", copy_of(120)).await;
+    commit(&west, "east.orders", target_offset(120)).await;
     east.put(&example(MANUAL, "east-groups", (&west.address, &east.address), back)).await.unwrap();
-    until_committed(&east, "orders", 120).await;
+    wait_until_committed(&east, "orders", 120).await;
     commit(&east, "orders", 150).await;
-    until_committed(&west, "east.orders", copy_of(149) + 1).await;
+    wait_until_committed(&west, "east.orders", target_offset(149) + 1).await;
     tokio::join!(east.stop(), west.stop());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_is_not_moved_past_records_of_other_producers() {
-    tokio::join!(others_write_to_the_copy(false), others_write_to_the_copy(true));
+async fn group_is_not_moved_past_foreign_records() {
+    tokio::join!(produce_foreign_records(false), produce_foreign_records(true));
 }
 
-async fn others_write_to_the_copy(is_exactly_once: bool) {
+async fn produce_foreign_records(is_exactly_once: bool) {
     let (east, west) = tokio::join!(Site::start(false), Site::start(is_exactly_once));
     let (copy, mut numbers) = ("east.orders", Vec::new());
     create(&east.client, NewTopic::new("orders").with_partitions(1)).await;
@@ -114,16 +114,16 @@ async fn others_write_to_the_copy(is_exactly_once: bool) {
             west.put(&config("east-groups")).await.unwrap();
         }
         numbers.push(round);
-        let own = until_numbers(&west.client, copy, numbers.clone()).await.pop().unwrap().offset;
+        let own = wait_for_numbers(&west.client, copy, numbers.clone()).await.pop().unwrap().offset;
         let before = committed(&west, copy).await;
         commit(&east, "orders", round as i64 + 1).await;
         if has_other {
-            west.until_status_has("east-groups", &format!("producers before the offset {own}:"))
+            west.wait_for_status("east-groups", &format!("producers before the offset {own}:"))
                 .await;
             assert_eq!(committed(&west, copy).await, before);
             commit(&west, copy, own).await;
         }
-        until_committed(&west, copy, own + 1).await;
+        wait_until_committed(&west, copy, own + 1).await;
     }
     tokio::join!(east.stop(), west.stop());
 }

@@ -5,16 +5,16 @@ use broker_testing::TestBroker;
 use client::{NewTopic, ProducerRecord};
 use e2e::platform::{DEADLINE, Part, Platform};
 
-use super::records::{client_of, create, numbered, read, send, write};
-use super::site::{MANUAL, Site, example, until};
+use super::records::{client_for, create, numbered, read, send, write};
+use super::site::{MANUAL, Site, example, wait_until};
 
 const MAX_WORKER_MIB: u64 = 512;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_thousand_partitions_and_records_of_ten_megabytes_go_through_one_task() -> Result<()> {
+async fn one_task_handles_many_partitions_and_large_records() -> Result<()> {
     let (broker, platform) = (TestBroker::start(&[]).await, Platform::start()?);
     let target = platform.address(Part::Broker).to_string();
-    let (east, west) = (client_of(&broker.bootstrap()), client_of(&target));
+    let (east, west) = (client_for(&broker.bootstrap()), client_for(&target));
     create(&east, NewTopic::new("orders").with_partitions(1000)).await;
     create(&east, NewTopic::new("orders-large").with_config("max.message.bytes", "16000000")).await;
     send(&east, numbered("orders", 1000, 0..20_000)).await?;
@@ -29,7 +29,7 @@ async fn a_thousand_partitions_and_records_of_ten_megabytes_go_through_one_task(
             .as_array()
             .into_iter()
             .flatten()
-            .filter_map(|it| it["offset"]["offset"].as_i64());
+            .filter_map(|item| item["offset"]["offset"].as_i64());
         let copied: i64 = last.map(|offset| offset + 1).sum();
         ensure!(copied == 20_030, "{copied} are copied\n{}", platform.log(Part::Worker));
         Ok(())
@@ -44,13 +44,13 @@ async fn a_thousand_partitions_and_records_of_ten_megabytes_go_through_one_task(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_transaction_of_very_many_records_ends_before_its_interval() {
+async fn large_transaction_commits_before_interval() {
     let (broker, west) = (TestBroker::start(&[]).await, Site::start(true).await);
-    write(&client_of(&broker.bootstrap()), "orders", 0..100_000).await;
+    write(&client_for(&broker.bootstrap()), "orders", 0..100_000).await;
     let more = "transaction.boundary=interval\ntransaction.boundary.interval.ms=300000";
     let config = example(MANUAL, "east-topics", (&broker.bootstrap(), &west.address), more);
     west.put(&config).await.unwrap();
-    until("the commit", async || {
+    wait_until("the commit", async || {
         let offsets = west.get("/connectors/east-topics/offsets").await?;
         ensure!(offsets.contains(r#""offset":99999"#), "{offsets}");
         Ok(())

@@ -5,7 +5,7 @@ use client::{Client, NewTopic, TopicPartition};
 use reqwest::Method;
 use serde_json::json;
 
-use super::records::{client_of, create, until_numbers, write};
+use super::records::{client_for, create, wait_for_numbers, write};
 use super::site::{MANUAL, Site, example};
 
 const NAME: &str = "east-topics";
@@ -13,35 +13,35 @@ const NAME: &str = "east-topics";
 async fn recreate(east: &Client, numbers: std::ops::Range<u64>) {
     east.admin().delete_topics(&["orders".into()]).await.unwrap();
     create(east, NewTopic::new("orders").with_partitions(1)).await;
-    write(&client_of(&east.config().bootstrap[0]), "orders", numbers).await;
+    write(&client_for(&east.config().bootstrap[0]), "orders", numbers).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reports_source_loss_and_copies_the_rest() {
     let (broker, west) = (TestBroker::start(&[]).await, Site::start(true).await);
-    let east = client_of(&broker.bootstrap());
+    let east = client_for(&broker.bootstrap());
     let config = |more| example(MANUAL, NAME, (&broker.bootstrap(), &west.address), more);
     write(&east, "orders", 0..5).await;
     west.put(&config("")).await.unwrap();
-    until_numbers(&west.client, "east.orders", 0..5).await;
+    wait_for_numbers(&west.client, "east.orders", 0..5).await;
 
     // Each new topic has more records than the last one, so the old offset exists in it.
     recreate(&east, 5..15).await;
-    until_numbers(&west.client, "east.orders", 0..15).await;
-    west.until_status_has(NAME, "recreated; the old one was copied up to the offset 5").await;
-    west.until_gauge("source_losses", |losses| losses == 1.0).await;
+    wait_for_numbers(&west.client, "east.orders", 0..15).await;
+    west.wait_for_status(NAME, "recreated; the old one was copied up to the offset 5").await;
+    west.wait_for_gauge("source_losses", |losses| losses == 1.0).await;
     west.while_stopped(NAME, recreate(&east, 15..30)).await;
-    until_numbers(&west.client, "east.orders", 0..30).await;
-    west.until_status_has(NAME, "recreated; the old one was copied up to the offset 10").await;
+    wait_for_numbers(&west.client, "east.orders", 0..30).await;
+    west.wait_for_status(NAME, "recreated; the old one was copied up to the offset 10").await;
 
-    let east = client_of(&broker.bootstrap());
+    let east = client_for(&broker.bootstrap());
     let lose = async |numbers, before| {
         write(&east, "orders", numbers).await;
         east.admin().delete_records(&[(TopicPartition::new("orders", 0), before)]).await.unwrap();
     };
     west.while_stopped(NAME, lose(30..40, 20)).await;
-    until_numbers(&west.client, "east.orders", (0..30).chain(35..40)).await;
-    west.until_status_has(NAME, "deleted the offsets from 15 to before 20").await;
+    wait_for_numbers(&west.client, "east.orders", (0..30).chain(35..40)).await;
+    west.wait_for_status(NAME, "deleted the offsets from 15 to before 20").await;
 
     // An offset beyond the end is what a task sees of a log that was truncated.
     let set = async |offset: &str| {
@@ -55,14 +55,14 @@ async fn reports_source_loss_and_copies_the_rest() {
         set("99").await.unwrap();
     })
     .await;
-    until_numbers(&west.client, "east.orders", (0..30).chain(35..40).chain(35..40)).await;
-    west.until_status_has(NAME, "read up to 100, and resumes at 20").await;
+    wait_for_numbers(&west.client, "east.orders", (0..30).chain(35..40).chain(35..40)).await;
+    west.wait_for_status(NAME, "read up to 100, and resumes at 20").await;
 
     west.while_stopped(NAME, async {
         west.put(&config("consumer.auto.offset.reset=none")).await.unwrap();
         lose(40..50, 30).await;
     })
     .await;
-    west.until_status_has(NAME, "To continue, set the connector's offset").await;
+    west.wait_for_status(NAME, "To continue, set the connector's offset").await;
     west.stop().await;
 }

@@ -12,16 +12,16 @@ use tempfile::TempDir;
 pub(super) struct Node {
     pub(super) address: String,
     pub(super) link: Link,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Node {
     pub(super) fn new(data: &Path) -> Result<Node> {
         let first = free_ports(3)?;
         let [direct, linked, controller] =
-            [0, 1, 2].map(|it| SocketAddr::from(([127, 0, 0, 1], first + it)));
+            [0, 1, 2].map(|item| SocketAddr::from(([127, 0, 0, 1], first + item)));
         let node =
-            Node { address: direct.to_string(), link: Link::to(linked)?, folder: TempDir::new()? };
+            Node { address: direct.to_string(), link: Link::to(linked)?, dir: TempDir::new()? };
         let properties = format!(
             "process.roles=broker,controller
 node.id=1
@@ -45,13 +45,13 @@ log.cleaner.dedupe.buffer.size=2097152
     }
 
     fn file(&self) -> PathBuf {
-        self.folder.path().join("server.properties")
+        self.dir.path().join("server.properties")
     }
 
-    pub(super) fn start_ours(&self) -> Result<Server> {
+    pub(super) fn start_vltava(&self) -> Result<Server> {
         let mut command = vltava::command(["broker", "--admin-listen", "127.0.0.1:0", "--config"])?;
         command.arg(self.file());
-        Server::start(command, &self.folder.path().join("broker.log"))?
+        Server::start(command, &self.dir.path().join("broker.log"))?
             .says("the broker serves")?
             .listens_on(self.address.parse()?)
     }
@@ -62,6 +62,6 @@ log.cleaner.dedupe.buffer.size=2097152
         process::run(install::java(&jars).args(format).arg(self.file()), "")?;
         let mut command = install::java(&jars);
         command.args(["-Dlog4j2.level=INFO", "kafka.Kafka"]).arg(self.file());
-        Server::start(command, &self.folder.path().join("broker.log"))?.says("Kafka Server started")
+        Server::start(command, &self.dir.path().join("broker.log"))?.says("Kafka Server started")
     }
 }

@@ -9,9 +9,9 @@ use client::{
     NewTopic, OffsetSpec, Producer, ProducerConfig, ProducerRecord, TopicPartition,
 };
 
-use super::site::{TIMEOUT, until};
+use super::site::{TIMEOUT, wait_until};
 
-pub(super) fn client_of(address: &str) -> Client {
+pub(super) fn client_for(address: &str) -> Client {
     Client::new(ClientConfig::new(address))
 }
 
@@ -52,11 +52,11 @@ pub(super) async fn ends(
 ) -> Result<Vec<(TopicPartition, i64)>> {
     let described = client.admin().describe_topics(&[topic.to_owned()]).await?.remove(0);
     ensure!(described.error.is_none(), "{topic}: {:?}", described.error);
-    let wanted = described
+    let desired = described
         .partitions
         .iter()
-        .map(|it| (TopicPartition::new(topic, it.id), OffsetSpec::Latest));
-    let listed = client.admin().list_offsets(&Vec::from_iter(wanted)).await;
+        .map(|item| (TopicPartition::new(topic, item.id), OffsetSpec::Latest));
+    let listed = client.admin().list_offsets(&Vec::from_iter(desired)).await;
     listed.into_iter().map(|(partition, end)| Ok((partition, end?.offset))).collect()
 }
 
@@ -84,13 +84,13 @@ pub(super) fn number(record: &ConsumerRecord) -> Result<u64> {
 }
 
 /// Waits until a topic has exactly these numbers.
-pub(super) async fn until_numbers(
+pub(super) async fn wait_for_numbers(
     client: &Client,
     topic: &'static str,
     numbers: impl IntoIterator<Item = u64>,
 ) -> Vec<ConsumerRecord> {
     let expected = Vec::from_iter(numbers);
-    until(topic, async || {
+    wait_until(topic, async || {
         let records = read(client, topic).await?;
         let found = records.iter().map(number).collect::<Result<Vec<_>>>()?;
         ensure!(found == expected, "{found:?}");

@@ -7,10 +7,10 @@ use broker_testing::protected::ProtectedBroker;
 use client::{Client, ClientConfig, ClientSecurity};
 use security::acl::{Acl, AclFilter, Operation, Permission, ResourceType};
 
-use super::records::{until_numbers, write};
-use super::site::{MANUAL, Site, example, until};
+use super::records::{wait_for_numbers, write};
+use super::site::{MANUAL, Site, example, wait_until};
 
-fn admin_of(cluster: &ProtectedBroker) -> Client {
+fn admin_for(cluster: &ProtectedBroker) -> Client {
     let security = ClientSecurity::from_properties(&cluster.client_keys("admin")).unwrap();
     Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security)
 }
@@ -24,11 +24,11 @@ fn deny(acl: Acl) -> Acl {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
+async fn replicates_acls_without_write_access_and_hides_credentials() {
     let east = ProtectedBroker::start(&[("super.users", "User:broker;User:admin;User:pat")]).await;
     let target = ProtectedBroker::start(&[]).await;
     let west = Site::on(&target.broker.bootstrap(), target.client_keys("worker")).await;
-    write(&admin_of(&east), "orders", 0..3).await;
+    write(&admin_for(&east), "orders", 0..3).await;
     let acls = [
         allow("owner", Operation::All, "orders"),
         allow("writer", Operation::Write, "orders"),
@@ -41,7 +41,7 @@ async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
         deny(allow("owner", Operation::Read, "ot").prefixed()),
         allow("reader", Operation::Read, "ord").prefixed(),
     ];
-    admin_of(&east).admin().create_acls(&acls).await.unwrap();
+    admin_for(&east).admin().create_acls(&acls).await.unwrap();
 
     let mut config = example(MANUAL, "east-topics", (&east.login_address(), &west.address), "");
     let login = east.login_keys("PLAIN", "pat", r#"p\"a:t"#);
@@ -49,25 +49,25 @@ async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
         config
             .extend(keys.into_iter().map(|(key, value)| (format!("{side}.cluster.{key}"), value)));
     }
-    let mut wrong = config.clone();
-    wrong.insert(
+    let mut invalid = config.clone();
+    invalid.insert(
         "source.cluster.sasl.jaas.config".into(),
         r#"M required username="pat" password="s3cret";"#.into(),
     );
-    let refusal = west.put(&wrong).await.unwrap_err().to_string();
+    let rejection = west.put(&invalid).await.unwrap_err().to_string();
     assert!(
-        refusal.contains("source.cluster.bootstrap.servers") && !refusal.contains("s3cret"),
-        "{refusal}"
+        rejection.contains("source.cluster.bootstrap.servers") && !rejection.contains("s3cret"),
+        "{rejection}"
     );
 
     let trusted = config.remove("source.cluster.ssl.truststore.certificates").unwrap();
     std::fs::write(west.files.path().join("east.pem"), trusted).unwrap();
     config.insert("source.cluster.ssl.truststore.location".into(), "../east.pem".into());
-    let refusal = west.put(&config).await.unwrap_err().to_string();
-    assert!(refusal.contains("outside the worker's files directory"), "{refusal}");
+    let rejection = west.put(&config).await.unwrap_err().to_string();
+    assert!(rejection.contains("outside the worker's files directory"), "{rejection}");
     config.insert("source.cluster.ssl.truststore.location".into(), "east.pem".into());
-    let mut answers = west.put(&config).await.unwrap();
-    until_numbers(&admin_of(&target), "east.orders", 0..3).await;
+    let mut responses = west.put(&config).await.unwrap();
+    wait_for_numbers(&admin_for(&target), "east.orders", 0..3).await;
 
     let expected = BTreeSet::from([
         allow("owner", Operation::Read, "east.orders"),
@@ -76,17 +76,17 @@ async fn acls_are_copied_without_the_right_to_write_and_logins_stay_secret() {
         deny(allow("bob", Operation::Read, "east.orders")),
         deny(allow("eve", Operation::Read, "east.orders")),
     ]);
-    until("the ACLs", async || {
+    wait_until("the ACLs", async || {
         let found =
-            BTreeSet::from_iter(admin_of(&target).admin().describe_acls(&AclFilter::any()).await?);
+            BTreeSet::from_iter(admin_for(&target).admin().describe_acls(&AclFilter::any()).await?);
         ensure!(found == expected, "{found:?}");
         Ok(())
     })
     .await;
     for path in ["", "/config", "/tasks", "/status"] {
-        answers += &west.get(&format!("/connectors/east-topics{path}")).await.unwrap();
+        responses += &west.get(&format!("/connectors/east-topics{path}")).await.unwrap();
     }
-    assert!(answers.contains("task.assigned.partitions"), "{answers}");
-    assert!(!answers.contains("a:t") && !answers.contains("PRIVATE KEY"), "{answers}");
+    assert!(responses.contains("task.assigned.partitions"), "{responses}");
+    assert!(!responses.contains("a:t") && !responses.contains("PRIVATE KEY"), "{responses}");
     west.stop().await;
 }

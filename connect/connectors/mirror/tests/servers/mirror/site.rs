@@ -11,13 +11,13 @@ use reqwest::Method;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::records::client_of;
+use super::records::client_for;
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const MANUAL: &str = include_str!("../../../../../../docs/connectors/replicator.md");
 
 /// Asks until `probe` has no error.
-pub(super) async fn until<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T>) -> T {
+pub(super) async fn wait_until<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T>) -> T {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         match tokio::time::timeout(TIMEOUT, probe()).await.expect(what) {
@@ -39,7 +39,8 @@ pub(super) fn example(
     (source, target): (&str, &str),
     more: &str,
 ) -> Config {
-    let mut blocks = page.split("```properties\n").skip(1).filter_map(|it| it.split("```").next());
+    let mut blocks =
+        page.split("```properties\n").skip(1).filter_map(|item| item.split("```").next());
     let block = blocks.find(|block| block.starts_with(&format!("name={name}\n"))).unwrap();
     let mut config = parse(&format!("{block}{more}"));
     for (key, value) in config.iter_mut().filter(|(key, _)| key.ends_with("bootstrap.servers")) {
@@ -77,7 +78,7 @@ impl Site {
         tokio::time::timeout(TIMEOUT, worker.herder().ready()).await.unwrap().unwrap();
         Site {
             address: address.to_owned(),
-            client: client_of(address),
+            client: client_for(address),
             files,
             worker,
             _broker: None,
@@ -111,8 +112,8 @@ impl Site {
         self.request(Method::PUT, &path, Some(serde_json::to_value(config)?)).await
     }
 
-    pub(super) async fn until_status_has(&self, connector: &str, words: &str) {
-        until(words, async || {
+    pub(super) async fn wait_for_status(&self, connector: &str, words: &str) {
+        wait_until(words, async || {
             let status = self.get(&format!("/connectors/{connector}/status")).await?;
             ensure!(status.contains(words), "{status}");
             Ok(())
@@ -122,7 +123,7 @@ impl Site {
 
     pub(super) async fn while_stopped(&self, name: &str, action: impl Future<Output = ()>) {
         self.request(Method::PUT, &format!("/connectors/{name}/stop"), None).await.unwrap();
-        self.until_status_has(name, r#""tasks":[]"#).await;
+        self.wait_for_status(name, r#""tasks":[]"#).await;
         action.await;
         self.request(Method::PUT, &format!("/connectors/{name}/resume"), None).await.unwrap();
     }

@@ -4,15 +4,15 @@ use anyhow::ensure;
 use broker_testing::TestBroker;
 use client::TopicPartition;
 
-use super::records::{client_of, until_numbers, write};
-use super::site::{MANUAL, Site, example, until};
+use super::records::{client_for, wait_for_numbers, write};
+use super::site::{MANUAL, Site, example, wait_until};
 
 const NAME: &str = "east-replicator";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn starts_at_and_commits_group_offsets() {
     let (broker, west) = (TestBroker::start(&[]).await, Site::start(false).await);
-    let (east, orders) = (client_of(&broker.bootstrap()), TopicPartition::new("orders", 0));
+    let (east, orders) = (client_for(&broker.bootstrap()), TopicPartition::new("orders", 0));
     let seek = async |offset| {
         east.admin().alter_offsets(NAME, &[(orders.clone(), offset)]).await.unwrap();
     };
@@ -21,12 +21,12 @@ async fn starts_at_and_commits_group_offsets() {
     let config =
         example(MANUAL, NAME, (&broker.bootstrap(), &west.address), "offset.start=consumer");
     west.put(&config).await.unwrap();
-    until("the commit", async || {
+    wait_until("the commit", async || {
         ensure!(east.admin().committed_offsets(NAME).await?[&orders] == 10);
         Ok(())
     })
     .await;
     west.while_stopped(NAME, seek(8)).await;
-    until_numbers(&west.client, "orders", (4..10).chain(8..10)).await;
+    wait_for_numbers(&west.client, "orders", (4..10).chain(8..10)).await;
     west.stop().await;
 }

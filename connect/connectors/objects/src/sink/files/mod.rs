@@ -1,6 +1,6 @@
 //! The files of one Kafka partition that are not claimed yet. It does no I/O.
 
-mod folder;
+mod dir;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -8,7 +8,7 @@ use std::ops::Range;
 use connect_api::{ConnectError, SinkRecord};
 use connect_file_layout::Rotation;
 
-use self::folder::Folder;
+use self::dir::DirFiles;
 use super::entry::Entry;
 use super::file::{Content, OpenFile};
 use super::protocol::Claim;
@@ -21,7 +21,7 @@ const MAX_PIECES: usize = 2000;
 
 #[derive(Debug)]
 pub(super) struct Files {
-    open: BTreeMap<String, Box<Folder>>,
+    open: BTreeMap<String, Box<DirFiles>>,
     closed: Vec<Content>,
     /// From the lowest offset to the one after the latest record.
     open_offsets: Option<Range<i64>>,
@@ -57,21 +57,21 @@ impl Files {
             self.close()?;
         }
         let open = self.open.get_mut(&entry.place.folder);
-        let size = match open.map(|folder| (folder.fit(settings, &mut entry), folder)) {
-            Some((true, folder)) => {
-                let before = folder.memory();
-                let size = folder.write(settings, record, &entry, &mut self.made)?;
-                self.memory = (self.memory + folder.memory()).saturating_sub(before);
+        let size = match open.map(|dir| (dir.fit(settings, &mut entry), dir)) {
+            Some((true, dir)) => {
+                let before = dir.memory();
+                let size = dir.write(settings, record, &entry, &mut self.made)?;
+                self.memory = (self.memory + dir.memory()).saturating_sub(before);
                 size
             }
-            unfit => {
-                if unfit.is_some() {
+            invalid => {
+                if invalid.is_some() {
                     self.close()?;
                 }
-                let mut folder = Box::<Folder>::default();
-                let size = folder.write(settings, record, &entry, &mut self.made)?;
-                self.memory += folder.memory();
-                self.open.insert(entry.place.folder.clone(), folder);
+                let mut dir = Box::<DirFiles>::default();
+                let size = dir.write(settings, record, &entry, &mut self.made)?;
+                self.memory += dir.memory();
+                self.open.insert(entry.place.folder.clone(), dir);
                 size
             }
         };
@@ -86,9 +86,7 @@ impl Files {
     pub(super) fn close(&mut self) -> Result<(), ConnectError> {
         let Some(offsets) = self.open_offsets.take() else { return Ok(()) };
         extend(&mut self.closed_offsets, offsets);
-        for file in
-            std::mem::take(&mut self.open).into_values().flat_map(|folder| folder.0).flatten()
-        {
+        for file in std::mem::take(&mut self.open).into_values().flat_map(|dir| dir.0).flatten() {
             self.memory = self.memory.saturating_sub(file.memory());
             let content = file.close()?;
             self.memory += content.memory();
@@ -121,14 +119,14 @@ impl Files {
     /// Prepares to free most of the memory: bytes go to the store as pieces, or the files end early
     /// if that would not help.
     pub(super) fn shrink(&mut self) -> Result<(), ConnectError> {
-        let files = || self.open.values().flat_map(|folder| &folder.0).flatten();
+        let files = || self.open.values().flat_map(|dir| &dir.0).flatten();
         let spillable: usize =
             files().map(OpenFile::spillable).filter(|bytes| *bytes >= MIN_PIECE_BYTES).sum();
         let pieces: usize = files().map(|file| file.content.file.pieces.len()).sum();
         if spillable < self.memory / 2 || pieces >= MAX_PIECES {
             return self.close();
         }
-        let files = self.open.values_mut().flat_map(|folder| &mut folder.0).flatten();
+        let files = self.open.values_mut().flat_map(|dir| &mut dir.0).flatten();
         files.filter(|file| file.spillable() >= MIN_PIECE_BYTES).try_for_each(OpenFile::spill)
     }
 
@@ -137,7 +135,7 @@ impl Files {
         let spilling = self
             .open
             .values_mut()
-            .flat_map(|folder| &mut folder.0)
+            .flat_map(|dir| &mut dir.0)
             .flatten()
             .filter(|file| file.is_spilling);
         spilling
@@ -149,10 +147,10 @@ impl Files {
     pub(super) fn staged(&mut self) -> Option<Claim> {
         self.open
             .values_mut()
-            .flat_map(|folder| &mut folder.0)
+            .flat_map(|dir| &mut dir.0)
             .flatten()
             .for_each(|file| file.is_spilling = false);
-        self.memory = self.open.values().map(|folder| folder.memory()).sum();
+        self.memory = self.open.values().map(|dir| dir.memory()).sum();
         let offsets = self.closed_offsets.take()?;
         let files = std::mem::take(&mut self.closed).into_iter().map(|content| content.file);
         Some(Claim { first: offsets.start, next: offsets.end, files: files.collect() })

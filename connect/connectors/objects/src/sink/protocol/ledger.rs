@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// How a file lies in its pieces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Form {
+pub(crate) enum PieceLayout {
     /// They follow each other.
     Split,
     /// It begins at this byte of a piece that it shares with other files.
@@ -26,12 +26,12 @@ pub(crate) struct StagedFile {
     pub(crate) records: u64,
     pub(crate) bytes: u64,
     pub(crate) pieces: Vec<String>,
-    pub(crate) form: Form,
+    pub(crate) form: PieceLayout,
 }
 
 impl StagedFile {
     pub(crate) fn new(stem: String, extension: String, first: i64) -> StagedFile {
-        let (pieces, form) = (Vec::new(), Form::Split);
+        let (pieces, form) = (Vec::new(), PieceLayout::Split);
         StagedFile {
             stem,
             extension,

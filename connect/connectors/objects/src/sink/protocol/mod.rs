@@ -19,7 +19,7 @@ mod steps;
 
 use object_store::UpdateVersion;
 
-pub(crate) use self::ledger::{Claim, Form, Ledger, StagedFile};
+pub(crate) use self::ledger::{Claim, Ledger, PieceLayout, StagedFile};
 pub(crate) use self::steps::{Outcome, Step};
 
 #[derive(Clone, Debug)]
@@ -45,7 +45,7 @@ pub(crate) struct Protocol {
     phase: Phase,
     stored: Option<(Ledger, UpdateVersion)>,
     /// Pieces that are of no use once the next claim is published.
-    waste: Vec<String>,
+    garbage: Vec<String>,
     has_listed: bool,
     start: Option<i64>,
     /// For the next ledger.
@@ -62,7 +62,7 @@ impl Protocol {
             topic_id,
             phase: Phase::Reading,
             stored: None,
-            waste: Vec::new(),
+            garbage: Vec::new(),
             has_listed: false,
             start: committed,
             from: committed,
@@ -84,7 +84,7 @@ impl Protocol {
     }
 
     /// The files of the ledger that was read have their names.
-    fn follow_ledger(&mut self) {
+    fn resume_from_ledger(&mut self) {
         let is_ahead =
             |ledger: &&Ledger| ledger.is_ahead_of(self.topic_id.as_deref(), self.committed);
         if let Some(&Ledger { from, next, .. }) = self.ledger().filter(is_ahead) {

@@ -47,7 +47,7 @@ impl Protocol {
                 self.stored.as_ref().map(|(_, version)| version.clone()),
             ),
             Phase::Recovering | Phase::Publishing => Step::Publish(self.files().to_vec()),
-            Phase::Deleting => Step::Delete(self.waste[self.later_waste()..].to_vec()),
+            Phase::Deleting => Step::Delete(self.garbage[self.deferred_garbage()..].to_vec()),
         })
     }
 
@@ -59,13 +59,13 @@ impl Protocol {
             }
             (Phase::Recovering, Outcome::Published { is_whole }) => {
                 if is_whole {
-                    self.follow_ledger();
+                    self.resume_from_ledger();
                 }
                 self.delete_pieces()
             }
             // Their writer read a ledger that this claim replaces, so it can never claim them.
             (Phase::Listing(ledger), Outcome::Listed(pieces)) => {
-                (self.waste, self.has_listed) = (pieces, true);
+                (self.garbage, self.has_listed) = (pieces, true);
                 Phase::Writing(ledger)
             }
             (Phase::Writing(ledger), Outcome::Written(version)) => self.written(ledger, version),
@@ -79,16 +79,16 @@ impl Protocol {
                 self.delete_pieces()
             }
             (Phase::Deleting, Outcome::Deleted) => {
-                self.waste.truncate(self.later_waste());
-                if self.waste.is_empty() { Phase::Idle } else { Phase::Deleting }
+                self.garbage.truncate(self.deferred_garbage());
+                if self.garbage.is_empty() { Phase::Idle } else { Phase::Deleting }
             }
             _ => Phase::Superseded,
         };
     }
 
     /// How many pieces are left for later steps.
-    fn later_waste(&self) -> usize {
-        self.waste.len().saturating_sub(DELETES_PER_STEP)
+    fn deferred_garbage(&self) -> usize {
+        self.garbage.len().saturating_sub(DELETES_PER_STEP)
     }
 
     fn written(&mut self, ledger: Ledger, version: UpdateVersion) -> Phase {
@@ -99,9 +99,9 @@ impl Protocol {
     fn delete_pieces(&mut self) -> Phase {
         let pieces: Vec<String> =
             self.files().iter().flat_map(|file| file.pieces.clone()).collect();
-        self.waste.extend(pieces);
-        self.waste.sort_unstable();
-        self.waste.dedup();
+        self.garbage.extend(pieces);
+        self.garbage.sort_unstable();
+        self.garbage.dedup();
         Phase::Deleting
     }
 }

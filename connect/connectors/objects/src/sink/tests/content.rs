@@ -26,7 +26,7 @@ async fn written(more: &str, records: &[SinkRecord]) -> (Vec<String>, Vec<i64>) 
 }
 
 #[tokio::test]
-async fn files_end_at_a_newer_schema_and_an_older_one_is_projected() {
+async fn rotates_on_newer_schema_and_projects_older() {
     let (old, new) = (order(1, &[("f", "../x")]), order(2, &[("f", "../x"), ("g", "y")]));
     let values = [old.clone(), new, old, text("no field"), order(1, &[("f", "z")])];
     let records: Vec<_> = (0..).zip(values).map(|(offset, value)| record(offset, value)).collect();
@@ -88,7 +88,7 @@ async fn accepts_json_text_unless_fields_are_needed() {
 }
 
 #[test]
-fn a_problem_names_its_key() {
+fn error_names_invalid_key() {
     for more in [
         "s3.acl.canned=public-read",
         "behavior.on.null.values=write",
@@ -105,7 +105,7 @@ fn directory_invalid_on_azure_fails_its_record() {
     let more = "azblob.account.name=a; azblob.account.key=a2V5; partitioner.class=Field; partition.field.name=f";
     let is_taken = |cloud, field| {
         let settings = Settings::new(cloud, &config(more)).unwrap();
-        Entry::of(&record(0, order(1, &[("f", field)])), &settings, &mut Default::default(), 0)
+        Entry::new(&record(0, order(1, &[("f", field)])), &settings, &mut Default::default(), 0)
             .is_ok()
     };
     assert!(is_taken(Cloud::Azure, "č\n") && is_taken(Cloud::S3, "\u{81}"));

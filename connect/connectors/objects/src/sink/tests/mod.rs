@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use super::bucket::Bucket;
 use super::settings::Settings;
 use super::task::ObjectSinkTask;
-use super::writing::Writing;
+use super::writer::SinkWriter;
 use crate::store::Cloud;
 
 const BASE: &str = "s3.bucket.name=b; store.url=http://127.0.0.1:1; aws.access.key.id=a; aws.secret.access.key=s; \
@@ -32,13 +32,13 @@ fn config(more: &str) -> Config {
 }
 
 #[derive(Debug, Default)]
-struct Errant {
+struct ErrantReporter {
     reported: Mutex<Vec<i64>>,
     /// Whether the dead-letter topic is unavailable.
     is_unavailable: Mutex<bool>,
 }
 
-impl ErrantRecordReporter for Errant {
+impl ErrantRecordReporter for ErrantReporter {
     fn report<'a>(
         &'a self,
         record: &'a SinkRecord,
@@ -79,7 +79,7 @@ fn letters(from: i64, letters: &str) -> Vec<SinkRecord> {
 
 struct Task {
     task: ObjectSinkTask,
-    errant: Arc<Errant>,
+    errant: Arc<ErrantReporter>,
     start: i64,
     put: SinkOffsets,
 }
@@ -93,8 +93,8 @@ impl Task {
     async fn open_in(store: Arc<dyn ObjectStore>, more: &str, committed: Option<i64>) -> Task {
         let config = config(&format!("topic.id=first; {more}"));
         let (settings, errant) =
-            (Settings::new(Cloud::S3, &config).unwrap(), Arc::<Errant>::default());
-        let writing = Writing::new(Bucket::new(store, settings, "c"), errant.clone());
+            (Settings::new(Cloud::S3, &config).unwrap(), Arc::<ErrantReporter>::default());
+        let writing = SinkWriter::new(Bucket::new(store, settings, "c"), errant.clone());
         let mut task = ObjectSinkTask { cloud: Cloud::S3, writing: Some(writing) };
         if !config["topic.id"].is_empty() {
             task.set_topic_id(&partition(), &config["topic.id"]);
@@ -124,11 +124,11 @@ impl Task {
     }
 }
 
-async fn objects(store: &InMemory, folder: &str) -> BTreeMap<String, String> {
+async fn objects(store: &InMemory, dir: &str) -> BTreeMap<String, String> {
     let mut objects = BTreeMap::new();
-    for object in store.list(Some(&folder.into())).try_collect::<Vec<_>>().await.unwrap() {
+    for object in store.list(Some(&dir.into())).try_collect::<Vec<_>>().await.unwrap() {
         let bytes = store.get(&object.location).await.unwrap().bytes().await.unwrap();
-        let name = object.location.as_ref()[folder.len() + 1..].to_owned();
+        let name = object.location.as_ref()[dir.len() + 1..].to_owned();
         objects.insert(name, String::from_utf8_lossy(&bytes).into_owned());
     }
     objects

@@ -63,7 +63,7 @@ impl ObjectStore for Counting {
         path: &Path,
         options: PutMultipartOptions,
     ) -> Result<Box<dyn MultipartUpload>> {
-        Ok(Box::new(Misread(self.store.put_multipart_opts(path, options).await?)))
+        Ok(Box::new(FalseFailure(self.store.put_multipart_opts(path, options).await?)))
     }
 
     async fn get_opts(&self, path: &Path, options: GetOptions) -> Result<GetResult> {
@@ -77,12 +77,12 @@ impl ObjectStore for Counting {
         self.store.delete_stream(paths)
     }
 
-    fn list(&self, folder: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
-        self.store.list(folder)
+    fn list(&self, dir: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
+        self.store.list(dir)
     }
 
-    async fn list_with_delimiter(&self, folder: Option<&Path>) -> Result<ListResult> {
-        self.store.list_with_delimiter(folder).await
+    async fn list_with_delimiter(&self, dir: Option<&Path>) -> Result<ListResult> {
+        self.store.list_with_delimiter(dir).await
     }
 
     async fn copy_opts(&self, from: &Path, to: &Path, options: CopyOptions) -> Result<()> {
@@ -96,10 +96,10 @@ impl ObjectStore for Counting {
 
 /// An upload that succeeds but reports an error.
 #[derive(Debug)]
-struct Misread(Box<dyn MultipartUpload>);
+struct FalseFailure(Box<dyn MultipartUpload>);
 
 #[async_trait::async_trait]
-impl MultipartUpload for Misread {
+impl MultipartUpload for FalseFailure {
     fn put_part(&mut self, bytes: PutPayload) -> UploadPart {
         self.0.put_part(bytes)
     }
@@ -132,7 +132,7 @@ async fn small_files_share_a_piece_and_a_large_one_is_uploaded_once() {
 }
 
 #[tokio::test]
-async fn the_next_task_publishes_the_rest_of_a_claim() {
+async fn next_task_publishes_rest_of_claim() {
     for names in 0..4 {
         let (store, (records, texts)) = (Counting::with_names(names), mixed());
         let mut killed = Task::open_in(store.clone(), EACH, None).await;

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::source::listed::Listed;
+use crate::source::listed::ListedFile;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
@@ -14,7 +14,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    pub(super) fn of(file: &Listed) -> Entry {
+    pub(super) fn new(file: &ListedFile) -> Entry {
         let hash = xxh3_64_with_seed(file.rank.path.as_bytes(), xxh3_64(file.version.as_bytes()));
         Entry { modified_ms: file.modified_ms, hash }
     }

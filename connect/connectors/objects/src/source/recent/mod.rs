@@ -2,10 +2,10 @@
 //!
 //! A slowly uploaded file appears with a time and rank behind the stream's position, and is
 //! detected by its absence from this set. The latest entries are stored in the stream's offset and
-//! the rest in `pages`, so they survive restarts. `forgotten` only counts older files.
+//! the rest in `pages`, so they survive restarts. `evicted` only counts older files.
 
 mod entry;
-mod forgotten;
+mod evicted;
 mod pages;
 
 use std::collections::BTreeSet;
@@ -13,10 +13,10 @@ use std::collections::BTreeSet;
 use connect_api::OffsetMap;
 
 use self::entry::Entry;
-use self::forgotten::Forgotten;
+use self::evicted::EvictedFiles;
 use self::pages::Pages;
 pub(super) use self::pages::is_page;
-use super::listed::Listed;
+use super::listed::ListedFile;
 
 /// Offset key holding `since_ms`, the forgotten count, the unpaged entries, and finally the entry
 /// of an unfinished file.
@@ -26,7 +26,7 @@ pub(super) const RECENT: &str = "recent";
 const MAX_IN_OFFSET: usize = 16;
 
 #[derive(Debug, Default)]
-pub(super) struct Recent {
+pub(super) struct RecentFiles {
     /// `files` contains every fully read file from this time on.
     since_ms: i64,
     files: BTreeSet<Entry>,
@@ -34,12 +34,12 @@ pub(super) struct Recent {
     /// The partially read file.
     unfinished: Option<Entry>,
     pages: Pages,
-    pub(super) forgotten: Forgotten,
+    pub(super) evicted: EvictedFiles,
 }
 
-impl Recent {
-    pub(super) fn new(since_ms: i64, forgotten: Option<u64>) -> Recent {
-        Recent { since_ms, forgotten: Forgotten::new(forgotten), ..Recent::default() }
+impl RecentFiles {
+    pub(super) fn new(since_ms: i64, evicted: Option<u64>) -> RecentFiles {
+        RecentFiles { since_ms, evicted: EvictedFiles::new(evicted), ..RecentFiles::default() }
     }
 
     /// Returns `None` if the offset's list is missing or corrupt. `is_complete` refers to the
@@ -48,11 +48,11 @@ impl Recent {
         offset: &OffsetMap,
         is_complete: bool,
         page: impl Fn(usize) -> Option<OffsetMap>,
-    ) -> Option<Recent> {
+    ) -> Option<RecentFiles> {
         let mut parts = offset.get(RECENT)?.as_str()?.splitn(3, ' ');
-        let (since_ms, forgotten) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+        let (since_ms, evicted) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
         let mut entries = entry::parse(parts.next().unwrap_or_default())?;
-        let mut recent = Recent::new(since_ms, Some(forgotten));
+        let mut recent = RecentFiles::new(since_ms, Some(evicted));
         recent.unfinished = entries.pop_if(|_| !is_complete);
         recent.pages = Pages::load(page, |entry| {
             if entry.modified_ms >= since_ms {
@@ -67,22 +67,22 @@ impl Recent {
         self.files.len()
     }
 
-    pub(super) fn has(&self, file: &Listed) -> bool {
-        !self.is_too_old(file) && self.files.contains(&Entry::of(file))
+    pub(super) fn has(&self, file: &ListedFile) -> bool {
+        !self.is_too_old(file) && self.files.contains(&Entry::new(file))
     }
 
     /// Whether the file would be forgotten if it had been read.
-    pub(super) fn is_too_old(&self, file: &Listed) -> bool {
+    pub(super) fn is_too_old(&self, file: &ListedFile) -> bool {
         file.modified_ms < self.since_ms
     }
 
     /// Returns whether the unfinished file was a different version at the same path.
-    pub(super) fn has_begun_another(&self, file: &Listed) -> bool {
-        self.unfinished.is_some_and(|entry| entry != Entry::of(file))
+    pub(super) fn has_other_unfinished(&self, file: &ListedFile) -> bool {
+        self.unfinished.is_some_and(|entry| entry != Entry::new(file))
     }
 
-    pub(super) fn add(&mut self, file: &Listed, is_complete: bool) {
-        let entry = Entry::of(file);
+    pub(super) fn add(&mut self, file: &ListedFile, is_complete: bool) {
+        let entry = Entry::new(file);
         self.unfinished = (!is_complete).then_some(entry);
         if is_complete {
             self.insert(entry);
@@ -91,7 +91,7 @@ impl Recent {
 
     fn insert(&mut self, entry: Entry) {
         if entry.modified_ms < self.since_ms {
-            self.forgotten.add();
+            self.evicted.add();
         } else if self.files.insert(entry) {
             self.in_offset.push(entry);
         }
@@ -99,21 +99,21 @@ impl Recent {
 
     /// Evicts the oldest files before `before_ms`, down to `kept`. Files with equal timestamps are
     /// evicted together.
-    pub(super) fn forget(&mut self, before_ms: i64, kept: usize) {
+    pub(super) fn evict(&mut self, before_ms: i64, kept: usize) {
         while let Some(&Entry { modified_ms, .. }) = self.files.first()
             && (modified_ms < self.since_ms || (modified_ms < before_ms && self.len() > kept))
         {
             self.files.pop_first();
-            self.forgotten.add();
+            self.evicted.add();
             self.since_ms = modified_ms + 1;
         }
         self.in_offset.retain(|entry| entry.modified_ms >= self.since_ms);
     }
 
     pub(super) fn add_to(&self, offset: &mut OffsetMap) {
-        let (since_ms, forgotten) = (self.since_ms, self.forgotten.count.unwrap_or_default());
+        let (since_ms, evicted) = (self.since_ms, self.evicted.count.unwrap_or_default());
         let entries = entry::write(self.in_offset.iter().chain(&self.unfinished));
-        offset.insert(RECENT.to_owned(), format!("{since_ms} {forgotten} {entries}").into());
+        offset.insert(RECENT.to_owned(), format!("{since_ms} {evicted} {entries}").into());
     }
 
     /// Moves the offset's entries to a page once there are enough. Returns the page's number and

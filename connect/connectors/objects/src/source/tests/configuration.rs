@@ -17,7 +17,7 @@ fn streams(more: &[(&str, &str)], path: &str) -> Vec<(String, Option<i32>, i64)>
 }
 
 #[test]
-fn one_task_restores_each_file_of_a_sink() {
+fn assigns_each_sink_file_to_one_task() {
     let own = [("topics.dir", " /a/b/ "), ("file.delim", "-")];
     for partition in 0..4 {
         let path = format!("a/b/x.keys.y-1/day=3/x.keys.y-1-{partition}-0000000120.json.gz");
@@ -36,7 +36,7 @@ fn one_task_restores_each_file_of_a_sink() {
 }
 
 #[test]
-fn a_file_goes_to_the_first_topic_that_matches_its_whole_path() {
+fn routes_file_to_first_topic_matching_whole_path() {
     let rules =
         [GENERIC[0], ("topic.regex.list", r"short:in/\d{1,2}\.json , any: in/.*|x:y, short:z,")];
     let topics =
@@ -63,9 +63,12 @@ fn reports_each_invalid_value() {
         &[("behavior.on.error", "retry")],
         &[("file.metadata.headers.enable", "true")],
     ];
-    for wrong in cases {
-        let problems = ObjectSourceConnector(Cloud::S3).validate(&config(wrong));
-        assert!(problems.len() == 1 && problems[0].0 == wrong[wrong.len() - 1].0, "{problems:?}");
+    for invalid in cases {
+        let problems = ObjectSourceConnector(Cloud::S3).validate(&config(invalid));
+        assert!(
+            problems.len() == 1 && problems[0].0 == invalid[invalid.len() - 1].0,
+            "{problems:?}"
+        );
     }
 }
 

@@ -8,13 +8,13 @@ use object_store::ObjectStoreExt;
 use object_store::memory::InMemory;
 
 use super::{Committed, config};
-use crate::source::link::Link;
+use crate::source::client::StoreClient;
 use crate::source::offsets::{LIMITS, Offsets};
 use crate::source::settings::Settings;
 use crate::source::task::ObjectSourceTask;
 use crate::store::Cloud;
 
-const DEADLINE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Test {
@@ -30,7 +30,11 @@ impl Test {
     pub(super) fn task(&self, more: &[(&str, &str)]) -> ObjectSourceTask {
         let settings = Settings::new(Cloud::S3, &config(more)).unwrap();
         let mut task = ObjectSourceTask::new(Cloud::S3);
-        task.run(Link(self.store.clone()), settings, Offsets::new(self.committed.clone(), LIMITS));
+        task.run(
+            StoreClient(self.store.clone()),
+            settings,
+            Offsets::new(self.committed.clone(), LIMITS),
+        );
         task
     }
 
@@ -46,7 +50,7 @@ impl Test {
             }
             Ok(())
         };
-        let error = tokio::time::timeout(DEADLINE, polling).await.unwrap().err();
+        let error = tokio::time::timeout(TIMEOUT, polling).await.unwrap().err();
         all.iter()
             .for_each(|record| self.committed.set(&record.source_partition, &record.source_offset));
         all.retain(|read| !read.record.topic.is_empty());

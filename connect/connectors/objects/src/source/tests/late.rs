@@ -15,7 +15,7 @@ use crate::store::Cloud;
 
 const HALF: Progress = Progress { records: 2, is_complete: false };
 const WHOLE: Progress = Progress { records: 4, is_complete: true };
-const FEW: Limits = Limits { kept: 10, most: 300 };
+const FEW: Limits = Limits { min_per_stream: 10, max_per_task: 300 };
 
 struct Test {
     committed: Arc<Committed>,

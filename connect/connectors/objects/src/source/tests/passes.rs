@@ -87,7 +87,8 @@ fn reads_each_record_once_with_random_names_uploads_and_crashes() {
     for seed in 0..48 {
         let mut rng = Rng::with_seed(seed);
         let uploads = uploads(&mut rng, seed % 3 == 0, seed % 3 < 2);
-        let limits = if seed % 2 == 0 { LIMITS } else { Limits { kept: 2, most: 20 } };
+        let limits =
+            if seed % 2 == 0 { LIMITS } else { Limits { min_per_stream: 2, max_per_task: 20 } };
         let (committed, mut now_ms, mut read) = (Arc::<Committed>::default(), 100_000, Vec::new());
         let task = || (Offsets::new(committed.clone(), limits), &*committed);
         while !run(&mut rng, task(), (&uploads, &mut now_ms), &mut read) {}

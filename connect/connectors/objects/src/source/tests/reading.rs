@@ -7,7 +7,7 @@ use super::in_memory::Test;
 use crate::source::task::ObjectSourceTask;
 
 #[tokio::test]
-async fn a_partition_is_restored_by_its_offsets_and_a_late_file_is_found() {
+async fn restores_partition_in_offset_order_and_finds_late_file() {
     let test = Test::default();
     test.put("t/day=a/t+1+10.json", "10\n11").await;
     test.put("t/day=b/t+1+2.json", "2").await;
@@ -23,7 +23,7 @@ async fn a_partition_is_restored_by_its_offsets_and_a_late_file_is_found() {
 }
 
 #[tokio::test]
-async fn a_damaged_file_stops_the_task_unless_errors_are_tolerated() {
+async fn corrupt_file_fails_task_unless_tolerated() {
     let test = Test::default();
     test.put("a", "1\n2\n{\n3").await;
     test.put("b", "4").await;
@@ -37,7 +37,7 @@ async fn a_damaged_file_stops_the_task_unless_errors_are_tolerated() {
 }
 
 #[tokio::test]
-async fn a_large_file_has_its_own_offset_until_it_is_replaced() {
+async fn large_file_has_separate_offset_until_replaced() {
     let (test, blank) = (Test::default(), " ".repeat(3 << 20));
     test.put("large", &format!("1\n2{blank}\n3{blank}")).await;
     let (records, _) = test.read(&mut test.task(&GENERIC), ObjectSourceTask::at_end).await;

@@ -15,8 +15,8 @@ use object_store::gcp::{GcpCredentialProvider, GoogleCloudStorage, GoogleCloudSt
 use self::federation::Federation;
 use super::adapter::{Adapter, Api};
 use super::http::{self, Connections};
-use super::temporary::Renewing;
-use super::{Environment, check_name, given};
+use super::temporary::RenewingProvider;
+use super::{Environment, check_name, non_empty};
 
 pub(super) const BUCKET: &str = "gcs.bucket.name";
 pub(super) const KEY_FILE: &str = "gcs.credentials.path";
@@ -40,9 +40,12 @@ pub(super) fn keys() -> Vec<ConfigKey> {
 }
 
 pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
-    let ways =
-        [given(parsed, KEY_FILE).is_some(), given(parsed, KEY).is_some(), parsed.is_true(DEFAULT)];
-    match ways.into_iter().filter(|is_given| *is_given).count() {
+    let options = [
+        non_empty(parsed, KEY_FILE).is_some(),
+        non_empty(parsed, KEY).is_some(),
+        parsed.is_true(DEFAULT),
+    ];
+    match options.into_iter().filter(|is_given| *is_given).count() {
         1 if parsed.is_true(DEFAULT) => check_token_recipient(parsed),
         1 => Ok(()),
         _ => Err(ConfigProblem::invalid(
@@ -55,16 +58,17 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
 /// Every request carries the worker's bearer token, so only Google may be able to read requests.
 fn check_token_recipient(parsed: &Parsed) -> Result<(), ConfigProblem> {
     let is_google = http::endpoint(parsed).is_none_or(|url| {
-        url.scheme() == "https" && url.domain().is_some_and(|it| it.ends_with(".googleapis.com"))
+        url.scheme() == "https"
+            && url.domain().is_some_and(|item| item.ends_with(".googleapis.com"))
     });
-    let (key, remedy) = match (is_google, given(parsed, http::AUTHORITIES)) {
+    let (key, remedy) = match (is_google, non_empty(parsed, http::AUTHORITIES)) {
         (true, None) => return Ok(()),
         (true, Some(_)) => (http::AUTHORITIES, "add the CA to the worker's system trust store"),
         (false, _) => (http::URL, "use an https URL under googleapis.com"),
     };
-    let why =
+    let reason =
         format!("it could expose the worker's token; {remedy}, or replace {DEFAULT} with {KEY}");
-    Err(ConfigProblem::invalid(key, why))
+    Err(ConfigProblem::invalid(key, reason))
 }
 
 pub(super) fn open(
@@ -80,9 +84,9 @@ pub(super) fn open(
     if let Some(url) = http::endpoint(parsed) {
         builder = builder.with_base_url(url.as_str().trim_end_matches('/'));
     }
-    let key = match given(parsed, KEY_FILE) {
+    let key = match non_empty(parsed, KEY_FILE) {
         Some(path) => Some(read_key(KEY_FILE, &context.file(path))?),
-        None => given(parsed, KEY).map(str::to_owned),
+        None => non_empty(parsed, KEY).map(str::to_owned),
     };
     let builder = match key {
         Some(key) => builder.with_service_account_key(key.trim_start_matches('\u{feff}')),
@@ -101,14 +105,15 @@ fn worker_credentials(
     mut builder: GoogleCloudStorageBuilder,
     environment: Environment,
 ) -> Result<GcpCredentialProvider, ConnectError> {
-    let invalid = |why: &str| ConnectError::fatal(format!("cannot use {KEY_VARIABLE}: {why}"));
+    let invalid =
+        |reason: &str| ConnectError::fatal(format!("cannot use {KEY_VARIABLE}: {reason}"));
     let connections = Connections::for_credentials(environment)?;
     if let Some(path) = environment(KEY_VARIABLE) {
         let key = read_key(KEY_VARIABLE, Path::new(&path))?;
         if let Some(federation) =
             Federation::parse(&key, &connections).map_err(|error| invalid(&error.to_string()))?
         {
-            return Ok(Arc::new(Renewing::new(federation)));
+            return Ok(Arc::new(RenewingProvider::new(federation)));
         }
         builder = builder.with_application_credentials(path);
     }

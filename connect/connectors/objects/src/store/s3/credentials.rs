@@ -13,8 +13,8 @@ use object_store::aws::{AmazonS3Builder, AwsCredential, AwsCredentialProvider};
 use super::role::{self, AssumedRole, Sts};
 use super::{BUCKET, failed};
 use crate::store::http::{self, Connections};
-use crate::store::temporary::Renewing;
-use crate::store::{Environment, check_token, given};
+use crate::store::temporary::RenewingProvider;
+use crate::store::{Environment, check_token, non_empty};
 
 const KEY_ID: &str = "aws.access.key.id";
 const SECRET: &str = "aws.secret.access.key";
@@ -43,7 +43,7 @@ enum Provider {
     /// role.
     Environment {
         sets: &'static [&'static [&'static str]],
-        or_machine: bool,
+        or_instance_role: bool,
     },
 }
 
@@ -62,7 +62,7 @@ pub(super) fn keys() -> [ConfigKey; 6] {
 
 pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
     provider(parsed)?;
-    if assumes_role(parsed) && given(parsed, role::ARN).is_none() {
+    if assumes_role(parsed) && non_empty(parsed, role::ARN).is_none() {
         return Err(ConfigProblem::invalid(role::ARN, format!("{PROVIDER} needs it")));
     }
     Ok(())
@@ -70,7 +70,7 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
 
 /// Returns the provider's lowercase name without its package and suffix.
 fn provider_name(parsed: &Parsed) -> String {
-    let class = given(parsed, PROVIDER).unwrap_or_default().to_ascii_lowercase();
+    let class = non_empty(parsed, PROVIDER).unwrap_or_default().to_ascii_lowercase();
     let packages = [
         "com.amazonaws.auth.",
         "software.amazon.awssdk.auth.credentials.",
@@ -85,7 +85,7 @@ fn assumes_role(parsed: &Parsed) -> bool {
 }
 
 fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
-    let of = |sets, or_machine| Some(Provider::Environment { sets, or_machine });
+    let of = |sets, or_instance_role| Some(Provider::Environment { sets, or_instance_role });
     let named = match provider_name(parsed).as_str() {
         "" => None,
         "default" | "defaultaws" | "awsassumerole" => {
@@ -103,7 +103,7 @@ fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
             ));
         }
     };
-    let text = |key| given(parsed, key).map(str::to_owned);
+    let text = |key| non_empty(parsed, key).map(str::to_owned);
     match (text(KEY_ID).or(text(PROVIDER_KEY_ID)), text(SECRET).or(text(PROVIDER_SECRET))) {
         (Some(key_id), Some(secret_key)) => {
             Ok(Provider::Keys(AwsCredential { key_id, secret_key, token: text(TOKEN) }))
@@ -111,8 +111,8 @@ fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
         (Some(_), None) => Err(ConfigProblem::invalid(SECRET, format!("{KEY_ID} needs it"))),
         (None, Some(_)) => Err(ConfigProblem::invalid(KEY_ID, format!("{SECRET} needs it"))),
         (None, None) => named.ok_or_else(|| {
-            let why = format!("give an access key, or set {PROVIDER}=DefaultCredentialsProvider to use the worker's own credentials");
-            ConfigProblem::invalid(KEY_ID, why)
+            let reason = format!("give an access key, or set {PROVIDER}=DefaultCredentialsProvider to use the worker's own credentials");
+            ConfigProblem::invalid(KEY_ID, reason)
         }),
     }
 }
@@ -126,8 +126,8 @@ pub(super) fn open(
     let caller: AwsCredentialProvider = match provider(parsed)? {
         Provider::Anonymous => return Ok(None),
         Provider::Keys(keys) => Arc::new(StaticCredentialProvider::new(keys)),
-        Provider::Environment { sets, or_machine } => {
-            let mut options = options(sets, or_machine, environment)?;
+        Provider::Environment { sets, or_instance_role } => {
+            let mut options = options(sets, or_instance_role, environment)?;
             options.push(("aws_endpoint_url_sts", sts.url.clone()));
             if let Some(url) = environment("AWS_EC2_METADATA_SERVICE_ENDPOINT") {
                 options.push(("aws_metadata_endpoint", url.trim_end_matches('/').to_owned()));
@@ -147,13 +147,13 @@ pub(super) fn open(
         return Ok(Some(caller));
     }
     let (parsed, connections) = (parsed.clone(), Connections::for_credentials(environment)?);
-    Ok(Some(Arc::new(Renewing::new(AssumedRole { parsed, sts, caller, connections }))))
+    Ok(Some(Arc::new(RenewingProvider::new(AssumedRole { parsed, sts, caller, connections }))))
 }
 
 /// With no options, the client uses the instance role.
 fn options(
     sets: &[&[&'static str]],
-    or_machine: bool,
+    or_instance_role: bool,
     variable: Environment,
 ) -> Result<Options, ConfigProblem> {
     let read = |option: &&'static str| {
@@ -162,7 +162,7 @@ fn options(
     };
     match sets.iter().find(|set| set.iter().take(2).all(|option| read(option).is_some())) {
         Some(set) => Ok(set.iter().filter_map(read).collect()),
-        None if or_machine => Ok(Vec::new()),
+        None if or_instance_role => Ok(Vec::new()),
         None => Err(ConfigProblem::invalid(
             PROVIDER,
             "the worker's environment has no such credentials",
@@ -179,13 +179,13 @@ mod tests {
         let names = |class: &str| {
             let config = [(PROVIDER.to_owned(), format!("com.amazonaws.auth.{class}"))].into();
             let (parsed, _) = crate::store::Cloud::S3.config_def().parse(&config);
-            let Ok(Provider::Environment { sets, or_machine }) = provider(&parsed) else {
+            let Ok(Provider::Environment { sets, or_instance_role }) = provider(&parsed) else {
                 panic!("{class}")
             };
             let variable = |name: &str| {
                 (name.contains("WEB") || name.ends_with("ARN")).then(|| "x".to_owned())
             };
-            let options = options(sets, or_machine, &variable).ok()?;
+            let options = options(sets, or_instance_role, &variable).ok()?;
             Some(options.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(" "))
         };
         assert_eq!(

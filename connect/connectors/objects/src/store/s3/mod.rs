@@ -11,7 +11,7 @@ use object_store::aws::{AmazonS3, AmazonS3Builder};
 
 use super::adapter::{Adapter, Api};
 use super::http::{self, Connections};
-use super::{Environment, check_name, check_token, failure, given};
+use super::{Environment, check_name, check_token, failure, non_empty};
 
 pub(super) const BUCKET: &str = "s3.bucket.name";
 const REGION: &str = "s3.region";
@@ -51,17 +51,17 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
 
 /// The client's name for the kind of encryption.
 fn encryption(parsed: &Parsed) -> Result<Option<&'static str>, ConfigProblem> {
-    let name = given(parsed, ENCRYPTION).map(str::to_ascii_lowercase);
-    match (name.as_deref(), given(parsed, KMS_KEY), given(parsed, CUSTOMER_KEY)) {
+    let name = non_empty(parsed, ENCRYPTION).map(str::to_ascii_lowercase);
+    match (name.as_deref(), non_empty(parsed, KMS_KEY), non_empty(parsed, CUSTOMER_KEY)) {
         (None, None, None) => Ok(None),
         (Some("aes256"), None, None) => Ok(Some("AES256")),
         (Some("aes256") | None, None, Some(_)) => Ok(Some("sse-c")),
         (Some("aws:kms") | None, _, None) => Ok(Some("aws:kms")),
         _ => {
-            let why = format!(
+            let reason = format!(
                 "it must be AES256, which {CUSTOMER_KEY} goes with, or aws:kms, which {KMS_KEY} goes with"
             );
-            Err(ConfigProblem::invalid(ENCRYPTION, why))
+            Err(ConfigProblem::invalid(ENCRYPTION, reason))
         }
     }
 }
@@ -71,9 +71,9 @@ fn endpoint(parsed: &Parsed) -> Result<Option<String>, ConfigProblem> {
     if !parsed.is_true(PATH_STYLE) {
         let host =
             url.domain().zip(parsed.text(BUCKET)).map(|(host, bucket)| format!("{bucket}.{host}"));
-        let why = "it must be true if store.url has an IP address";
+        let reason = "it must be true if store.url has an IP address";
         host.and_then(|host| url.set_host(Some(&host)).ok())
-            .ok_or_else(|| ConfigProblem::invalid(PATH_STYLE, why))?;
+            .ok_or_else(|| ConfigProblem::invalid(PATH_STYLE, reason))?;
     }
     Ok(Some(url.as_str().trim_end_matches('/').to_owned()))
 }
@@ -94,12 +94,12 @@ pub(super) fn open(
     let credentials = credentials::open(parsed, environment)?;
     let api = Api::S3 { credentials: credentials.clone(), region: region(parsed) };
     let options = [
-        ("aws_bucket", given(parsed, BUCKET).map(str::to_owned)),
+        ("aws_bucket", non_empty(parsed, BUCKET).map(str::to_owned)),
         ("aws_region", Some(region(parsed))),
         ("aws_endpoint", endpoint(parsed)?),
         ("aws_server_side_encryption", encryption(parsed)?.map(str::to_owned)),
-        ("aws_sse_kms_key_id", given(parsed, KMS_KEY).map(str::to_owned)),
-        ("aws_sse_customer_key_base64", given(parsed, CUSTOMER_KEY).map(str::to_owned)),
+        ("aws_sse_kms_key_id", non_empty(parsed, KMS_KEY).map(str::to_owned)),
+        ("aws_sse_customer_key_base64", non_empty(parsed, CUSTOMER_KEY).map(str::to_owned)),
     ];
     let options = options.into_iter().filter_map(|(key, value)| Some((key, value?)));
     let mut builder = AmazonS3Builder::new()

@@ -15,7 +15,7 @@ use url::form_urlencoded::Serializer;
 use crate::store::error::BoxError;
 use crate::store::http::Connections;
 use crate::store::temporary::Issuer;
-use crate::store::{Environment, check_token, given};
+use crate::store::{Environment, check_token, non_empty};
 
 pub(super) const ARN: &str = "s3.credentials.provider.sts.role.arn";
 const SESSION: &str = "s3.credentials.provider.sts.role.session.name";
@@ -51,7 +51,7 @@ pub(super) struct Sts {
 
 impl Sts {
     pub(super) fn new(parsed: &Parsed, environment: Environment) -> Sts {
-        let region = given(parsed, REGION)
+        let region = non_empty(parsed, REGION)
             .map(str::to_ascii_lowercase)
             .or_else(|| environment("AWS_REGION"))
             .unwrap_or_else(|| super::region(parsed));
@@ -77,7 +77,7 @@ impl AssumedRole {
             .append_pair("Version", "2011-06-15")
             .append_pair("DurationSeconds", &LIFETIME.as_secs().to_string())
             .extend_pairs(
-                role.iter().filter_map(|(name, key)| Some((name, given(&self.parsed, key)?))),
+                role.iter().filter_map(|(name, key)| Some((name, non_empty(&self.parsed, key)?))),
             )
             .finish();
         let mut request = HttpRequest::new(form.into());

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::mock::Mock;
 use super::*;
 use crate::store::gcs::federation::Federation;
-use crate::store::temporary::Renewing;
+use crate::store::temporary::RenewingProvider;
 
 fn aws(request: &str) -> String {
     let (id, expiry) = ("temporary", "2999-01-01T00:00:00Z");
@@ -77,7 +77,8 @@ async fn federation_exchanges_the_current_token_and_impersonates() {
     let url = |path| json!(format!("{}/{path}", issuer.url));
     let connections = http::Connections::for_credentials(&|_| None).unwrap();
     let open = |account: &serde_json::Value| {
-        Federation::parse(&account.to_string(), &connections).map(|it| Renewing::new(it.unwrap()))
+        Federation::parse(&account.to_string(), &connections)
+            .map(|item| RenewingProvider::new(item.unwrap()))
     };
     let mut account = json!({
         "type": "external_account", "audience": "pool", "subject_token_type": "jwt",

@@ -15,7 +15,7 @@ fn parse(cloud: Cloud, pairs: &str) -> Result<StoreSettings, Vec<ConfigProblem>>
 }
 
 #[test]
-fn a_problem_names_its_key() {
+fn error_names_invalid_key() {
     for (more, key) in [
         ("aws.access.key.id=; aws.secret.access.key=", "aws.access.key.id"),
         ("aws.secret.access.key= ", "aws.secret.access.key"),

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 
 use super::bucket::{Plain, block_on, files_in};
 use super::sink::{check_store, connector, ids_in, open, record};
-use super::source::until_records;
+use super::source::wait_for_records;
 
 const VERSION: &str = "3.35.0";
 const ACCOUNT: &str = "test";
@@ -110,13 +110,13 @@ fn source_reads_any_key_and_waits_for_or_skips_archived_blobs() -> Result<()> {
         );
         platform.put_connector(behavior, &json!(config(azurite.address, &source)))?;
     }
-    assert_eq!(until_records(&platform, "log", 0, 2)?, [["", "a//1"], ["", "c"]]);
+    assert_eq!(wait_for_records(&platform, "log", 0, 2)?, [["", "a//1"], ["", "c"]]);
     wait::until("the status to name the blob", DEADLINE, || {
         let status = platform.get(Part::Worker, "/connectors/fail/status")?.to_string();
         ensure!(status.contains("topics/b is archived"), "{status}");
         Ok(())
     })?;
     set_tier("Hot")?;
-    assert_eq!(until_records(&platform, "fail", 0, 3)?, [["", "a//1"], ["", "b"], ["", "c"]]);
+    assert_eq!(wait_for_records(&platform, "fail", 0, 3)?, [["", "a//1"], ["", "b"], ["", "c"]]);
     Ok(())
 }

@@ -40,19 +40,19 @@ pub(crate) fn client(s3: &S3) -> AmazonS3 {
     builder.with_bucket_name(BUCKET).with_region(REGION).build().unwrap()
 }
 
-pub(crate) async fn list(s3: &S3, folder: &str) -> Result<Vec<ObjectMeta>> {
-    Ok(client(s3).list(Some(&folder.into())).try_collect().await?)
+pub(crate) async fn list(s3: &S3, dir: &str) -> Result<Vec<ObjectMeta>> {
+    Ok(client(s3).list(Some(&dir.into())).try_collect().await?)
 }
 
-pub(crate) async fn files(s3: &S3, folder: &str) -> Result<BTreeMap<String, Bytes>> {
-    files_in(&client(s3), folder).await
+pub(crate) async fn files(s3: &S3, dir: &str) -> Result<BTreeMap<String, Bytes>> {
+    files_in(&client(s3), dir).await
 }
 
 pub(crate) async fn files_in(
     client: &dyn ObjectStore,
-    folder: &str,
+    dir: &str,
 ) -> Result<BTreeMap<String, Bytes>> {
-    let objects: Vec<_> = client.list(Some(&folder.into())).try_collect().await?;
+    let objects: Vec<_> = client.list(Some(&dir.into())).try_collect().await?;
     let reads = objects.into_iter().map(|object| async move {
         let bytes = client.get(&object.location).await?.bytes().await?;
         anyhow::Ok((object.location.to_string(), bytes))

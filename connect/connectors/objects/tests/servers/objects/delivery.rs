@@ -17,13 +17,13 @@ const SINK: &str = "topics=numbers; tasks.max=2; format.class=StringFormat; flus
     key.converter=org.apache.kafka.connect.storage.StringConverter; value.converter=org.apache.kafka.connect.storage.StringConverter; \
     rotate.schedule.interval.ms=300; partitioner.class=TimeBasedPartitioner; partition.duration.ms=10; path.format=SS";
 
-struct ToBucket {
+struct BucketDelivery {
     s3: S3,
     disk: Disk,
     link: Link,
 }
 
-impl Route for ToBucket {
+impl Route for BucketDelivery {
     fn is_sink(&self) -> bool {
         true
     }
@@ -67,5 +67,5 @@ fn writes_each_record_once_under_faults() -> Result<()> {
     let (mut platform, link) = (Platform::start()?, Link::to(s3.address())?);
     platform.vltava(&["topic", "create", "numbers", "--partitions", "3"], "")?;
     platform.put_connector("lake", &json!(config(link.address(), SINK)))?;
-    delivery::check(&mut platform, &mut ToBucket { s3, disk, link }, Promise::ExactlyOnce)
+    delivery::check(&mut platform, &mut BucketDelivery { s3, disk, link }, Promise::ExactlyOnce)
 }

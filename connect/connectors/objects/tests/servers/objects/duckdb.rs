@@ -93,17 +93,16 @@ fn difference(one: &str, other: &str) -> String {
 }
 
 #[test]
-fn duckdb_reads_our_files() -> Result<()> {
-    let (folder, schema) = (TempDir::new()?, schema());
+fn duckdb_reads_written_files() -> Result<()> {
+    let (dir, schema) = (TempDir::new()?, schema());
     let rows: Vec<_> = (0..ROWS).map(|n| row(&schema, n)).collect();
     for codec in ["none", "snappy", "gzip", "lz4", "zstd"] {
-        fs::write(folder.path().join("ours.parquet"), write(&format(codec), &rows)?)?;
+        fs::write(dir.path().join("ours.parquet"), write(&format(codec), &rows)?)?;
         // DuckDB evaluates these predicates against the column statistics.
         let some = "SELECT count(*) FROM 'ours.parquet' WHERE price < -29.9 OR price > 29.9;
             SELECT count(*) FROM 'ours.parquet' WHERE name = 'č7' AND id >= 5000;
             SELECT stats_min_value, stats_max_value FROM parquet_metadata('ours.parquet') WHERE path_in_schema = 'price' AND row_group_id = 1;";
-        let found =
-            duckdb::run(folder.path(), &(difference("FROM 'ours.parquet'", EXPECTED) + some))?;
+        let found = duckdb::run(dir.path(), &(difference("FROM 'ours.parquet'", EXPECTED) + some))?;
         ensure!(found == "0\n19\n13\n-5.00|19.99\n", "{codec}: {found}");
     }
     Ok(())
@@ -121,16 +120,16 @@ fn spark_compatible_files_have_no_times_or_wide_decimals() -> Result<()> {
     let cents = Value::Bytes(vec![0xfb].into());
     let row = Struct::new(schema.clone(), vec![Value::Int32(7), cents.clone(), cents])?;
     let file = write(&format.unwrap(), &[SchemaAndValue::new(schema, Value::Struct(row))])?;
-    let folder = TempDir::new()?;
-    fs::write(folder.path().join("a.parquet"), file)?;
-    let found = duckdb::run(folder.path(), "SELECT *, typeof(COLUMNS(*)) FROM 'a.parquet';")?;
+    let dir = TempDir::new()?;
+    fs::write(dir.path().join("a.parquet"), file)?;
+    let found = duckdb::run(dir.path(), "SELECT *, typeof(COLUMNS(*)) FROM 'a.parquet';")?;
     ensure!(found == "7|-0.05|-0.05|INTEGER|VARCHAR|DECIMAL(38,2)\n", "{found}");
     Ok(())
 }
 
 #[test]
 fn reads_duckdb_files() -> Result<()> {
-    let (folder, format) = (TempDir::new()?, format("snappy"));
+    let (dir, format) = (TempDir::new()?, format("snappy"));
     // Only millisecond times map to Connect's logical types.
     let rows = format!(
         "SELECT * EXCLUDE placed, (id / 8)::decimal(9, 3) AS small, 18446744073709551615::ubigint - id::ubigint AS unsigned,
@@ -140,15 +139,13 @@ fn reads_duckdb_files() -> Result<()> {
         ["CODEC uncompressed", "CODEC lz4_raw", "CODEC gzip", "CODEC zstd, PARQUET_VERSION v2"]
     {
         duckdb::run(
-            folder.path(),
+            dir.path(),
             &format!("COPY ({rows}) TO 'theirs.parquet' (ROW_GROUP_SIZE 2048, {options});"),
         )?;
-        let read = format.read_all(&fs::read(folder.path().join("theirs.parquet"))?.into())?;
-        fs::write(folder.path().join("again.parquet"), write(&format, &read)?)?;
-        let found = duckdb::run(
-            folder.path(),
-            &difference("FROM 'again.parquet'", "FROM 'theirs.parquet'"),
-        )?;
+        let read = format.read_all(&fs::read(dir.path().join("theirs.parquet"))?.into())?;
+        fs::write(dir.path().join("again.parquet"), write(&format, &read)?)?;
+        let found =
+            duckdb::run(dir.path(), &difference("FROM 'again.parquet'", "FROM 'theirs.parquet'"))?;
         ensure!(read.len() == ROWS as usize && found == "0\n", "{options}: {found}");
     }
     Ok(())

@@ -12,14 +12,14 @@ use tempfile::TempDir;
 #[test]
 fn up_writes_each_order_once_by_day_despite_kill() -> Result<()> {
     let (lake, root) = (Lake::set_up(Postgres::start()?)?, TempDir::new()?);
-    let folder = root.path().join(DIR);
-    fs::create_dir_all(&folder)?;
+    let dir = root.path().join(DIR);
+    fs::create_dir_all(&dir)?;
     for entry in fs::read_dir(repository(DIR))? {
         let entry = entry?;
         let text = fs::read_to_string(entry.path())?
             .replace("localhost:5432", &lake.postgres.address())
             .replace("localhost:8333", &lake.s3.address().to_string());
-        fs::write(folder.join(entry.file_name()), text)?;
+        fs::write(dir.join(entry.file_name()), text)?;
     }
     let port = free_ports(2)?;
     let start = || {

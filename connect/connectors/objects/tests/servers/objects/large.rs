@@ -15,10 +15,10 @@ use super::bucket::{block_on, config, list};
 const SINK: &str = "topics=t; format.class=ByteArrayFormat; key.converter=org.apache.kafka.connect.converters.ByteArrayConverter; \
     value.converter=org.apache.kafka.connect.converters.ByteArrayConverter";
 /// Timeout per commit, which tolerates a busy machine but detects a hung task early.
-const DEADLINE: Duration = Duration::from_secs(400);
+const TIMEOUT: Duration = Duration::from_secs(400);
 /// Each offset check spawns a process.
-const LOOK_INTERVAL: Duration = Duration::from_secs(2);
-const MOST_MIB: u64 = 384;
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+const MAX_MIB: u64 = 384;
 
 async fn produce(
     platform: &Platform,
@@ -43,11 +43,11 @@ async fn produce(
     Ok(producer.close().await?)
 }
 
-fn until_committed(platform: &Platform, records: u64) -> Result<()> {
+fn wait_until_committed(platform: &Platform, records: u64) -> Result<()> {
     let mut committed = 0;
     while committed < records {
-        committed = wait::until("the next commit", DEADLINE, || {
-            std::thread::sleep(LOOK_INTERVAL);
+        committed = wait::until("the next commit", TIMEOUT, || {
+            std::thread::sleep(POLL_INTERVAL);
             let offsets = platform.get(Part::Worker, "/connectors/lake/offsets")?;
             let offsets = offsets["offsets"].as_array().into_iter().flatten();
             let sum =
@@ -66,12 +66,12 @@ fn count_files(partitions: usize, records: usize, width: usize, more: &str) -> R
         format!("topic create t --partitions {partitions} --config max.message.bytes=20000000");
     platform.vltava(&create.split(' ').collect::<Vec<_>>(), "")?;
     block_on(produce(&platform, partitions, records, width))?;
-    let began = Instant::now();
+    let started = Instant::now();
     platform.put_connector("lake", &json!(config(s3.address(), &format!("{SINK}; {more}"))))?;
-    until_committed(&platform, records as u64).with_context(|| platform.log(Part::Worker))?;
-    let (time, peak) = (began.elapsed(), platform.peak_memory(Part::Worker)?);
+    wait_until_committed(&platform, records as u64).with_context(|| platform.log(Part::Worker))?;
+    let (time, peak) = (started.elapsed(), platform.peak_memory(Part::Worker)?);
     eprintln!("{records} records of {width} bytes took {time:.0?}; the worker had {peak} MiB");
-    ensure!(peak <= MOST_MIB);
+    ensure!(peak <= MAX_MIB);
     let files = block_on(list(&s3, "topics/t"))?;
     assert_eq!(files.iter().map(|file| file.size).sum::<u64>(), (records * (width + 1)) as u64);
     Ok(files.len())
@@ -79,14 +79,14 @@ fn count_files(partitions: usize, records: usize, width: usize, more: &str) -> R
 
 /// The open files exceed the task's memory limit.
 #[test]
-fn a_thousand_partitions_have_open_files() -> Result<()> {
+fn handles_open_files_in_many_partitions() -> Result<()> {
     assert!(count_files(1000, 16_000, 5000, "flush.size=1000000; rotate.idle.ms=10000")? >= 1000);
     Ok(())
 }
 
 /// The records add up to the worker's memory limit.
 #[test]
-fn records_of_ten_megabytes() -> Result<()> {
+fn handles_large_records() -> Result<()> {
     assert_eq!(count_files(1, 40, 10_000_000, "flush.size=20")?, 2);
     Ok(())
 }
@@ -94,7 +94,7 @@ fn records_of_ten_megabytes() -> Result<()> {
 /// Takes 15 minutes or more. The task commits after each poll, so no wait covers more than 500
 /// files.
 #[test]
-fn a_hundred_thousand_small_files() -> Result<()> {
+fn handles_many_small_files() -> Result<()> {
     assert_eq!(count_files(10, 100_000, 10, "flush.size=1")?, 100_000);
     Ok(())
 }

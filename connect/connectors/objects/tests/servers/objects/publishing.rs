@@ -5,7 +5,7 @@ use e2e::s3::S3;
 use super::bucket::{config, files, list};
 use super::sink::{BY_GROUP, ids, open, record};
 
-pub(super) async fn names_and_tags_keep_their_text(s3: &S3) {
+pub(super) async fn preserves_names_and_tags(s3: &S3) {
     let tags = "s3.object.tagging=true; s3.object.tagging.key.value.pairs=team:a b+c";
     let config =
         config(s3.address(), &format!("format.class=JsonFormat; flush.size=2; {tags}; {BY_GROUP}"));
@@ -26,7 +26,7 @@ pub(super) async fn names_and_tags_keep_their_text(s3: &S3) {
     }
 }
 
-pub(super) async fn a_large_file_is_put_together_from_pieces(s3: &S3) {
+pub(super) async fn assembles_large_file_from_pieces(s3: &S3) {
     let config =
         config(s3.address(), "format.class=AvroFormat; flush.size=20; buffer.memory.bytes=5000000");
     let records: Vec<_> = (0..20).map(|id| record("big", id, "", &"x".repeat(1_000_000))).collect();
@@ -41,7 +41,7 @@ pub(super) async fn a_large_file_is_put_together_from_pieces(s3: &S3) {
 }
 
 /// The first file is staged in one request, and the second in parts.
-pub(super) async fn the_store_copies_a_file_with_its_tags_and_hash(s3: &S3) {
+pub(super) async fn server_side_copy_keeps_tags_and_hash(s3: &S3) {
     let config = config(
         s3.address(),
         &format!("format.class=AvroFormat; flush.size=11; s3.object.tagging=true; {BY_GROUP}"),

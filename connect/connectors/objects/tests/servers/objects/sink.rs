@@ -64,7 +64,7 @@ type Configure = fn(SocketAddr, &str) -> Config;
 /// Runs the checks that apply to every store.
 pub(super) async fn check_store(store: &dyn ObjectStore, address: SocketAddr, config: Configure) {
     check_sink(&mut Conformance { store, link: Link::to(address).unwrap(), config }).await;
-    only_one_of_two_tasks_writes(store, address, config).await;
+    only_one_competing_task_writes(store, address, config).await;
 }
 
 struct Conformance<'a> {
@@ -114,9 +114,9 @@ impl SinkUnderTest for Conformance<'_> {
 }
 
 #[derive(Debug)]
-pub(super) struct Intolerant;
+pub(super) struct NoTolerance;
 
-impl ErrantRecordReporter for Intolerant {
+impl ErrantRecordReporter for NoTolerance {
     fn report<'a>(
         &'a self,
         _: &'a SinkRecord,
@@ -129,7 +129,7 @@ impl ErrantRecordReporter for Intolerant {
 pub(super) async fn open(config: &Config, topic: &'static str) -> Box<dyn SinkTask> {
     let (mut task, connector) =
         (connector(config).task(), ConnectorContext::new("a b/c", Path::new("/")));
-    task.start(SinkTaskContext { connector, task: 0, errant: Arc::new(Intolerant) }, config)
+    task.start(SinkTaskContext { connector, task: 0, errant: Arc::new(NoTolerance) }, config)
         .await
         .unwrap();
     let partition = TopicPartition::new(topic, 0);
@@ -138,17 +138,17 @@ pub(super) async fn open(config: &Config, topic: &'static str) -> Box<dyn SinkTa
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_sink_conforms_and_works_with_the_store() {
+async fn sink_conforms_and_publishes_files() {
     let s3 = S3::start().unwrap();
-    validation_asks_the_store(&s3).await;
+    validation_checks_store(&s3).await;
     check_store(&client(&s3), s3.address(), config).await;
-    publishing::names_and_tags_keep_their_text(&s3).await;
-    publishing::a_large_file_is_put_together_from_pieces(&s3).await;
-    publishing::the_store_copies_a_file_with_its_tags_and_hash(&s3).await;
+    publishing::preserves_names_and_tags(&s3).await;
+    publishing::assembles_large_file_from_pieces(&s3).await;
+    publishing::server_side_copy_keeps_tags_and_hash(&s3).await;
     publishing::small_files_share_a_piece(&s3).await;
 }
 
-async fn validation_asks_the_store(s3: &S3) {
+async fn validation_checks_store(s3: &S3) {
     let problems = |more: &str| {
         let config =
             config(s3.address(), &format!("format.class=JsonFormat; flush.size=1; {more}"));
@@ -156,13 +156,16 @@ async fn validation_asks_the_store(s3: &S3) {
     };
     assert_eq!(problems(""), "[]");
     assert!(problems("s3.bucket.name=other").contains("NoSuchBucket"));
-    let refused = problems("aws.secret.access.key=hunter2");
-    assert!(refused.contains("SignatureDoesNotMatch") && !refused.contains("hunter2"), "{refused}");
+    let rejected = problems("aws.secret.access.key=hunter2");
+    assert!(
+        rejected.contains("SignatureDoesNotMatch") && !rejected.contains("hunter2"),
+        "{rejected}"
+    );
     assert_eq!(list(s3, "topics").await.unwrap(), []);
 }
 
 /// The first round races to create the ledger, and the second to replace it.
-async fn only_one_of_two_tasks_writes(
+async fn only_one_competing_task_writes(
     store: &dyn ObjectStore,
     address: SocketAddr,
     config: Configure,

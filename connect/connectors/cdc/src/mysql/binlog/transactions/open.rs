@@ -8,7 +8,7 @@ use connect_api::Value;
 const MAX_SAVEPOINTS: usize = 10_000;
 
 #[derive(Default)]
-pub(super) struct Open {
+pub(super) struct OpenTransaction {
     pub(super) gtid: Value,
     pub(super) thread: Value,
     pub(super) query: Value,
@@ -21,9 +21,9 @@ pub(super) struct Open {
     savepoints: HashSet<String>,
 }
 
-impl Open {
-    pub(super) fn new(gtid: Value, time_us: Option<i64>, is_xa: bool) -> Open {
-        Open { gtid, time_us, is_xa, ..Open::default() }
+impl OpenTransaction {
+    pub(super) fn new(gtid: Value, time_us: Option<i64>, is_xa: bool) -> OpenTransaction {
+        OpenTransaction { gtid, time_us, is_xa, ..OpenTransaction::default() }
     }
 
     pub(super) fn add_captured_rows(&mut self) {

@@ -8,7 +8,7 @@ use e2e::link::{Carries, Link};
 use e2e::platform::DEADLINE;
 use e2e::wait;
 
-use crate::hdfs::files::Folder;
+use crate::hdfs::files::TopicDir;
 use crate::hdfs::server::SHARED;
 use crate::hdfs::task::{Task, config};
 
@@ -17,7 +17,7 @@ fn line(number: i64) -> String {
 }
 
 #[test]
-fn a_file_is_continued_after_appends_without_an_answer() -> Result<()> {
+fn resumes_file_after_lost_append_responses() -> Result<()> {
     let link = Link::to(SHARED.address(0))?;
     let mut task =
         Task::open(&config(link.address(), "format.class=StringFormat;flush.size=12"), "appended")?;
@@ -29,17 +29,15 @@ fn a_file_is_continued_after_appends_without_an_answer() -> Result<()> {
         )
     };
     put(0..11)?;
-    let folder = Folder::new(&SHARED, "appended");
-    let temporary = format!(
-        ".commits/0/{}",
-        folder.files_in(".commits/0")?.first().context("nothing was sent")?
-    );
-    let before = folder.length(&temporary)?;
+    let dir = TopicDir::new(&SHARED, "appended");
+    let temporary =
+        format!(".commits/0/{}", dir.files_in(".commits/0")?.first().context("nothing was sent")?);
+    let before = dir.length(&temporary)?;
     let cut = std::thread::scope(|scope| {
         // In the middle of the append, when one more block has arrived.
         scope.spawn(|| {
             let end = Instant::now() + DEADLINE;
-            while folder.length(&temporary).is_ok_and(|length| length < before + (4 << 20))
+            while dir.length(&temporary).is_ok_and(|length| length < before + (4 << 20))
                 && Instant::now() < end
             {
                 std::thread::sleep(Duration::from_millis(5));
@@ -59,6 +57,6 @@ fn a_file_is_continued_after_appends_without_an_answer() -> Result<()> {
     }
     assert_eq!(task.commit()?, 12);
     let expected: String = (0..12).map(|number| line(number) + "\n").collect();
-    assert!(folder.read(&folder.names()?[0])? == expected, "the file has other bytes");
+    assert!(dir.read(&dir.names()?[0])? == expected, "the file has other bytes");
     Ok(())
 }

@@ -7,16 +7,15 @@ use anyhow::Result;
 use e2e::platform::Part;
 
 use self::run::Run;
-use super::files::Folder;
+use super::files::TopicDir;
 
 #[test]
-fn a_hundred_thousand_small_files_cost_the_same_each() -> Result<()> {
+fn cost_per_file_is_constant_for_many_small_files() -> Result<()> {
     let mut run = Run::start(1000, "flush.size=1")?;
     // Otherwise the client sleeps half a second for each file whose block is not reported yet.
-    run.hdfs.ask("close-at-once")?;
+    run.hdfs.run_command("close-at-once")?;
     // A file takes four calls, a commit two, and the takeover of a partition about ten.
-    for (each, is_restarted, most) in
-        [(10, false, 9), (79, false, 9), (10, false, 9), (1, true, 25)]
+    for (each, is_restarted, max) in [(10, false, 9), (79, false, 9), (10, false, 9), (1, true, 25)]
     {
         let before = run.work()?;
         if is_restarted {
@@ -25,13 +24,13 @@ fn a_hundred_thousand_small_files_cost_the_same_each() -> Result<()> {
         run.write(each, 10)?;
         let work = (run.work()? - before) as f64 / (each * run.partitions) as f64;
         eprintln!("up to {} files: {work:.1} calls and listed names for each", run.records);
-        assert!(work <= f64::from(most));
+        assert!(work <= f64::from(max));
     }
     assert_eq!(run.files(10)?, 100_000);
     // As with Confluent's connector, only file names identify the resume offset.
-    let folder = Folder::new(&run.hdfs, "t");
+    let dir = TopicDir::new(&run.hdfs, "t");
     run.platform.without(Part::Worker, |_| {
-        folder.remove(".commits");
+        dir.remove(".commits");
         Ok(())
     })?;
     run.write(1, 10)?;
@@ -41,7 +40,7 @@ fn a_hundred_thousand_small_files_cost_the_same_each() -> Result<()> {
 
 /// Together they are larger than the task's memory.
 #[test]
-fn a_thousand_partitions_have_open_files() -> Result<()> {
+fn handles_open_files_in_many_partitions() -> Result<()> {
     let mut run = Run::start(1000, "flush.size=1000;rotate.idle.ms=20000")?;
     run.write(20, 5000)?;
     assert!(run.files(5000)? >= 1000);
@@ -49,7 +48,7 @@ fn a_thousand_partitions_have_open_files() -> Result<()> {
 }
 
 #[test]
-fn records_of_ten_megabytes_make_one_file() -> Result<()> {
+fn writes_large_records_to_one_file() -> Result<()> {
     let mut run = Run::start(1, "flush.size=20")?;
     run.write(20, 10_000_000)?;
     assert_eq!(run.files(10_000_000)?, 1);

@@ -8,13 +8,13 @@ use client::{Client, ClientConfig, Producer, ProducerConfig, ProducerRecord};
 use e2e::platform::{Part, Platform};
 use e2e::wait;
 
-use crate::hdfs::files::Folder;
+use crate::hdfs::files::TopicDir;
 use crate::hdfs::server::Hdfs;
 use crate::hdfs::worker::text_sink;
 
-const DEADLINE: Duration = Duration::from_secs(1800);
+const TIMEOUT: Duration = Duration::from_secs(1800);
 /// In MiB: the budgets of the worker's consumers and of the task's files, and the program itself.
-const MOST_MEMORY: u64 = 512;
+const MAX_MEMORY: u64 = 512;
 
 pub(super) struct Run {
     pub(super) platform: Platform,
@@ -39,22 +39,22 @@ impl Run {
     /// Writes `each` records of `width` bytes to each partition, and waits until their files are
     /// committed.
     pub(super) fn write(&mut self, each: usize, width: usize) -> Result<()> {
-        let (began, count) = (Instant::now(), each * self.partitions);
+        let (started, count) = (Instant::now(), each * self.partitions);
         tokio::runtime::Runtime::new()?.block_on(self.produce(count, vec![b'x'; width].into()))?;
         self.records += count;
-        let committed = wait::until("all offsets", DEADLINE, || {
-            let answer = self.platform.get(Part::Worker, "/connectors/t/offsets")?;
-            let offsets = answer["offsets"].as_array().into_iter().flatten();
+        let committed = wait::until("all offsets", TIMEOUT, || {
+            let response = self.platform.get(Part::Worker, "/connectors/t/offsets")?;
+            let offsets = response["offsets"].as_array().into_iter().flatten();
             let sum: u64 = offsets.filter_map(|one| one["offset"]["kafka_offset"].as_u64()).sum();
             ensure!(sum == self.records as u64, "{sum} records are committed");
             Ok(())
         });
         committed.with_context(|| self.platform.log(Part::Worker))?;
-        let (time, peak) = (began.elapsed(), self.platform.peak_memory(Part::Worker)?);
+        let (time, peak) = (started.elapsed(), self.platform.peak_memory(Part::Worker)?);
         eprintln!(
             "{count} records of {width} bytes took {time:.1?}; the worker's peak memory is {peak} MiB"
         );
-        assert!(peak <= MOST_MEMORY);
+        assert!(peak <= MAX_MEMORY);
         Ok(())
     }
 
@@ -77,12 +77,12 @@ impl Run {
 
     /// Calls to the NameNode, and names that it has listed.
     pub(super) fn work(&self) -> Result<usize> {
-        Ok(self.hdfs.ask("work")?.parse()?)
+        Ok(self.hdfs.run_command("work")?.parse()?)
     }
 
     /// Checks that the files have as many bytes as the records. Returns how many there are.
     pub(super) fn files(&self, width: usize) -> Result<usize> {
-        let lengths = Folder::new(&self.hdfs, "t").lengths()?;
+        let lengths = TopicDir::new(&self.hdfs, "t").lengths()?;
         assert_eq!(lengths.iter().sum::<usize>(), self.records * (width + 1));
         Ok(lengths.len())
     }

@@ -18,7 +18,7 @@ impl Kafka {
 
     /// The new topic can repeat old records and end before the old claims. Its offset may be
     /// preset.
-    pub(super) fn make_topic(&mut self, random: &mut Rng) {
+    pub(super) fn recreate_topic(&mut self, random: &mut Rng) {
         let kept = if random.bool() { 0 } else { random.usize(..MAX_RECORDS) };
         let mut records: Vec<_> =
             self.topics.last().into_iter().flatten().take(kept).copied().collect();

@@ -13,23 +13,24 @@ const SEEDS: u64 = 1000;
 /// A mistake around the protocol, which the simulation must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
-    ConditionIsIgnored,
-    ClaimsAreReadAgain,
-    OpenFilesAreCommitted,
-    LedgerIsNotPublished,
-    OldOffsetsAreOpened,
-    TopicIdIsIgnored,
-    NameIsTrusted,
+    IgnoresPrecondition,
+    RereadsClaims,
+    CommitsOpenFiles,
+    SkipsLedgerPublication,
+    OpensAtStaleOffsets,
+    IgnoresTopicId,
+    TrustsFileName,
 }
 
 fn first_failure(has_resets: bool, bug: Option<Bug>) -> Option<String> {
-    let run =
-        |seed| World::new(seed, has_resets, bug).run().map_err(|why| format!("seed {seed}: {why}"));
+    let run = |seed| {
+        World::new(seed, has_resets, bug).run().map_err(|reason| format!("seed {seed}: {reason}"))
+    };
     (0..SEEDS).find_map(|seed| run(seed).err())
 }
 
 #[test]
-fn each_record_is_in_one_file_and_no_piece_is_left() {
+fn writes_each_record_once_and_leaves_no_piece() {
     assert_eq!(first_failure(false, None), None);
 }
 
@@ -39,15 +40,15 @@ fn drops_no_record_after_reset_or_topic_recreation() {
 }
 
 #[test]
-fn planted_bugs_are_found() {
+fn detects_planted_bugs() {
     for (bug, has_resets) in [
-        (Bug::ConditionIsIgnored, false),
-        (Bug::ClaimsAreReadAgain, false),
-        (Bug::OpenFilesAreCommitted, false),
-        (Bug::LedgerIsNotPublished, false),
-        (Bug::OldOffsetsAreOpened, false),
-        (Bug::TopicIdIsIgnored, true),
-        (Bug::NameIsTrusted, true),
+        (Bug::IgnoresPrecondition, false),
+        (Bug::RereadsClaims, false),
+        (Bug::CommitsOpenFiles, false),
+        (Bug::SkipsLedgerPublication, false),
+        (Bug::OpensAtStaleOffsets, false),
+        (Bug::IgnoresTopicId, true),
+        (Bug::TrustsFileName, true),
     ] {
         assert!(first_failure(has_resets, Some(bug)).is_some(), "{bug:?} is not found");
     }

@@ -26,7 +26,7 @@ impl Store {
             }
             Step::Write(ledger, version) => {
                 let is_met = self.ledger.as_ref().map(|(_, version)| version) == version.as_ref();
-                if !is_met && bug != Some(Bug::ConditionIsIgnored) {
+                if !is_met && bug != Some(Bug::IgnoresPrecondition) {
                     return Some(Outcome::Found(self.ledger.clone()));
                 }
                 // As an ETag, it depends on the content alone.
@@ -58,7 +58,7 @@ impl Store {
     fn publish(&mut self, file: &StagedFile, bug: Option<Bug>) -> bool {
         for name in [file.stem.clone(), format!("{}.{}", file.stem, file.hash)] {
             match self.files.get(&name) {
-                Some((hash, _)) if *hash == file.hash || bug == Some(Bug::NameIsTrusted) => {
+                Some((hash, _)) if *hash == file.hash || bug == Some(Bug::TrustsFileName) => {
                     return true;
                 }
                 Some(_) => {}

@@ -24,20 +24,20 @@ pub(super) struct World {
 impl World {
     pub(super) fn new(seed: u64, has_resets: bool, bug: Option<Bug>) -> World {
         let (mut random, mut kafka) = (Rng::with_seed(seed), Kafka::default());
-        kafka.make_topic(&mut random);
+        kafka.recreate_topic(&mut random);
         let (store, writers, late) = (Store::default(), Vec::new(), Vec::new());
         World { random, has_resets, bug, kafka, store, writers, owner: 0, late }
     }
 
     pub(super) fn run(mut self) -> Result<(), String> {
         // In some runs one task works for long, while the others stand still.
-        let (mut index, turn) = (0, 1 << self.random.u8(..7));
+        let (mut index, action) = (0, 1 << self.random.u8(..7));
         for _ in 0..self.random.usize(..600) {
-            self.disturb();
+            self.inject_fault();
             if self.writers.iter().all(|writer| writer.id != self.owner) {
                 self.assign();
             }
-            if index >= self.writers.len() || self.random.u8(..turn) == 0 {
+            if index >= self.writers.len() || self.random.u8(..action) == 0 {
                 index = self.random.usize(..self.writers.len());
             }
             self.work(index, true);
@@ -66,7 +66,7 @@ impl World {
         self.writers.push(Writer::new(self.owner, &self.kafka, self.bug));
     }
 
-    fn disturb(&mut self) {
+    fn inject_fault(&mut self) {
         match self.random.u8(..200) {
             0..4 => self.assign(),
             4..8 if !self.writers.is_empty() => {
@@ -77,7 +77,7 @@ impl World {
                 self.store.run(&step, writer, self.bug);
             }
             20 if self.has_resets => {
-                self.kafka.make_topic(&mut self.random);
+                self.kafka.recreate_topic(&mut self.random);
                 self.assign();
             }
             21 if self.has_resets => {
@@ -95,16 +95,17 @@ impl World {
         if writer.protocol.is_superseded() {
             self.writers.remove(index);
         } else if writer.has_opened() && self.random.u8(..6) == 0 {
-            let offer = writer.offer(bug).filter(|_| writer.id == self.owner && fault != 0);
-            self.kafka.committed = offer.or(self.kafka.committed);
-            offer
+            let committable_offset =
+                writer.committable_offset(bug).filter(|_| writer.id == self.owner && fault != 0);
+            self.kafka.committed = committable_offset.or(self.kafka.committed);
+            committable_offset
                 .into_iter()
                 .filter(|_| fault != 1)
-                .for_each(|offer| writer.protocol.committed(offer));
+                .for_each(|committable_offset| writer.protocol.committed(committable_offset));
         } else if let Some(step) = writer.protocol.step() {
-            let is_forgotten = bug == Some(Bug::LedgerIsNotPublished) && !writer.has_opened();
+            let is_evicted = bug == Some(Bug::SkipsLedgerPublication) && !writer.has_opened();
             let outcome = match step {
-                Step::Publish(_) if is_forgotten => Some(Outcome::Published { is_whole: true }),
+                Step::Publish(_) if is_evicted => Some(Outcome::Published { is_whole: true }),
                 _ if fault == 0 => return self.late.push((step, writer.id)),
                 _ => self.store.run(&step, writer.id, bug),
             };

@@ -31,7 +31,7 @@ pub(super) fn is_dropped(record: u64, writer: u64) -> bool {
 impl Writer {
     pub(super) fn new(id: u64, kafka: &Kafka, bug: Option<Bug>) -> Writer {
         let (topic, committed) = (kafka.topics.len() - 1, kafka.committed);
-        let topic_id = if bug == Some(Bug::TopicIdIsIgnored) { 0 } else { topic };
+        let topic_id = if bug == Some(Bug::IgnoresTopicId) { 0 } else { topic };
         let protocol = Protocol::new(id, Some(topic_id.to_string()), committed);
         Writer { id, protocol, committed, topic, position: None, open: Vec::new(), pieces: 0 }
     }
@@ -42,9 +42,9 @@ impl Writer {
 
     /// Rereads the committed offset. Returns whether the task continues.
     pub(super) fn finish_opening(&mut self, kafka: &Kafka, bug: Option<Bug>) -> bool {
-        let is_blind = bug == Some(Bug::ClaimsAreReadAgain);
+        let is_blind = bug == Some(Bug::RereadsClaims);
         self.position = if is_blind { self.committed } else { self.protocol.start() }.or(Some(0));
-        self.committed == kafka.committed || bug == Some(Bug::OldOffsetsAreOpened)
+        self.committed == kafka.committed || bug == Some(Bug::OpensAtStaleOffsets)
     }
 
     pub(super) fn take(&mut self, kafka: &Kafka, random: &mut Rng) {
@@ -59,24 +59,24 @@ impl Writer {
     pub(super) fn close_files(&mut self, store: &mut Store) {
         let open = std::mem::take(&mut self.open);
         let (Some((_, first, _)), Some((_, last, _))) = (open.first(), open.last()) else { return };
-        let mut folders: BTreeMap<u8, (i64, Vec<u64>)> = BTreeMap::new();
-        for (folder, offset, record) in &open {
-            folders.entry(*folder).or_insert((*offset, Vec::new())).1.push(*record);
+        let mut dirs: BTreeMap<u8, (i64, Vec<u64>)> = BTreeMap::new();
+        for (dir, offset, record) in &open {
+            dirs.entry(*dir).or_insert((*offset, Vec::new())).1.push(*record);
         }
-        let stage = |(folder, (first, records)): (u8, (i64, Vec<u64>))| {
+        let stage = |(dir, (first, records)): (u8, (i64, Vec<u64>))| {
             self.pieces += 1;
             let piece = format!("{}-{}", self.id, self.pieces);
             let hash = xxhash_rust::xxh3::xxh3_64(format!("{records:?}").as_bytes());
             store.pieces.insert(piece.clone(), records);
-            let file = StagedFile::new(format!("{folder}/{first}"), String::new(), first);
+            let file = StagedFile::new(format!("{dir}/{first}"), String::new(), first);
             StagedFile { hash, pieces: vec![piece], ..file }
         };
-        let files = folders.into_iter().map(stage).collect();
+        let files = dirs.into_iter().map(stage).collect();
         self.protocol.claim(Claim { first: *first, next: last + 1, files });
     }
 
-    pub(super) fn offer(&mut self, bug: Option<Bug>) -> Option<i64> {
-        let open = self.open.first().filter(|_| bug != Some(Bug::OpenFilesAreCommitted));
+    pub(super) fn committable_offset(&mut self, bug: Option<Bug>) -> Option<i64> {
+        let open = self.open.first().filter(|_| bug != Some(Bug::CommitsOpenFiles));
         let offset = open.map(|(_, offset, _)| *offset).or(self.position)?;
         self.protocol.may_commit(offset).then_some(offset)
     }

@@ -45,7 +45,7 @@ impl SourceUnderTest for Files {
 }
 
 #[tokio::test]
-async fn the_source_passes_the_suite_and_checks_the_store() {
+async fn source_conforms_and_validates_store() {
     let mut files = Files { s3: S3::start().unwrap(), added: 0 };
     check_source(&mut files).await;
     let (connector, mut config) = (files.connector(), files.config());

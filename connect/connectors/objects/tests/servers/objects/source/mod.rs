@@ -21,7 +21,7 @@ use super::bucket::block_on;
 const CLASS: &str = "io.confluent.connect.s3.source.S3SourceConnector";
 
 /// Configures an exactly-once source of lines from a directory to the topic of the same name.
-fn lines_config(url: &str, folder: &str) -> Value {
+fn lines_config(url: &str, dir: &str) -> Value {
     json!({
         "connector.class": CLASS,
         "store.url": url,
@@ -29,9 +29,9 @@ fn lines_config(url: &str, folder: &str) -> Value {
         "s3.region": s3::REGION,
         "aws.access.key.id": s3::ACCESS_KEY,
         "aws.secret.access.key": s3::SECRET_KEY,
-        "topics.dir": folder,
+        "topics.dir": dir,
         "mode": "GENERIC",
-        "topic.regex.list": format!("{folder}:.*"),
+        "topic.regex.list": format!("{dir}:.*"),
         "format.class": "io.confluent.connect.s3.format.string.StringFormat",
         "value.converter": "org.apache.kafka.connect.storage.StringConverter",
         "exactly.once.support": "required",
@@ -61,7 +61,7 @@ fn committed(platform: &Platform, topic: &str, partition: i32) -> Result<Vec<[St
     block_on(async { tokio::time::timeout(Duration::from_secs(30), reading).await? })
 }
 
-pub(super) fn until_records(
+pub(super) fn wait_for_records(
     platform: &Platform,
     topic: &str,
     partition: i32,

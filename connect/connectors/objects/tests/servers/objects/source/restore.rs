@@ -6,7 +6,7 @@ use e2e::s3::S3;
 use e2e::wait;
 use serde_json::{Value, json};
 
-use super::until_records;
+use super::wait_for_records;
 
 const MANUAL: &str = include_str!("../../../../../../../docs/connectors/object-store-source.md");
 const RECORDS: usize = 900;
@@ -67,7 +67,7 @@ fn restores_partitions_in_order_from_daily_directories() -> Result<()> {
         for (topic, has_keys) in [("orders", false), ("with-keys", true)] {
             let record =
                 |n| [if has_keys { format!("key {n}") } else { String::new() }, payload(n)];
-            let found = until_records(&other, topic, partition, RECORDS / 3);
+            let found = wait_for_records(&other, topic, partition, RECORDS / 3);
             let found = found.with_context(|| original.log(Part::Worker))?;
             ensure!(found == numbers.clone().map(record).collect::<Vec<_>>(), "{topic}: {found:?}");
         }

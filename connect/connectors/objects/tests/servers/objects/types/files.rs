@@ -10,7 +10,7 @@ use serde_json::json;
 use super::{Case, Mismatches, Sample, config};
 
 pub(super) fn check(samples: &[Sample], mismatches: &mut Mismatches) -> Result<()> {
-    let (folder, mut queries) = (tempfile::tempdir()?, String::new());
+    let (dir, mut queries) = (tempfile::tempdir()?, String::new());
     for sample @ Sample { case, name, .. } in samples {
         let json = String::from_utf8(write("Json", sample)?)?;
         mismatches.compare(sample, "JSON", json.trim_end(), &case.row());
@@ -20,12 +20,12 @@ pub(super) fn check(samples: &[Sample], mismatches: &mut Mismatches) -> Result<(
             let error = write(format, sample).err().context(format)?.to_string();
             ensure!(error.contains(&format!("use {format}Converter")), "{error}");
         }
-        std::fs::write(folder.path().join(name), write("Parquet", sample)?)?;
+        std::fs::write(dir.path().join(name), write("Parquet", sample)?)?;
         queries += &format!(
             "SELECT required::text, present::text, absent IS NULL, items[1]::text FROM read_parquet('{name}');\n"
         );
     }
-    let rows = duckdb::run(folder.path(), &queries)?;
+    let rows = duckdb::run(dir.path(), &queries)?;
     ensure!(rows.lines().count() == samples.len(), "{rows}");
     for (sample, row) in samples.iter().zip(rows.lines()) {
         mismatches.compare(

@@ -8,7 +8,7 @@ use connect_api::*;
 use e2e::postgres::Postgres;
 
 use super::{Mismatches, Sample, config};
-use crate::objects::sink::Intolerant;
+use crate::objects::sink::NoTolerance;
 
 pub(super) async fn check(samples: &[Sample<'_>], mismatches: &mut Mismatches) -> Result<()> {
     let postgres = Postgres::start()?;
@@ -65,7 +65,7 @@ async fn start(postgres: &Postgres) -> Result<Box<dyn SinkTask>> {
     let mut task = task.context("no JDBC sink")?;
     let url = format!("jdbc:postgresql://{}/postgres", postgres.address());
     let connector = ConnectorContext::new("types", Path::new("/"));
-    let context = SinkTaskContext { connector, task: 0, errant: Arc::new(Intolerant) };
+    let context = SinkTaskContext { connector, task: 0, errant: Arc::new(NoTolerance) };
     task.start(context, &config(&format!("connection.url={url} connection.user=admin"))).await?;
     Ok(task)
 }

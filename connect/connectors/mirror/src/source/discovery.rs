@@ -1,0 +1,150 @@
+//! Discovers the topics to replicate, and syncs their configs and ACLs.
+
+mod loops;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use client::{Client, ClientError};
+use connect_api::ConnectorContext;
+use connect_api::config::ConfigProblem;
+use tokio::time::Instant;
+
+use super::acls;
+use super::assignment::{Plan, Planned};
+use super::settings::Settings;
+use super::target_topics::TargetTopics;
+use crate::error::{ClusterError, ErrorContext};
+use crate::internal_topics::create_internal;
+use crate::offsets::SyncLog;
+
+/// Between two looks, when everything that is periodic is turned off.
+const MAX_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// When a periodic job has last ended without a note, and for which topics.
+#[derive(Default)]
+struct LastRun(Option<(Instant, BTreeMap<String, Planned>)>);
+
+impl LastRun {
+    fn is_due(&self, interval: Duration, plan: &Plan) -> bool {
+        self.0
+            .as_ref()
+            .is_none_or(|(at, topics)| *topics != plan.topics || at.elapsed() >= interval)
+    }
+
+    fn now(plan: &Plan) -> LastRun {
+        LastRun(Some((Instant::now(), plan.topics.clone())))
+    }
+}
+
+pub(super) struct TopicDiscovery {
+    settings: Settings,
+    source: Client,
+    target: Client,
+    /// Topics on the target that the worker reserves.
+    reserved: Vec<String>,
+    /// The offset syncs of the flow in the other direction.
+    reverse: Option<SyncLog>,
+    claimed: BTreeSet<String>,
+    /// The topics of the first look, when new ones are not looked for.
+    fixed: Option<Vec<String>>,
+    /// The topics whose copies it has made and whose configs it has not compared yet.
+    created: BTreeSet<String>,
+    configs: LastRun,
+    acls: LastRun,
+}
+
+impl TopicDiscovery {
+    pub(super) fn new(
+        settings: Settings,
+        context: &ConnectorContext,
+    ) -> Result<TopicDiscovery, ConfigProblem> {
+        let (source, target) = (settings.source.client(context)?, settings.target.client(context)?);
+        let reverse =
+            settings.naming.flow().map(|item| SyncLog::for_reverse_flow(item, &source, &target));
+        let (claimed, fixed, created, configs, acls) = Default::default();
+        let reserved = context.reserved_topics().to_vec();
+        Ok(TopicDiscovery {
+            settings,
+            source,
+            target,
+            reserved,
+            reverse,
+            claimed,
+            fixed,
+            created,
+            configs,
+            acls,
+        })
+    }
+
+    pub(super) fn interval(&self) -> Duration {
+        let Settings { topics_interval, configs_interval, acls_interval, .. } = self.settings;
+        let all = [topics_interval, configs_interval, acls_interval];
+        all.into_iter().flatten().min().unwrap_or(MAX_INTERVAL)
+    }
+
+    pub(super) async fn plan(&mut self) -> Result<Plan, ClusterError> {
+        let source_id = cluster_id(&self.source).await.context("reach the source")?;
+        let target_id = cluster_id(&self.target).await.context("reach the target")?;
+        let is_one_cluster = !source_id.is_empty() && source_id == target_id;
+        let all = self.source_topics().await?;
+        let mut topics = self.settings.selector.choose(&self.settings.naming, &all, is_one_cluster);
+        let mut notes = self.settings.selector.notes(&all, &topics);
+        notes.extend(self.settings.selector.renamed(&self.settings.naming, &topics));
+        let is_reserved =
+            |topic: &mut String| self.reserved.contains(&self.settings.naming.target_name(topic));
+        for topic in topics.extract_if(.., is_reserved) {
+            notes.push(format!("{topic} is not copied: the worker reserves the target topic"));
+        }
+        let mut plan = Plan { target_id, notes, ..Plan::default() };
+        if topics.is_empty() {
+            plan.notes.push("the source has no topic to copy".to_owned());
+        }
+        if let Some((flow, syncs)) = self.settings.naming.flow().zip(self.settings.syncs) {
+            let client = flow.syncs_cluster(&self.source, &self.target);
+            create_internal(client, &flow.syncs_topic(), syncs.replicas).await?;
+        }
+        self.prevent_loops(&mut topics, &mut plan.notes).await?;
+        self.prepare_target_topics(&topics, &mut plan).await?;
+        Ok(plan)
+    }
+
+    async fn source_topics(&mut self) -> Result<Vec<String>, ClusterError> {
+        if let Some(topics) = &self.fixed {
+            return Ok(topics.clone());
+        }
+        let listed = self.source.admin().list_topics().await.context("list the source's topics")?;
+        let topics: Vec<String> = listed.into_iter().map(|topic| topic.name).collect();
+        self.fixed = self.settings.topics_interval.is_none().then(|| topics.clone());
+        Ok(topics)
+    }
+
+    async fn prepare_target_topics(
+        &mut self,
+        topics: &[String],
+        plan: &mut Plan,
+    ) -> Result<(), ClusterError> {
+        let (settings, source, target) = (&self.settings, self.source.admin(), self.target.admin());
+        let copies = TargetTopics { settings, source, target };
+        copies.prepare(topics, plan, &mut self.created).await?;
+        if self.configs.is_due(settings.configs_interval.unwrap_or(MAX_INTERVAL), plan) {
+            let notes = plan.notes.len();
+            copies.sync_configs(plan, &mut self.created).await?;
+            self.configs =
+                if plan.notes.len() == notes { LastRun::now(plan) } else { LastRun(None) };
+        }
+        if settings.acls_interval.is_some_and(|interval| self.acls.is_due(interval, plan)) {
+            // Records are copied also when this fails.
+            match acls::copy(&copies, &Vec::from_iter(plan.topics.keys().cloned())).await {
+                Ok(()) => self.acls = LastRun::now(plan),
+                Err(error) => plan.notes.push(error.to_string()),
+            }
+        }
+        Ok(())
+    }
+}
+
+pub(crate) async fn cluster_id(client: &Client) -> Result<String, ClientError> {
+    Ok(client.admin().describe_cluster().await?.cluster_id.unwrap_or_default())
+}

@@ -1,0 +1,104 @@
+//! Which topics are copied, and what the copies are called. No I/O.
+
+use std::collections::BTreeSet;
+
+use crate::filter::Filter;
+use crate::flow::Flow;
+use crate::keys::mirror::{SEPARATOR, SOURCE_ALIAS};
+use crate::keys::replicator::{PLACEHOLDER, TRANSLATE, TRANSLATOR_TASKS};
+
+/// Consumers write to it so that Confluent's Replicator translates their offsets.
+const TIMESTAMPS_TOPIC: &str = "__consumer_timestamps";
+
+#[derive(Clone, Debug)]
+pub(super) enum Naming {
+    Flow(Flow),
+    /// Replicator's `topic.rename.format`.
+    Format(String),
+}
+
+impl Naming {
+    pub(super) fn target_name(&self, topic: &str) -> String {
+        match self {
+            Naming::Flow(flow) => flow.target_name(topic),
+            Naming::Format(format) => format.replace(PLACEHOLDER, topic),
+        }
+    }
+
+    pub(super) fn flow(&self) -> Option<&Flow> {
+        match self {
+            Naming::Flow(flow) => Some(flow),
+            Naming::Format(_) => None,
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct TopicSelector {
+    pub(super) filter: Filter,
+    /// Topics of heartbeats are copied whatever the filter says, if their copies get a prefix.
+    pub(super) has_heartbeats: bool,
+    /// Confluent's Replicator would translate offsets with this configuration, as it does by
+    /// default.
+    pub(super) implies_translation: bool,
+}
+
+impl TopicSelector {
+    /// Of all topics of the source. Where source and target are one cluster, no copy is copied.
+    pub(super) fn choose(
+        &self,
+        naming: &Naming,
+        topics: &[String],
+        is_one_cluster: bool,
+    ) -> Vec<String> {
+        let mut chosen: Vec<String> =
+            topics.iter().filter(|item| self.is_selected(naming, item)).cloned().collect();
+        if is_one_cluster {
+            let copies: BTreeSet<String> =
+                topics.iter().map(|item| naming.target_name(item)).collect();
+            chosen.retain(|topic| !copies.contains(topic));
+        }
+        chosen
+    }
+
+    /// One for each topic that the configuration lists by its name and that was not chosen, and one
+    /// for consumers that expect a translation.
+    pub(super) fn notes(&self, all: &[String], chosen: &[String]) -> Vec<String> {
+        let listed = self.filter.included.exact.iter().filter(|item| self.filter.accepts(item));
+        let note =
+            |item| format!("{item} is not copied: the source does not show it, or it is internal");
+        let is_expected =
+            self.implies_translation && all.iter().any(|item| item == TIMESTAMPS_TOPIC);
+        let translation = is_expected.then(|| {
+            format!("the source has {TIMESTAMPS_TOPIC}, but {TRANSLATE}. Set {TRANSLATOR_TASKS}=0 if none is needed")
+        });
+        listed.filter(|item| !chosen.contains(item)).map(note).chain(translation).collect()
+    }
+
+    /// One for each topic that the filter names and whose copy does not keep its name as the others
+    /// do: it may be an application's.
+    pub(super) fn renamed(&self, naming: &Naming, chosen: &[String]) -> Vec<String> {
+        let Some(flow) = naming.flow() else { return Vec::new() };
+        let is_renamed =
+            |item: &&String| flow.renames_as_heartbeats(item) && self.filter.accepts(item);
+        let note = |item: &String| {
+            format!(
+                "{item} is copied to {}, as MirrorMaker's heartbeats are: exclude it here, and if it is an application's, copy it by \
+                 other connectors with an empty {SOURCE_ALIAS} and {SEPARATOR}, which keep its name",
+                flow.target_name(item)
+            )
+        };
+        chosen.iter().filter(is_renamed).map(note).collect()
+    }
+
+    fn is_selected(&self, naming: &Naming, topic: &str) -> bool {
+        if topic.starts_with("__") || topic.starts_with('.') {
+            return false;
+        }
+        let Some(flow) = naming.flow() else { return self.filter.accepts(topic) };
+        // Without a prefix, an unlisted topic's copy could be one that another connector writes to.
+        let is_heartbeats = flow.is_heartbeats(topic) && !flow.keeps_name(topic);
+        let is_named = (self.has_heartbeats && is_heartbeats) || self.filter.accepts(topic);
+        is_named && !flow.is_internal(topic) && !flow.is_from_target(topic)
+    }
+}

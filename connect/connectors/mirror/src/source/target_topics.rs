@@ -1,0 +1,189 @@
+//! Ensures that each target topic exists with enough partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use client::{Admin, ApiError, NewTopic, TopicDescription};
+use protocol::ErrorCode;
+
+use super::assignment::{Plan, Planned};
+use super::settings::Settings;
+use crate::POLL_WAIT;
+use crate::error::{ClusterError, ErrorContext};
+
+/// Topics of one request.
+pub(crate) const CHUNK: usize = 100;
+/// How long a broker may take to learn of a topic or partition that was just created.
+pub(crate) const VISIBILITY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Errors from creating or expanding target topics, by name.
+type CreationErrors = BTreeMap<String, ApiError>;
+
+pub(super) struct TargetTopics<'a> {
+    pub(super) settings: &'a Settings,
+    pub(super) source: Admin,
+    pub(super) target: Admin,
+}
+
+impl TargetTopics<'_> {
+    pub(super) fn names(&self, topics: &[String]) -> Vec<String> {
+        topics.iter().map(|topic| self.settings.naming.target_name(topic)).collect()
+    }
+
+    /// Adds the topics that can be copied to the plan, and a note for each other one. `created`
+    /// gets those that had no copy.
+    pub(super) async fn prepare(
+        &self,
+        topics: &[String],
+        plan: &mut Plan,
+        created: &mut BTreeSet<String>,
+    ) -> Result<(), ClusterError> {
+        for topics in topics.chunks(CHUNK) {
+            let originals = self
+                .source
+                .describe_topics(topics)
+                .await
+                .context("describe the source's topics")?;
+            let names = self.names(topics);
+            let describe = async || {
+                self.target.describe_topics(&names).await.context("describe the target's topics")
+            };
+            let mut copies = describe().await?;
+            let (changed, rejections) =
+                self.create_and_expand(&originals, &copies, created).await?;
+            let deadline = tokio::time::Instant::now() + VISIBILITY_TIMEOUT;
+            let is_awaited = |(original, copy): (&TopicDescription, &TopicDescription)| {
+                changed.contains(&copy.name) && copy.partitions.len() < original.partitions.len()
+            };
+            while originals.iter().zip(&copies).any(is_awaited)
+                && tokio::time::Instant::now() < deadline
+            {
+                tokio::time::sleep(POLL_WAIT).await;
+                copies = describe().await?;
+            }
+            for (original, copy) in originals.iter().zip(&copies) {
+                self.add(original, copy, rejections.get(&copy.name), plan);
+            }
+        }
+        Ok(())
+    }
+
+    fn add(
+        &self,
+        original: &TopicDescription,
+        copy: &TopicDescription,
+        rejection: Option<&ApiError>,
+        plan: &mut Plan,
+    ) {
+        let (name, all) = (&original.name, original.partitions.len());
+        if let Some(error) = &original.error {
+            return plan.notes.push(format!("{name} is not copied: the source returned {error}"));
+        }
+        let is_limited = self.settings.keeps_partitions || copy.error.is_some();
+        let count = if is_limited { all.min(copy.partitions.len()) } else { all };
+        if count < all {
+            let error = rejection.or(copy.error.as_ref());
+            let reason = error.map_or_else(|| "it has too few".to_owned(), ApiError::to_string);
+            plan.notes.push(format!(
+                "{count} of {all} partitions of {name} are copied to {}: {reason}",
+                copy.name
+            ));
+        }
+        if count > 0 {
+            plan.topics.insert(
+                name.clone(),
+                Planned { partitions: number(count), target_topic_id: copy.topic_id },
+            );
+        }
+    }
+
+    /// Returns the names of the copies that it has changed.
+    async fn create_and_expand(
+        &self,
+        originals: &[TopicDescription],
+        copies: &[TopicDescription],
+        created: &mut BTreeSet<String>,
+    ) -> Result<(Vec<String>, CreationErrors), ClusterError> {
+        let (mut missing, mut small) = (Vec::new(), Vec::new());
+        for (original, copy) in
+            originals.iter().zip(copies).filter(|(item, _)| item.error.is_none())
+        {
+            let count = original.partitions.len();
+            match copy.error.as_ref().map(|error| error.code) {
+                Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) if self.settings.creates_topics => {
+                    missing.push(original);
+                }
+                None if self.settings.keeps_partitions && copy.partitions.len() < count => {
+                    small.push((copy.name.clone(), number(count)));
+                }
+                _ => {}
+            }
+        }
+        let mut results = Vec::new();
+        if !small.is_empty() {
+            results = self
+                .target
+                .create_partitions(&small)
+                .await
+                .context("add partitions on the target")?;
+        }
+        for original in missing {
+            created.insert(original.name.clone());
+            results.push((
+                self.settings.naming.target_name(&original.name),
+                self.create(original).await?,
+            ));
+        }
+        let changed =
+            results.iter().filter(|(_, item)| item.is_ok()).map(|(name, _)| name.clone()).collect();
+        Ok((
+            changed,
+            results.into_iter().filter_map(|(name, item)| Some((name, item.err()?))).collect(),
+        ))
+    }
+
+    /// A copy is never made without knowing its configs: the target's retention could delete what
+    /// the source keeps.
+    pub(super) async fn create(
+        &self,
+        original: &TopicDescription,
+    ) -> Result<Result<(), ApiError>, ClusterError> {
+        let name = std::slice::from_ref(&original.name);
+        let described = self
+            .source
+            .describe_topic_configs(name)
+            .await
+            .context("read the configs of the source's topics")?;
+        let desired = match described.into_iter().next().map(|(_, entries)| entries).transpose() {
+            Ok(entries) => self.settings.configs.desired_configs(&entries.unwrap_or_default()),
+            Err(error) => {
+                let message = Some("the source does not show the topic's configs".to_owned());
+                return Ok(Err(ApiError { message, ..error }));
+            }
+        };
+        let topic = NewTopic {
+            name: self.settings.naming.target_name(&original.name),
+            partitions: number(original.partitions.len()),
+            replication_factor: self.settings.replicas,
+            configs: desired,
+        };
+        let result = self.create_one(topic.clone()).await?;
+        if !result.as_ref().is_err_and(|error| error.code == ErrorCode::INVALID_CONFIG) {
+            return Ok(result);
+        }
+        // It then gets those of its configs that the target takes, one by one.
+        self.create_one(NewTopic { configs: BTreeMap::new(), ..topic }).await
+    }
+
+    async fn create_one(&self, topic: NewTopic) -> Result<Result<(), ApiError>, ClusterError> {
+        let action = format!("create the topic {} on the target", topic.name);
+        Ok(match self.target.create_topics(vec![topic]).await.context(action)?.pop() {
+            Some((_, Err(error))) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => Err(error),
+            _ => Ok(()),
+        })
+    }
+}
+
+pub(crate) fn number(partitions: usize) -> i32 {
+    i32::try_from(partitions).unwrap_or(i32::MAX)
+}

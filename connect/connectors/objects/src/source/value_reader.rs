@@ -1,0 +1,107 @@
+//! Reads the values of one file from the store.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use connect_api::SchemaAndValue;
+use connect_file_formats::{FileFormat, FileReader, Next};
+use object_store::GetOptions;
+use object_store::path::Path;
+
+use super::client::StoreClient;
+use super::error::ReadError;
+use super::listed::{self, ListedFile};
+use crate::store::object_key;
+
+/// A file of up to this size is fetched whole when it is opened.
+const SMALL_BYTES: u64 = 256 << 10;
+
+/// Maximum size of a request, since all requests have the same timeout.
+const REQUEST_BYTES: usize = 8 << 20;
+
+#[derive(Debug)]
+pub(super) struct ValueReader {
+    path: Path,
+    version: String,
+    reader: FileReader,
+    whole: Option<Bytes>,
+}
+
+impl ValueReader {
+    pub(super) async fn listed(
+        client: &StoreClient,
+        file: &ListedFile,
+        format: &FileFormat,
+    ) -> Result<ValueReader, ReadError> {
+        let (path, reader) = (parse(&file.rank.path)?, format.reader(file.size));
+        let mut part = ValueReader { path, version: file.version.clone(), reader, whole: None };
+        if file.size <= SMALL_BYTES {
+            part.whole = Some(part.fetch(client, 0..file.size).await?);
+        }
+        Ok(part)
+    }
+
+    /// Opens a file that must exist but has not been listed.
+    pub(super) async fn expected(
+        client: &StoreClient,
+        path: &str,
+        format: &FileFormat,
+    ) -> Result<ValueReader, ReadError> {
+        let path = parse(path)?;
+        let found = client.get(&path, GetOptions::default()).await?;
+        let (size, version) = (found.meta.size, listed::version(&found.meta));
+        let whole = if size <= SMALL_BYTES { Some(client.body(found).await?) } else { None };
+        Ok(ValueReader { path, version, reader: format.reader(size), whole })
+    }
+
+    pub(super) fn skip(&mut self, values: u64) {
+        self.reader.skip(values);
+    }
+
+    pub(super) async fn next(
+        &mut self,
+        client: &StoreClient,
+    ) -> Result<Option<SchemaAndValue>, ReadError> {
+        loop {
+            let range = match self.reader.read()? {
+                Next::Value(value) => return Ok(Some(value)),
+                Next::End => return Ok(None),
+                Next::Needs(range) => range,
+            };
+            let bytes = match &self.whole {
+                Some(whole) if range.end <= whole.len() as u64 => {
+                    whole.slice(range.start as usize..range.end as usize)
+                }
+                _ => self.fetch(client, range).await?,
+            };
+            self.reader.supply(bytes);
+        }
+    }
+
+    async fn fetch(&mut self, client: &StoreClient, range: Range<u64>) -> Result<Bytes, ReadError> {
+        let mut all = Vec::new();
+        for start in range.clone().step_by(REQUEST_BYTES) {
+            let piece = start..range.end.min(start + REQUEST_BYTES as u64);
+            let found = client
+                .get(&self.path, GetOptions::default().with_range(Some(piece.clone())))
+                .await?;
+            if listed::version(&found.meta) != self.version {
+                return Err(ReadError::Store(format!(
+                    "{} was replaced while it was read",
+                    self.path
+                )));
+            }
+            let bytes = client.body(found).await?;
+            if piece == range {
+                return Ok(bytes);
+            }
+            all.reserve_exact((range.end - start) as usize);
+            all.extend_from_slice(&bytes);
+        }
+        Ok(all.into())
+    }
+}
+
+fn parse(path: &str) -> Result<Path, ReadError> {
+    object_key::to_path(path).map_err(|error| ReadError::Content(error.to_string()))
+}

@@ -1,0 +1,285 @@
+//! The loop of a sink task.
+//!
+//! Converts and transforms what was consumed, and puts it into the task.
+//!
+//! Flushes a sink task and commits its offsets.
+
+use std::time::Duration;
+
+use client::{ConsumeError, ConsumerRecord, OffsetSpec};
+use tokio::time::Instant;
+
+use super::SinkLoop;
+use super::state::{SinkState, same_partition};
+use crate::api::{ConnectError, SinkOffsets, SinkRecord, TopicPartition};
+use crate::providers::Redactor;
+use crate::tasks::conversion::unconverted;
+use crate::tasks::failure::{BACKOFF, wait};
+use crate::tasks::stall::Step;
+
+/// Poll timeout, after which the task checks for a due commit or subscription change.
+const POLL: Duration = Duration::from_secs(1);
+/// A partition without a leader must not hold up the commit of the others.
+const END_OFFSETS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Returns whether a consumer error is non-retriable.
+fn is_fatal(error: &ConsumeError) -> bool {
+    match error {
+        ConsumeError::Corrupt { .. }
+        | ConsumeError::NoPosition { .. }
+        | ConsumeError::Closed
+        | ConsumeError::NoGroup => true,
+        ConsumeError::Refused { error, .. } => !error.code.is_retriable(),
+        ConsumeError::Client(error) => !error.is_retriable(),
+        ConsumeError::Group(client::GroupError::Client { error, .. }) => {
+            error.is_authentication() && !error.is_retriable()
+        }
+        ConsumeError::NotAssigned(_) | ConsumeError::Group(_) => false,
+    }
+}
+
+impl SinkLoop {
+    /// Resubscribes when the set of matching topics changes.
+    async fn refresh_subscription(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
+        let Some(pattern) = &mut at.pattern else { return Ok(()) };
+        let topics = self.stop.run_until_cancelled(pattern.refresh_if_due(&self.client)).await;
+        match topics.flatten() {
+            Some(topics) if topics != self.topics => {
+                self.topics = topics;
+                self.subscribe(&at.consumer)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) async fn work(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
+        let stop = self.stop.clone();
+        loop {
+            self.refresh_subscription(at).await?;
+            self.hold(at);
+            // Records that the task could not accept are retried after a separate backoff.
+            let due = self.wakes_at().map_or(at.due, |wake| wake.min(at.due));
+            let due = due.saturating_duration_since(Instant::now());
+            let longest = if at.retry_batch.is_some() { Duration::ZERO } else { due.min(POLL) };
+            let polled = tokio::select! {
+                biased;
+                () = stop.cancelled() => return Ok(()),
+                changed = self.paused.changed() => match changed {
+                    Ok(()) => continue,
+                    Err(_) => return Ok(()),
+                },
+                polled = at.consumer.poll(longest) => polled,
+            };
+            match polled {
+                Ok(records) => self.handle(at, records).await?,
+                Err(error) if is_fatal(&error) => {
+                    return Err(ConnectError::fatal(format!("cannot consume: {error}")));
+                }
+                Err(error) => {
+                    at.supervision.progress.begin(Step::Consume);
+                    self.reporter
+                        .note(Some(format!("cannot consume: {error}; trying again")))
+                        .await;
+                    wait(&stop, BACKOFF).await;
+                }
+            }
+        }
+    }
+
+    /// Handles a poll result, which may be empty.
+    async fn handle(
+        &mut self,
+        at: &mut SinkState,
+        mut records: Vec<ConsumerRecord>,
+    ) -> Result<(), ConnectError> {
+        if !records.is_empty() {
+            at.buffer.reserve();
+        } else if !at.held {
+            at.buffer.release();
+        }
+        for event in at.consumer.take_rebalance_events() {
+            let moved = self.rebalance(at, event).await?;
+            // Drop records fetched before the task chose its start offsets. They are refetched from
+            // there.
+            records.retain(|record| !moved.contains(&record.topic_partition()));
+        }
+        match at.retry_batch.take() {
+            None if records.is_empty() => at.skip_control_offsets(),
+            None => self.deliver(at, records).await?,
+            Some((records, next)) => {
+                if !wait(&self.stop, BACKOFF).await {
+                    return Ok(());
+                }
+                self.put(at, records, next).await?;
+            }
+        }
+        if at.retry_batch.is_none() && self.wakes_at().is_some_and(|wake| wake <= Instant::now()) {
+            self.put(at, Vec::new(), SinkOffsets::new()).await?;
+        }
+        self.reporter.note(self.note(at)).await;
+        if std::mem::take(&mut at.commit_requested) || Instant::now() >= at.due {
+            self.commit(at).await?;
+            at.due = Instant::now() + self.flush_interval;
+        }
+        match at.retry_batch {
+            Some(_) if !*self.paused.borrow() => at.supervision.progress.begin(Step::Put),
+            _ => at.supervision.progress.idle(),
+        }
+        Ok(())
+    }
+
+    /// Pauses the consumer while the task is paused or backed up. It stays in its group.
+    fn hold(&mut self, at: &mut SinkState) {
+        let hold = *self.paused.borrow_and_update() || at.retry_batch.is_some();
+        if hold != at.held {
+            at.held = hold;
+            if hold {
+                at.consumer.pause(&at.open);
+            } else {
+                at.consumer.resume(&at.open);
+            }
+        }
+    }
+
+    pub(super) async fn deliver(
+        &mut self,
+        at: &mut SinkState,
+        mut records: Vec<ConsumerRecord>,
+    ) -> Result<(), ConnectError> {
+        let moved = self.handle_recreated_topics(at, &records).await?;
+        if !moved.is_empty() {
+            records.retain(|record| !moved.contains(&record.topic_partition()));
+            if records.is_empty() {
+                return Ok(());
+            }
+        }
+        at.supervision.progress.begin(Step::Put);
+        let mut next = SinkOffsets::new();
+        for last in records.chunk_by(same_partition).filter_map(<[_]>::last) {
+            next.insert(last.topic_partition(), last.offset + 1);
+        }
+        for TopicPartition { topic, .. } in next.keys() {
+            if !at.topics.contains(topic) {
+                self.reporter.topic_used_now(topic).await;
+                at.topics.insert(topic.clone());
+            }
+        }
+        let mut converted = Vec::with_capacity(records.len());
+        for record in records {
+            let index = converted.len();
+            converted.push(unconverted(record.topic_partition(), record));
+            if !self.conversion.convert_in_place(&mut converted[index]).await? {
+                converted.pop();
+            } else if !at.chain.is_empty()
+                && let Some(record) = converted.pop()
+            {
+                converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
+            }
+        }
+        self.put(at, converted, next).await
+    }
+
+    /// Returns when the task wants an empty `put`.
+    pub(super) fn wakes_at(&self) -> Option<Instant> {
+        self.task.wakes_at().map(Instant::from_std)
+    }
+
+    /// Returns the status message of a running task that is not writing.
+    pub(super) fn note(&self, at: &SinkState) -> Option<String> {
+        if at.retry_batch.is_some() {
+            return Some(format!("{}; trying again", at.retry_error));
+        }
+        at.open.is_empty().then(|| match self.topics.as_slice() {
+            [] => "waits for a topic that matches topics.regex".to_owned(),
+            topics => format!("waits for partitions of {}", topics.join(", ")),
+        })
+    }
+
+    pub(super) async fn put(
+        &mut self,
+        at: &mut SinkState,
+        records: Vec<SinkRecord>,
+        next: SinkOffsets,
+    ) -> Result<(), ConnectError> {
+        at.supervision.check_ownership().await;
+        at.supervision.progress.begin(Step::Put);
+        // No records and no offsets means that the task requested this wakeup.
+        let is_called = !records.is_empty() || next.is_empty();
+        let result = if is_called { self.task.put(&records).await } else { Ok(()) };
+        at.commit_requested |= is_called && self.task.wants_commit();
+        match result {
+            Ok(()) => {
+                at.supervision.progress.advance();
+                at.put.extend(next);
+                Ok(())
+            }
+            Err(error) if error.is_retriable() => {
+                let error = Redactor::current().redact_error(error);
+                tracing::warn!(task = %self.errors.id, %error, "the sink did not accept records; retrying");
+                (at.retry_batch, at.retry_error) = (Some((records, next)), error.to_string());
+                Ok(())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Flushes the task and returns the committable offsets.
+    pub(super) async fn flush(&mut self, at: &mut SinkState) -> Result<SinkOffsets, ConnectError> {
+        at.supervision.progress.begin(Step::Flush);
+        self.write_dead_letters().await?;
+        self.provide_end_offsets().await;
+        at.supervision.check_ownership().await;
+        let ready = self.task.pre_commit(&at.put).await?;
+        // Flushing may have reported more failed records.
+        self.write_dead_letters().await?;
+        Ok(ready)
+    }
+
+    /// The task requests missing end offsets again.
+    async fn provide_end_offsets(&mut self) {
+        let desired = self.task.wants_end_offsets().into_iter();
+        let desired: Vec<_> = desired.map(|partition| (partition, OffsetSpec::Latest)).collect();
+        if desired.is_empty() {
+            return;
+        }
+        let admin = self.client.admin();
+        let listed = tokio::time::timeout(END_OFFSETS_TIMEOUT, admin.list_offsets(&desired)).await;
+        let ends = listed.into_iter().flatten();
+        let ends = ends.filter_map(|(partition, end)| Some((partition, end.ok()?.offset)));
+        self.task.end_offsets(&ends.filter(|(_, end)| *end >= 0).collect());
+    }
+
+    /// Waits for all dead letters. Must precede flushing and closing partitions, since a task may
+    /// store offsets itself and resume after them.
+    pub(super) async fn write_dead_letters(&mut self) -> Result<(), ConnectError> {
+        match &self.errors.dead_letters {
+            Some(letters) => letters.flush().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Flushes, and commits what is new since the last commit.
+    pub(super) async fn commit(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
+        if at.uncommitted(&at.put).is_empty() {
+            return Ok(());
+        }
+        let ready = self.flush(at).await?;
+        let offsets = at.uncommitted(&ready);
+        at.supervision.check_ownership().await;
+        at.supervision.progress.begin(Step::Commit);
+        // Tasks that commit only closed files often have no new offsets.
+        let result = if offsets.is_empty() { Ok(()) } else { at.consumer.commit(&offsets).await };
+        match result {
+            Ok(()) => {
+                self.task.committed(&ready);
+                at.committed.extend(ready);
+            }
+            // The next commit covers these offsets. After a rebalance, the new owner resumes from
+            // the last commit.
+            Err(error) => {
+                tracing::warn!(task = %self.errors.id, %error, "the offsets were not committed");
+            }
+        }
+        Ok(())
+    }
+}
