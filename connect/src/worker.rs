@@ -1,8 +1,6 @@
 //! A worker: one process that runs connectors, with its REST API.
 
-use std::fmt;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,97 +10,34 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::{Config, ConfigProblem, WorkerSettings};
+use crate::api::config::ConfigProblem;
 use crate::herder::cluster::peer_client;
 use crate::herder::service::Phase;
 use crate::herder::{FilesDir, Herder, MAX_LIVE_CHECKS};
-use crate::life::Life;
-use crate::membership::{Names, OwnGroup};
-use crate::plugins::Plugins;
+use crate::lifecycle::Lifecycle;
+use crate::membership::{DedicatedGroup, WorkerIdentity};
 use crate::rest::{self, Ports};
-use crate::runtime::overrides::{policy, security};
-
-/// Worker configuration. `Debug` shows property keys but not their values.
-#[derive(Clone)]
-pub struct WorkerConfig {
-    /// Bootstrap servers: `host:port,host:port`.
-    pub bootstrap: String,
-    /// The REST listen address. Port 0 selects a free port.
-    pub rest_listen: SocketAddr,
-    /// The advertised REST URL, `http://host:port`. Defaults to the listen address, with the host
-    /// name in place of `0.0.0.0`. `host:port` is the worker ID. With
-    /// `rest.authentication=cluster`, the scheme becomes `https://`.
-    pub advertised_url: Option<String>,
-    /// The group of workers that share the topics below.
-    pub group_id: String,
-    pub config_topic: String,
-    pub offset_topic: String,
-    pub status_topic: String,
-    /// Partition counts for creating the offset and status topics.
-    pub offset_partitions: i32,
-    pub status_partitions: i32,
-    /// Replication factor for creating the internal topics. -1 uses the broker default.
-    pub replication_factor: i16,
-    /// Base directory for file connectors' relative paths. Connectors created over REST are
-    /// confined to it unless `files.outside.allowed` is true. Those created with
-    /// [`Herder::put_config`] may use any file.
-    pub files_dir: PathBuf,
-    /// Kafka's worker configuration keys ([`crate::config::worker`]).
-    pub properties: Config,
-    /// The available plugins.
-    pub plugins: Plugins,
-}
-
-impl fmt::Debug for WorkerConfig {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("WorkerConfig")
-            .field("bootstrap", &self.bootstrap)
-            .field("rest_listen", &self.rest_listen)
-            .field("group_id", &self.group_id)
-            .field("files_dir", &self.files_dir)
-            .field("properties", &self.properties.keys())
-            .finish_non_exhaustive()
-    }
-}
-
-impl WorkerConfig {
-    /// Configures a worker on a free local port, with Kafka's usual topic names.
-    pub fn local(bootstrap: &str, files_dir: impl Into<PathBuf>) -> WorkerConfig {
-        WorkerConfig {
-            bootstrap: bootstrap.to_owned(),
-            rest_listen: SocketAddr::from(([127, 0, 0, 1], 0)),
-            advertised_url: None,
-            group_id: "connect-cluster".to_owned(),
-            config_topic: "connect-configs".to_owned(),
-            offset_topic: "connect-offsets".to_owned(),
-            status_topic: "connect-status".to_owned(),
-            offset_partitions: 25,
-            status_partitions: 5,
-            replication_factor: -1,
-            files_dir: files_dir.into(),
-            properties: Config::new(),
-            plugins: Plugins::builtin(),
-        }
-    }
-}
+pub use crate::settings::WorkerConfig;
+use crate::settings::WorkerSettings;
+use crate::tasks::overrides::{policy, security};
 
 /// A fatal error starting a worker.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("REST cannot listen on {address}: {source}")]
     Listen { address: SocketAddr, source: std::io::Error },
-    #[error("the worker's configuration is invalid: {}", list(.0))]
+    #[error("the worker's configuration is invalid: {}", join_messages(.0))]
     Properties(Vec<ConfigProblem>),
     #[error("the bootstrap address is invalid: {0}")]
     Bootstrap(#[from] client::ConfigError),
 }
 
-fn list(problems: &[ConfigProblem]) -> String {
+fn join_messages(problems: &[ConfigProblem]) -> String {
     let messages: Vec<&str> = problems.iter().map(|problem| problem.message.as_str()).collect();
     messages.join("; ")
 }
 
-fn unprotected(error: http_login::SettingsError) -> StartError {
+fn security_error(error: http_login::SettingsError) -> StartError {
     StartError::Properties(vec![ConfigProblem::invalid(error.key(), error.reason())])
 }
 
@@ -138,7 +73,7 @@ impl Worker {
     /// # Errors
     /// As [`Worker::start`].
     pub async fn start_idle(config: WorkerConfig) -> Result<WorkerHandle, StartError> {
-        Self::launch(config, Mode::Distributed, Life::run_in_group).await
+        Self::launch(config, Mode::Distributed, Lifecycle::run_distributed).await
     }
 
     /// Serves REST, and spawns `live`, which starts the herder and closes it when its token is
@@ -146,7 +81,7 @@ impl Worker {
     pub(crate) async fn launch<F: Future<Output = ()> + Send + 'static>(
         config: WorkerConfig,
         mode: Mode,
-        live: impl FnOnce(Life, CancellationToken) -> F,
+        live: impl FnOnce(Lifecycle, CancellationToken) -> F,
     ) -> Result<WorkerHandle, StartError> {
         let mut settings =
             WorkerSettings::with_providers(&config.plugins, config.properties.clone())
@@ -158,16 +93,16 @@ impl Worker {
             reserved.internal_topics =
                 [config_topic, offset_topic, status_topic].map(String::clone).into();
             reserved.offset_topic.clone_from(offset_topic);
-            reserved.groups = vec![config.group_id.clone(), OwnGroup::new(&config).id];
+            reserved.groups = vec![config.group_id.clone(), DedicatedGroup::new(&config).id];
         }
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("connect");
         client_config.validate()?;
         let security = policy::allowed(&settings.properties)
-            .and_then(|_| security::of_worker(&settings.properties))
+            .and_then(|_| security::worker_security(&settings.properties))
             .map_err(|problem| StartError::Properties(vec![problem]))?;
-        let ports = Ports::new(&config, &settings).map_err(unprotected)?;
-        let to_peers = peer_client(&settings.properties).map_err(unprotected)?;
-        transport::upgrade::use_certificate_of(&settings.properties).map_err(unprotected)?;
+        let ports = Ports::new(&config, &settings).map_err(security_error)?;
+        let forward_client = peer_client(&settings.properties).map_err(security_error)?;
+        transport::upgrade::use_certificate_of(&settings.properties).map_err(security_error)?;
         let address = config.rest_listen;
         let listen = |source| StartError::Listen { address, source };
         let listener = TcpListener::bind(address).await.map_err(listen)?;
@@ -182,17 +117,18 @@ impl Worker {
             plugins: config.plugins.clone(),
             settings: settings.clone(),
             files: None,
-            checks_live: false,
-            live_checks: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
+            validates_live: false,
+            live_check_permits: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
             forward: Default::default(),
         };
         let confined = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
-        let app = rest::router(Herder { files: confined, checks_live: true, ..herder.clone() });
+        let app = rest::router(Herder { files: confined, validates_live: true, ..herder.clone() });
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         ports.serve_admin(&herder, &stop).await;
-        let life = Life {
-            names: Names::new(&config, settings.group(), rest_addr).with_tls(ports.requires_tls()),
-            to_peers,
+        let lifecycle = Lifecycle {
+            names: WorkerIdentity::new(&config, settings.group(), rest_addr)
+                .with_tls(ports.requires_tls()),
+            forward_client,
             config,
             settings,
             client: client::Client::with_security(client_config, security),
@@ -204,9 +140,9 @@ impl Worker {
         // one in the group.
         let ended = CancellationToken::new();
         let rest = ports.serve(listener, rest_addr, app, ended.clone());
-        let (life, ends_rest) = (live(life, stop.clone()), ended.drop_guard());
+        let (lifecycle, ends_rest) = (live(lifecycle, stop.clone()), ended.drop_guard());
         let worker = tokio::spawn(async move {
-            life.await;
+            lifecycle.await;
             drop(ends_rest);
         });
         let rest = tokio::spawn(rest);

@@ -9,6 +9,21 @@ use crate::names;
 const MAX_PATTERN_BYTES: usize = 200;
 const LETTERS: &str = "YyxwMDdeEaHkKhmsSZ";
 
+/// An invalid `path.format`.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PatternError {
+    #[error("it may have at most {MAX_PATTERN_BYTES} bytes")]
+    TooLong,
+    #[error("Z may stand at most twice in a row")]
+    ZoneId,
+    #[error("the letter {0} is not supported; put text in single quotes")]
+    UnsupportedLetter(char),
+    #[error("TimeBasedPartitioner needs a pattern")]
+    Empty,
+    #[error(transparent)]
+    Directory(#[from] names::DirectoryError),
+}
+
 #[derive(Clone, Debug)]
 enum Part {
     Text(char),
@@ -21,9 +36,9 @@ enum Part {
 pub(crate) struct PathFormat(Vec<Vec<Part>>);
 
 impl PathFormat {
-    pub(crate) fn new(pattern: &str) -> Result<PathFormat, String> {
+    pub(crate) fn new(pattern: &str) -> Result<PathFormat, PatternError> {
         if pattern.len() > MAX_PATTERN_BYTES {
-            return Err(format!("it may have at most {MAX_PATTERN_BYTES} bytes"));
+            return Err(PatternError::TooLong);
         }
         // Unlike Java's own formats, Joda-Time lets the last quote stay open.
         let (mut parts, mut is_quoted) = (Vec::new(), false);
@@ -34,35 +49,33 @@ impl PathFormat {
                 '\'' => is_quoted = !is_quoted,
                 _ if is_quoted || !c.is_ascii_alphabetic() => parts.push(Part::Text(c)),
                 _ => match 1 + std::iter::from_fn(|| chars.next_if_eq(&c)).count() {
-                    3.. if c == 'Z' => return Err("Z may stand at most twice in a row".to_owned()),
+                    3.. if c == 'Z' => return Err(PatternError::ZoneId),
                     count if LETTERS.contains(c) => parts.push(Part::Field(c, count)),
                     _ => {
-                        return Err(format!(
-                            "the letter {c} is not supported; put text in single quotes"
-                        ));
+                        return Err(PatternError::UnsupportedLetter(c));
                     }
                 },
             }
         }
-        let folders = parts.split(|part| matches!(part, Part::Text('/')));
-        let format = PathFormat(folders.filter(|f| !f.is_empty()).map(<[_]>::to_vec).collect());
+        let dirs = parts.split(|part| matches!(part, Part::Text('/')));
+        let format = PathFormat(dirs.filter(|f| !f.is_empty()).map(<[_]>::to_vec).collect());
         // Fields always produce digits or letters, so checking one timestamp is enough.
-        if names::folder(&format.write(&Zoned::default()))?.is_empty() {
-            return Err("TimeBasedPartitioner needs a pattern".to_owned());
+        if names::normalize_dir(&format.write(&Zoned::default()))?.is_empty() {
+            return Err(PatternError::Empty);
         }
         Ok(format)
     }
 
     /// Returns whether the output depends on the locale.
-    pub(crate) fn has_words(&self) -> bool {
+    pub(crate) fn is_locale_dependent(&self) -> bool {
         let is_word =
             |part: &Part| matches!(part, Part::Field('E' | 'a', _) | Part::Field('M', 3..));
         self.0.iter().flatten().any(is_word)
     }
 
     pub(crate) fn columns(&self) -> Option<Vec<String>> {
-        let column = |folder: &Vec<Part>| {
-            let text = folder.iter().map_while(|part| match part {
+        let column = |dir: &Vec<Part>| {
+            let text = dir.iter().map_while(|part| match part {
                 Part::Text(c) => Some(*c),
                 Part::Field(..) => None,
             });
@@ -74,15 +87,15 @@ impl PathFormat {
 
     pub(crate) fn write(&self, time: &Zoned) -> String {
         let mut out = String::with_capacity(48);
-        for folder in &self.0 {
+        for dir in &self.0 {
             if !out.is_empty() {
                 out.push('/');
             }
-            for part in folder {
+            for part in dir {
                 // Writing to a String cannot fail.
                 _ = match *part {
                     Part::Text(c) => out.write_char(c),
-                    Part::Field(letter, count) => match word(letter, count) {
+                    Part::Field(letter, count) => match text_specifier(letter, count) {
                         Some(word) => write!(out, "{}", time.strftime(word)),
                         None => write!(out, "{:0count$}", number(time, letter, count)),
                     },
@@ -94,7 +107,7 @@ impl PathFormat {
 }
 
 /// Returns the `strftime` specifier for a non-numeric field.
-fn word(letter: char, count: usize) -> Option<&'static str> {
+fn text_specifier(letter: char, count: usize) -> Option<&'static str> {
     Some(match (letter, count) {
         ('M', 3) => "%b",
         ('M', 4..) => "%B",

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 
+use crate::api::config::{Config, ConfigDef};
 use crate::api::{
     Converter, ConverterPlugin, DataError, HeaderConverter, Role, Schema, SchemaAndValue, Value,
 };
-use crate::config::{Config, ConfigDef};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ByteArrayConverter;
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_bytes_are_written() {
+    fn rejects_values_other_than_bytes() {
         let converter = ByteArrayConverter;
         let bytes = Bytes::from_static(&[0, 255]);
         let value = Converter::to_connect(&converter, "t", Some(&bytes)).unwrap();

@@ -1,11 +1,14 @@
 //! Validates a connector's common, plugin, converter and transformation keys.
 
-use crate::config::connector::{CONNECTOR_CLASS, NAME, source_def};
-use crate::config::{Config, ConfigDef, ConfigInfos, ConfigProblem, WorkerSettings};
+use crate::api::config::{Config, ConfigDef, ConfigProblem};
+use crate::definitions::connector::{CONNECTOR_CLASS, NAME, source_def};
+use crate::definitions::info::ConfigInfos;
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
-use crate::runtime::converters::Converters;
-pub use crate::runtime::keys::full_def;
-use crate::runtime::{exactly_once, overrides, source_offsets, subscription, topic_creation};
+use crate::settings::WorkerSettings;
+use crate::tasks::converters::Converters;
+pub use crate::tasks::keys::full_def;
+use crate::tasks::sink_task::group_id;
+use crate::tasks::{exactly_once, overrides, source_offsets, subscription, topic_creation};
 use crate::transforms::{self, Chain};
 
 /// Returns the definition for a configuration, if its class is known.
@@ -37,7 +40,7 @@ pub(super) fn validate_change(
     let resolved =
         if missing.is_empty() { settings.providers().resolve(config) } else { Err(missing) };
     let mut problems = match resolved {
-        Ok(resolved) => resolved.hidden.in_problems(problems(
+        Ok(resolved) => resolved.redactor.redact_problems(problems(
             plugins,
             settings,
             &connector,
@@ -47,7 +50,7 @@ pub(super) fn validate_change(
         Err(problems) => problems,
     };
     if connector.kind() == PluginKind::Source {
-        problems.extend(source_offsets::own_topic(settings, config).err());
+        problems.extend(source_offsets::configured_topic(settings, config).err());
     }
     ConfigInfos::with_problems(
         class,
@@ -77,7 +80,8 @@ fn problems(
     let reserved = &settings.tasks.reserved;
     problems.extend(reserved.check_dead_letters(&parsed).err());
     if connector.kind() == PluginKind::Sink {
-        problems.extend(reserved.check_sink(parsed.text(NAME).unwrap_or_default(), &parsed).err());
+        let group = group_id(parsed.text(NAME).unwrap_or_default());
+        problems.extend(reserved.check_sink(&group, &parsed).err());
         problems.extend(subscription::pattern(&parsed, reserved).err());
     }
     if let AnyConnector::Source(source) = connector {
@@ -100,7 +104,7 @@ fn problems(
 /// Reports an unknown class. The definition reports a missing one.
 fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     let class = config.get(CONNECTOR_CLASS)?;
-    if let Some(message) = plugins.how_to_get(class.trim()) {
+    if let Some(message) = plugins.install_hint(class.trim()) {
         return Some(ConfigProblem { key: CONNECTOR_CLASS.to_owned(), message });
     }
     let known: Vec<&str> = plugins
@@ -120,7 +124,7 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
 }
 
 /// Prefix of the key that marks operator-managed connectors.
-pub(super) const OPERATORS_PREFIX: &str = "vltava.dev/";
+pub(super) const OPERATOR_PREFIX: &str = "vltava.dev/";
 
 /// Prefixes of keys that belong to something other than the connector itself.
 const PREFIXES: [&str; 5] = [
@@ -128,7 +132,7 @@ const PREFIXES: [&str; 5] = [
     "producer.override.",
     "consumer.override.",
     "admin.override.",
-    OPERATORS_PREFIX,
+    OPERATOR_PREFIX,
 ];
 
 /// Returns unrecognized, possibly misspelled keys. Kafka ignores them, so [`validate`] does too.
@@ -144,13 +148,13 @@ pub fn unknown_keys(plugins: &Plugins, config: &Config) -> Vec<String> {
             }
             _ => !PREFIXES.iter().any(|prefix| key.starts_with(prefix)),
         })
-        .filter(|key| !is_in_family(&def, key))
+        .filter(|key| !matches_wildcard(&def, key))
         .cloned()
         .collect()
 }
 
 /// Returns whether a definition such as `column.mask.*` covers the key.
-fn is_in_family(def: &ConfigDef, key: &str) -> bool {
+fn matches_wildcard(def: &ConfigDef, key: &str) -> bool {
     key.match_indices('.').any(|(end, _)| def.key(&format!("{}.*", &key[..end])).is_some())
 }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::hidden::Hidden;
+use super::redactor::Redactor;
 use super::reference::{Reference, has_reference, references};
-use crate::api::{ConfigProvider, ConnectError};
-use crate::config::{Config, ConfigProblem, with_prefix};
+use crate::api::config::{Config, ConfigProblem, with_prefix};
+use crate::api::{ConfigProvider, ConnectError, DataError};
 use crate::plugins::Plugins;
 
 pub(crate) const PROVIDERS: &str = "config.providers";
@@ -15,22 +15,46 @@ pub(crate) const PROVIDERS: &str = "config.providers";
 const MAX_REFERENCES: usize = 1000;
 const MAX_RESOLVED_BYTES: usize = 4 << 20;
 
+/// An error creating a config provider or resolving a reference.
+#[derive(Debug, thiserror::Error)]
+enum ProviderError {
+    #[error("the config provider needs a class, such as EnvVarConfigProvider")]
+    NoClass,
+    #[error("{hint}")]
+    UnknownClass { hint: String },
+    #[error("{class} has no parameter {name}")]
+    UnknownParameter { class: String, name: String },
+    #[error("{}", .0.message)]
+    InvalidParameter(ConfigProblem),
+    #[error(transparent)]
+    Create(DataError),
+    #[error(
+        "a configuration has at most {MAX_REFERENCES} references, for {MAX_RESOLVED_BYTES} \
+         bytes in all"
+    )]
+    LimitExceeded,
+    #[error("the config provider has no value for {reference}")]
+    NoValue { reference: String },
+    #[error("cannot replace {reference}: {error}")]
+    Lookup { reference: String, error: DataError },
+}
+
 /// A worker's providers, by configured name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Providers {
     by_name: BTreeMap<String, Arc<dyn ConfigProvider>>,
     /// Values resolved in the worker's properties, which tasks also use.
-    of_worker: Hidden,
+    worker_secrets: Redactor,
 }
 
 pub(crate) struct Resolved {
     pub config: Config,
-    pub hidden: Hidden,
+    pub redactor: Redactor,
 }
 
 impl Providers {
     /// Creates the worker's providers and resolves its properties with them.
-    pub(crate) fn of_worker(
+    pub(crate) fn from_worker_config(
         plugins: &Plugins,
         properties: Config,
     ) -> Result<(Providers, Resolved), Vec<ConfigProblem>> {
@@ -39,17 +63,17 @@ impl Providers {
         for name in names.split(',').map(str::trim).filter(|name| !name.is_empty()) {
             let key = format!("{PROVIDERS}.{name}.class");
             let provider = make(plugins, &properties, name, properties.get(&key));
-            let provider = provider.map_err(|why| vec![ConfigProblem::invalid(&key, why)])?;
+            let provider = provider.map_err(|reason| vec![ConfigProblem::invalid(&key, reason)])?;
             providers.by_name.insert(name.to_owned(), provider);
         }
         let resolved = match providers.by_name.is_empty() {
-            true => Resolved { config: properties, hidden: Hidden::default() },
+            true => Resolved { config: properties, redactor: Redactor::default() },
             false => match providers.missing(&properties, None) {
                 missing if missing.is_empty() => providers.resolve(&properties)?,
                 missing => return Err(missing),
             },
         };
-        providers.of_worker = resolved.hidden.clone();
+        providers.worker_secrets = resolved.redactor.clone();
         Ok((providers, resolved))
     }
 
@@ -59,10 +83,10 @@ impl Providers {
         let problem = |(key, text): (&String, &String)| {
             let mut named = references(text).map(|(_, reference)| reference.provider);
             let name = named.find(|name| !self.by_name.contains_key(*name))?;
-            let why = format!(
+            let reason = format!(
                 "this worker has no config provider {name}; name it in the worker's {PROVIDERS}"
             );
-            Some(ConfigProblem::invalid(key, why))
+            Some(ConfigProblem::invalid(key, reason))
         };
         let new =
             config.iter().filter(|(key, text)| stored.and_then(|old| old.get(*key)) != Some(*text));
@@ -70,7 +94,7 @@ impl Providers {
     }
 
     /// Whether [`Providers::resolve`] would ask a provider.
-    pub(crate) fn are_needed(&self, config: &Config) -> bool {
+    pub(crate) fn has_references(&self, config: &Config) -> bool {
         let mut all = config.values().flat_map(|text| references(text));
         all.any(|(_, reference)| self.by_name.contains_key(reference.provider))
     }
@@ -79,25 +103,28 @@ impl Providers {
     /// left unchanged. Blocks.
     pub(crate) fn resolve(&self, config: &Config) -> Result<Resolved, Vec<ConfigProblem>> {
         let (mut resolved, mut problems) = (Config::new(), Vec::new());
-        let mut given = Vec::new();
+        let mut provided = Vec::new();
         for (key, text) in config {
-            match self.resolve_text(text, &mut given) {
+            match self.resolve_text(text, &mut provided) {
                 Ok(text) => drop(resolved.insert(key.clone(), text)),
-                Err(why) => problems.push(ConfigProblem::invalid(key, why)),
+                Err(reason) => problems.push(ConfigProblem::invalid(key, reason)),
             }
         }
         if !problems.is_empty() {
             return Err(problems);
         }
-        Ok(Resolved { config: resolved, hidden: Hidden::new(given).and(&self.of_worker) })
+        Ok(Resolved {
+            config: resolved,
+            redactor: Redactor::new(provided).and(&self.worker_secrets),
+        })
     }
 
     /// Runs [`Providers::resolve`] on a blocking thread, for a job about to start.
-    pub(crate) async fn resolve_apart(
+    pub(crate) async fn resolve_async(
         &self,
         config: &Arc<Config>,
     ) -> Result<Resolved, ConnectError> {
-        if !self.are_needed(config) {
+        if !self.has_references(config) {
             return self.resolve(config).map_err(ConfigProblem::first);
         }
         let (providers, config) = (self.clone(), Arc::clone(config));
@@ -110,21 +137,19 @@ impl Providers {
     fn resolve_text(
         &self,
         text: &str,
-        given: &mut Vec<(String, String)>,
-    ) -> Result<String, String> {
+        provided: &mut Vec<(String, String)>,
+    ) -> Result<String, ProviderError> {
         let (mut out, mut done) = (String::new(), 0);
         for (at, reference) in references(text) {
             let Some(provider) = self.by_name.get(reference.provider) else { continue };
-            let bytes: usize = given.iter().map(|(_, value)| value.len()).sum();
-            if given.len() >= MAX_REFERENCES || bytes > MAX_RESOLVED_BYTES {
-                return Err(format!(
-                    "a configuration has at most {MAX_REFERENCES} references, for {MAX_RESOLVED_BYTES} bytes in all"
-                ));
+            let bytes: usize = provided.iter().map(|(_, value)| value.len()).sum();
+            if provided.len() >= MAX_REFERENCES || bytes > MAX_RESOLVED_BYTES {
+                return Err(ProviderError::LimitExceeded);
             }
             let value = get(&**provider, reference)?;
             out.extend([&text[done..at], &value]);
             done = at + reference.text.len();
-            given.push((reference.text.to_owned(), value));
+            provided.push((reference.text.to_owned(), value));
         }
         Ok(out + &text[done..])
     }
@@ -134,11 +159,11 @@ impl Providers {
 fn get(
     provider: &dyn ConfigProvider,
     Reference { text, path, key, .. }: Reference,
-) -> Result<String, String> {
+) -> Result<String, ProviderError> {
     match provider.get(path, key) {
         Ok(Some(value)) => Ok(value.trim().to_owned()),
-        Ok(None) => Err(format!("the config provider has no value for {text}")),
-        Err(error) => Err(format!("cannot replace {text}: {error}")),
+        Ok(None) => Err(ProviderError::NoValue { reference: text.to_owned() }),
+        Err(error) => Err(ProviderError::Lookup { reference: text.to_owned(), error }),
     }
 }
 
@@ -147,19 +172,23 @@ fn make(
     properties: &Config,
     name: &str,
     class: Option<&String>,
-) -> Result<Arc<dyn ConfigProvider>, String> {
-    let class =
-        class.ok_or("the config provider needs a class, such as EnvVarConfigProvider")?.trim();
-    let (_, plugin) = plugins.provider(class).ok_or_else(|| plugins.not_found(class))?;
+) -> Result<Arc<dyn ConfigProvider>, ProviderError> {
+    let class = class.ok_or(ProviderError::NoClass)?.trim();
+    let (_, plugin) = plugins
+        .provider(class)
+        .ok_or_else(|| ProviderError::UnknownClass { hint: plugins.not_found(class) })?;
     let config = with_prefix(properties, &format!("{PROVIDERS}.{name}.param."));
     let def = plugin.config_def();
     // A misspelt restriction would allow everything.
     if let Some(unknown) = config.keys().find(|key| def.key(key).is_none()) {
-        return Err(format!("{class} has no parameter {unknown}"));
+        return Err(ProviderError::UnknownParameter {
+            class: class.to_owned(),
+            name: unknown.clone(),
+        });
     }
     match def.parse(&config).1.into_iter().next() {
-        Some(problem) => Err(problem.message),
-        None => plugin.make(&config).map_err(|error| error.to_string()),
+        Some(problem) => Err(ProviderError::InvalidParameter(problem)),
+        None => plugin.make(&config).map_err(ProviderError::Create),
     }
 }
 
@@ -179,7 +208,7 @@ impl Resolved {
             if value.split(',').all(|item| plain.contains(item.trim())) {
                 return Ok((key, value));
             }
-            match self.hidden.in_config(&value) {
+            match self.redactor.restore_references(&value) {
                 Some(value) => Ok((key, value)),
                 None => Err(ConnectError::fatal(format!(
                     "the key {key} of a task would store a part of a config provider's value; write a reference for each item of the list"

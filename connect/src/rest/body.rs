@@ -4,7 +4,7 @@ use axum::body::Bytes;
 use serde_json::{Map, Value as Json};
 
 use super::RestError;
-use crate::config::{Config, ConfigProblem};
+use crate::api::config::{Config, ConfigProblem};
 use crate::herder::HerderError;
 
 pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn null_in_a_patch_removes() {
+    fn null_in_patch_removes_key() {
         let body = object(&Bytes::from_static(br#"{"a":null,"b":"c"}"#)).unwrap();
         let changes = patch(body).unwrap();
         assert_eq!(changes, [("a".to_owned(), None), ("b".to_owned(), Some("c".to_owned()))]);

@@ -12,8 +12,8 @@ use serde_json::{Map, Value, json};
 use super::access::Redacted;
 use super::internal::{Forwarding, for_sender};
 use super::{RestError, body};
-use crate::config::Config;
-use crate::config::connector::NAME;
+use crate::api::config::Config;
+use crate::definitions::connector::NAME;
 use crate::herder::cluster::connector_path;
 use crate::herder::{
     ConnectorInfo, ConnectorStatus, Herder, Put, PutMode, TargetState, TaskId, TaskInfo, TaskState,
@@ -248,9 +248,9 @@ pub(super) async fn topics(
     Path(name): Path<String>,
 ) -> Result<Json<Value>> {
     let topics = herder.topics(&name)?;
-    let mut answer = Map::new();
-    answer.insert(name, json!({ "topics": topics }));
-    Ok(Json(Value::Object(answer)))
+    let mut response = Map::new();
+    response.insert(name, json!({ "topics": topics }));
+    Ok(Json(Value::Object(response)))
 }
 
 pub(super) async fn reset_topics(

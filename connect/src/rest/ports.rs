@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::access::GroupAccess;
 use super::{Guard, admin, finish};
-use crate::config::WorkerSettings;
 use crate::herder::Herder;
-use crate::worker::WorkerConfig;
+use crate::settings::WorkerConfig;
+use crate::settings::WorkerSettings;
 
 /// Per-port limits, sized for admin tools and the operator, which use few connections.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(30) };
@@ -42,7 +42,7 @@ impl Ports {
     }
 
     pub(crate) fn requires_tls(&self) -> bool {
-        self.access.as_ref().is_some_and(|of_group| of_group.access.requires_tls())
+        self.access.as_ref().is_some_and(|group_access| group_access.access.requires_tls())
     }
 
     pub(crate) fn serve(
@@ -57,7 +57,7 @@ impl Ports {
             None => api,
         };
         let api = Guard::new(address, self.advertised_url.as_deref(), &self.settings).protect(api);
-        let access = self.access.as_ref().map(|of_group| &of_group.access);
+        let access = self.access.as_ref().map(|group_access| &group_access.access);
         http_login::serve(access, listener, api, LIMITS, stop)
     }
 

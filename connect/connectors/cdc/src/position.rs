@@ -1,17 +1,36 @@
 //! The delivery position and its source offset encoding.
 
-use connect_api::OffsetMap;
+use connect_api::{ConnectError, OffsetMap};
 use serde_json::Value as Json;
 
 use crate::incremental::Progress;
-use crate::settings::Product;
+use crate::settings::DatabaseKind;
 
 /// Limited because every offset lists them. An evicted one is treated as predating the first start.
 const MAX_XA_PREPARED: usize = 1000;
 
+/// A stored or submitted offset that is not a valid position.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum OffsetError {
+    #[error("the offset has no \"{0}\"")]
+    Missing(&'static str),
+    #[error("\"{0}\" of the offset is not an integer")]
+    NotInteger(&'static str),
+    #[error("\"{0}\" of the offset is not a list of numbers")]
+    NotList(&'static str),
+    #[error("\"incremental\" of the offset is invalid; remove it")]
+    InvalidIncremental,
+}
+
+impl From<OffsetError> for ConnectError {
+    fn from(error: OffsetError) -> ConnectError {
+        ConnectError::Fatal(error.to_string())
+    }
+}
+
 /// A log position. All earlier transactions have been delivered.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum LogPosition {
     /// Transactions are in the order of their commit records.
     Lsn(u64),
     /// A binlog position, specific to one `server`. `created` (in seconds) detects a file name
@@ -19,26 +38,26 @@ pub(crate) enum Place {
     Binlog { server: Option<u64>, file: String, created: Option<u64>, pos: u64 },
 }
 
-impl Place {
+impl LogPosition {
     /// Returns whether `self` is at or after `other` in the same log.
-    pub(crate) fn has_reached(&self, other: &Place) -> bool {
+    pub(crate) fn has_reached(&self, other: &LogPosition) -> bool {
         self.rank() >= other.rank()
     }
 
     fn rank(&self) -> (usize, &str, u64) {
         match self {
-            Place::Lsn(lsn) => (0, "", *lsn),
+            LogPosition::Lsn(lsn) => (0, "", *lsn),
             // The file's number can outgrow its padding.
-            Place::Binlog { file, pos, .. } => (file.len(), file, *pos),
+            LogPosition::Binlog { file, pos, .. } => (file.len(), file, *pos),
         }
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
-    pub(crate) place: Place,
-    /// How much of the transaction at `place` has been delivered. Each change takes three steps,
-    /// because it gives up to three records.
+    pub(crate) log_position: LogPosition,
+    /// How much of the transaction at `log_position` has been delivered. Each change takes three
+    /// steps, because it gives up to three records.
     pub(crate) step: u64,
     /// Whether a snapshot must complete before streaming.
     pub(crate) in_snapshot: bool,
@@ -46,19 +65,19 @@ pub(crate) struct Position {
     pub(crate) tables: Vec<u32>,
     /// Whether the XA transactions prepared at the first start are unknown.
     pub(crate) is_xa_unknown: bool,
-    /// If so, hashes of those prepared in the log before `place` and still open.
+    /// If so, hashes of those prepared in the log before `log_position` and still open.
     pub(crate) xa_prepared: Vec<u64>,
-    /// The PostgreSQL timeline whose history includes `place`.
+    /// The PostgreSQL timeline whose history includes `log_position`.
     pub(crate) timeline: Option<u64>,
     /// The encoded [`Progress`] of incremental snapshots.
     pub(crate) incremental: Option<String>,
 }
 
 impl Position {
-    pub(crate) fn at(place: Place, in_snapshot: bool) -> Position {
+    pub(crate) fn at(log_position: LogPosition, in_snapshot: bool) -> Position {
         let (tables, xa_prepared) = (Vec::new(), Vec::new());
         Position {
-            place,
+            log_position,
             step: 0,
             in_snapshot,
             tables,
@@ -89,12 +108,12 @@ impl Position {
     }
 
     pub(crate) fn offset(&self) -> OffsetMap {
-        let keys = if matches!(self.place, Place::Lsn(_)) { 3 } else { 7 };
+        let keys = if matches!(self.log_position, LogPosition::Lsn(_)) { 3 } else { 7 };
         let mut offset = OffsetMap::with_capacity(keys);
         let mut put = |key: &str, value: Json| offset.insert(key.to_owned(), value);
-        match &self.place {
-            Place::Lsn(lsn) => put("lsn_commit", (*lsn).into()),
-            Place::Binlog { server, file, created, pos } => {
+        match &self.log_position {
+            LogPosition::Lsn(lsn) => put("lsn_commit", (*lsn).into()),
+            LogPosition::Binlog { server, file, created, pos } => {
                 put("file", file.as_str().into());
                 put("pos", (*pos).into());
                 created.and_then(|created| put("created", created.into()));
@@ -126,23 +145,32 @@ impl Position {
     }
 
     /// Parses a Vltava or Debezium offset. The latter resumes at the start of its transaction.
-    pub(crate) fn read(product: Product, offset: &OffsetMap) -> Result<Position, String> {
-        let number = |key: &str| match offset.get(key) {
+    pub(crate) fn read(
+        database_kind: DatabaseKind,
+        offset: &OffsetMap,
+    ) -> Result<Position, OffsetError> {
+        let number = |key: &'static str| match offset.get(key) {
             None | Some(Json::Null) => Ok(None),
             Some(value) => (value.as_u64().or_else(|| value.as_str()?.trim().parse().ok()))
                 .map(Some)
-                .ok_or_else(|| format!("\"{key}\" of the offset is not an integer")),
+                .ok_or(OffsetError::NotInteger(key)),
         };
-        let lacks = |key: &str| format!("the offset has no \"{key}\"");
-        let place = if product == Product::Postgres {
-            Place::Lsn(number("lsn_commit")?.or(number("lsn")?).ok_or_else(|| lacks("lsn_commit"))?)
+        let log_position = if database_kind == DatabaseKind::Postgres {
+            LogPosition::Lsn(
+                number("lsn_commit")?
+                    .or(number("lsn")?)
+                    .ok_or(OffsetError::Missing("lsn_commit"))?,
+            )
         } else {
             let file = offset.get("file").and_then(Json::as_str).map(str::trim);
-            Place::Binlog {
+            LogPosition::Binlog {
                 server: number("server")?,
-                file: file.filter(|file| !file.is_empty()).ok_or_else(|| lacks("file"))?.to_owned(),
+                file: file
+                    .filter(|file| !file.is_empty())
+                    .ok_or(OffsetError::Missing("file"))?
+                    .to_owned(),
                 created: number("created")?,
-                pos: number("pos")?.ok_or_else(|| lacks("pos"))?,
+                pos: number("pos")?.ok_or(OffsetError::Missing("pos"))?,
             }
         };
         let is_set = |key: &str| match offset.get(key) {
@@ -154,17 +182,17 @@ impl Position {
             is_set("snapshot") && !is_set("snapshot_completed") && !is_set("last_snapshot_record");
         let tables = offset.get("tables").and_then(Json::as_str).filter(|_| in_snapshot);
         let tables = serde_json::from_str(tables.unwrap_or("[]"))
-            .map_err(|_| "\"tables\" of the offset is not a list of numbers")?;
+            .map_err(|_| OffsetError::NotList("tables"))?;
         let is_xa_unknown = is_set("xa_unknown");
         let prepared = offset.get("xa_prepared").and_then(Json::as_str).filter(|_| is_xa_unknown);
         let xa_prepared = serde_json::from_str(prepared.unwrap_or("[]"))
-            .map_err(|_| "\"xa_prepared\" of the offset is not a list of numbers")?;
+            .map_err(|_| OffsetError::NotList("xa_prepared"))?;
         let incremental = offset.get("incremental").and_then(Json::as_str);
         if incremental.is_some_and(|text| Progress::decode(text).is_none()) {
-            return Err("\"incremental\" of the offset is invalid; remove it".to_owned());
+            return Err(OffsetError::InvalidIncremental);
         }
         Ok(Position {
-            place,
+            log_position,
             step: number("step")?.unwrap_or(0),
             in_snapshot,
             tables,

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use connect_api::{SchemaBuilder, Type, Value, logical};
 use connect_databases::time::{DAY_US, SECOND_US, civil};
+use jiff::civil::Date;
 
 use super::semantic;
 
@@ -47,7 +48,7 @@ impl Unit {
     }
 }
 
-fn of_kafka(type_: Type, name: &str) -> SchemaBuilder {
+fn kafka_logical(type_: Type, name: &str) -> SchemaBuilder {
     SchemaBuilder::new(type_).name(name).version(1)
 }
 
@@ -55,7 +56,7 @@ fn of_kafka(type_: Type, name: &str) -> SchemaBuilder {
 impl TimeMode {
     pub(crate) fn date(self) -> SchemaBuilder {
         match self {
-            TimeMode::Connect => of_kafka(Type::Int32, logical::DATE),
+            TimeMode::Connect => kafka_logical(Type::Int32, logical::DATE),
             TimeMode::Iso => semantic(Type::String, "time.IsoDate"),
             _ => semantic(Type::Int32, "time.Date"),
         }
@@ -63,7 +64,7 @@ impl TimeMode {
 
     pub(crate) fn time(self, digits: usize) -> (SchemaBuilder, Unit) {
         match self {
-            TimeMode::Connect => (of_kafka(Type::Int32, logical::TIME), Unit::Millis32),
+            TimeMode::Connect => (kafka_logical(Type::Int32, logical::TIME), Unit::Millis32),
             TimeMode::Iso => (semantic(Type::String, "time.IsoTime"), Unit::IsoTime),
             TimeMode::Adaptive if digits <= 3 => {
                 (semantic(Type::Int32, "time.Time"), Unit::Millis32)
@@ -74,7 +75,7 @@ impl TimeMode {
 
     pub(crate) fn timestamp(self, digits: usize) -> (SchemaBuilder, Unit) {
         match self {
-            TimeMode::Connect => (of_kafka(Type::Int64, logical::TIMESTAMP), Unit::Millis),
+            TimeMode::Connect => (kafka_logical(Type::Int64, logical::TIMESTAMP), Unit::Millis),
             TimeMode::Iso => (semantic(Type::String, "time.IsoTimestamp"), Unit::IsoTimestamp),
             TimeMode::Adaptive | TimeMode::MicroTime if digits <= 3 => {
                 (semantic(Type::Int64, "time.Timestamp"), Unit::Millis)
@@ -86,14 +87,16 @@ impl TimeMode {
 
 /// Returns days since the Unix epoch for any year, or `None` for a zero month or day.
 pub(crate) fn days(year: i64, month: i64, day: i64) -> Option<i64> {
-    const BEFORE_MONTH: [i64; 12] = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
-    let before = BEFORE_MONTH.get(usize::try_from(month - 1).ok()?).filter(|_| day > 0)?;
-    let leap_days = |year: i64| year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400);
-    let last_february = if month > 2 { year } else { year - 1 };
-    Some((year - 1970) * 365 + leap_days(last_february) - leap_days(1969) + before + day - 1)
+    const EPOCH: Date = Date::constant(1970, 1, 1);
+    const DAYS_PER_400_YEARS: i64 = 146_097;
+    // PostgreSQL's years exceed jiff's range, but the calendar repeats every 400 years. The day is
+    // added afterwards, because MySQL can store one that its month lacks.
+    let first = Date::new(year.rem_euclid(400) as i16, month.try_into().ok()?, 1).ok()?;
+    let in_cycle = first.duration_since(EPOCH).as_hours() / 24 + day - 1;
+    (day > 0).then_some(year.div_euclid(400) * DAYS_PER_400_YEARS + in_cycle)
 }
 
-fn three_numbers(text: &str, separator: u8) -> Option<[i64; 3]> {
+fn parse_triple(text: &str, separator: u8) -> Option<[i64; 3]> {
     let number = |digits: &[u8]| {
         let add = |number: u32, digit: &u8| {
             number.checked_mul(10)?.checked_add(char::from(*digit).to_digit(10)?)
@@ -115,7 +118,7 @@ fn era(text: &str) -> (&str, bool) {
 }
 
 fn date_in(text: &str, is_bc: bool) -> Option<i64> {
-    let [year, month, day] = three_numbers(text, b'-')?;
+    let [year, month, day] = parse_triple(text, b'-')?;
     days(if is_bc { 1 - year } else { year }, month, day)
 }
 
@@ -123,7 +126,7 @@ fn date_in(text: &str, is_bc: bool) -> Option<i64> {
 pub(crate) fn read_time(text: &str) -> Option<i64> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
-    let [hours, minutes, seconds] = three_numbers(whole, b':')?;
+    let [hours, minutes, seconds] = parse_triple(whole, b':')?;
     let scale = 10i64.pow(6u32.checked_sub(fraction.len().try_into().ok()?)?);
     let us = i64::from(fraction.parse::<u32>().ok()?) * scale;
     Some(sign * ((hours * 60 + minutes) * 60 + seconds).checked_mul(SECOND_US)?.checked_add(us)?)

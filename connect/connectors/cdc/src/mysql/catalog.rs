@@ -4,11 +4,10 @@ use super::charset::Charset;
 use super::declared::{self, arguments};
 use super::field::{Description, Field, Kind};
 use super::session::{Session, quote_table};
-use crate::error::Failure;
-use crate::mapping::hex;
+use crate::error::CdcError;
 use crate::selection::TableName;
 
-pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<TableName>, Failure> {
+pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<TableName>, CdcError> {
     let sql = format!(
         "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE = '{type_}'"
     );
@@ -24,7 +23,7 @@ pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<Tab
 
 /// Returns the SQL condition that selects the table in `information_schema`.
 pub(super) fn is_table(table: &TableName) -> String {
-    let [namespace, name] = [&table.namespace, &table.name].map(|name| hex(name.as_bytes()));
+    let [namespace, name] = [&table.namespace, &table.name].map(hex::encode);
     format!("TABLE_SCHEMA = _utf8mb4 x'{namespace}' AND TABLE_NAME = _utf8mb4 x'{name}'")
 }
 
@@ -32,7 +31,7 @@ pub(super) fn is_table(table: &TableName) -> String {
 pub(super) async fn describe(
     session: &mut Session,
     name: TableName,
-) -> Result<Description, Failure> {
+) -> Result<Description, CdcError> {
     let declared = declared::columns(session, &name).await?;
     let (mut fields, mut key) = (Vec::new(), Vec::new());
     for column in &declared {
@@ -123,7 +122,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn an_enum_keeps_its_labels(labels in prop::collection::vec("[a',\\\\()ž]{0,5}", 1..4)) {
+        fn parses_enum_labels(labels in prop::collection::vec("[a',\\\\()ž]{0,5}", 1..4)) {
             let quoted: Vec<_> = labels.iter().map(|label| format!("'{}'", label.replace('\\', "\\\\").replace('\'', "''"))).collect();
             prop_assert_eq!(kind("enum", &format!("enum({})", quoted.join(",")), Charset::Utf8), Kind::Enum(labels));
         }

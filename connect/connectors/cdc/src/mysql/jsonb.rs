@@ -25,7 +25,7 @@ struct Writer {
 pub(super) fn text(bytes: Bytes) -> Option<String> {
     let mut writer = Writer { out: String::new(), limit: MAX_GROWTH * bytes.len() };
     let mut input = Cursor(bytes);
-    let Some(kind) = input.byte() else { return Some("null".to_owned()) };
+    let Some(kind) = input.read_u8() else { return Some("null".to_owned()) };
     writer.value(kind, input, 0)?;
     Some(writer.out)
 }
@@ -41,10 +41,10 @@ fn double(number: f64) -> String {
 }
 
 /// Reads bytes with a varint length prefix.
-fn counted(input: &mut Cursor) -> Option<Bytes> {
+fn read_length_prefixed(input: &mut Cursor) -> Option<Bytes> {
     let mut length = 0;
     for shift in [0, 7, 14, 21, 28] {
-        let byte = input.byte()?;
+        let byte = input.read_u8()?;
         length |= usize::from(byte & 0x7f) << shift;
         if byte < 0x80 {
             return input.take(length);
@@ -67,16 +67,16 @@ impl Writer {
             0..=3 if depth < MAX_DEPTH => {
                 self.container(kind < 2, if kind & 1 == 0 { 2 } else { 4 }, &input, depth)
             }
-            4 => self.put(["null", "true", "false"].get(usize::from(input.byte()?))?),
-            5 => self.put(input.little(2)? as i16),
-            6 => self.put(input.little(2)?),
-            7 => self.put(input.little(4)? as i32),
-            8 => self.put(input.little(4)?),
-            9 => self.put(input.little(8)? as i64),
-            10 => self.put(input.little(8)?),
-            11 => self.put(double(f64::from_bits(input.little(8)?))),
-            12 => self.string(&counted(&mut input)?),
-            15 => self.opaque(input.byte()?, Cursor(counted(&mut input)?)),
+            4 => self.put(["null", "true", "false"].get(usize::from(input.read_u8()?))?),
+            5 => self.put(input.read_u16_le()? as i16),
+            6 => self.put(input.read_u16_le()?),
+            7 => self.put(input.read_u32_le()? as i32),
+            8 => self.put(input.read_u32_le()?),
+            9 => self.put(input.read_u64_le()? as i64),
+            10 => self.put(input.read_u64_le()?),
+            11 => self.put(double(f64::from_bits(input.read_u64_le()?))),
+            12 => self.string(&read_length_prefixed(&mut input)?),
+            15 => self.opaque(input.read_u8()?, Cursor(read_length_prefixed(&mut input)?)),
             _ => None,
         }
     }
@@ -95,18 +95,22 @@ impl Writer {
             rest.skip(offset as usize).map(|()| rest)
         };
         let mut entries = whole.clone();
-        let (count, _size) = (entries.little(width)? as usize, entries.little(width)?);
+        let (count, _size) = (entries.read_uint_le(width)? as usize, entries.read_uint_le(width)?);
         let mut keys = Cursor(entries.take(if is_object { count * (width + 2) } else { 0 })?);
         self.put(if is_object { '{' } else { '[' })?;
         for index in 0..count {
             self.put(if index > 0 { ", " } else { "" })?;
             if is_object {
-                self.string(&at(keys.little(width)?)?.take(keys.little(2)? as usize)?)?;
+                self.string(&at(keys.read_uint_le(width)?)?.take(keys.read_u16_le()? as usize)?)?;
                 self.put(": ")?;
             }
-            let (kind, mut entry) = (entries.byte()?, Cursor(entries.take(width)?));
+            let (kind, mut entry) = (entries.read_u8()?, Cursor(entries.take(width)?));
             let is_inline = matches!((kind, width), (4..=6, _) | (7 | 8, 4));
-            self.value(kind, if is_inline { entry } else { at(entry.little(width)?)? }, depth + 1)?;
+            self.value(
+                kind,
+                if is_inline { entry } else { at(entry.read_uint_le(width)?)? },
+                depth + 1,
+            )?;
         }
         self.put(if is_object { '}' } else { ']' })
     }
@@ -114,7 +118,7 @@ impl Writer {
     /// A value of an SQL type.
     fn opaque(&mut self, column_type: u8, mut data: Cursor) -> Option<()> {
         if column_type == 246 {
-            let (precision, scale) = (data.byte()?, data.byte()?);
+            let (precision, scale) = (data.read_u8()?, data.read_u8()?);
             return self.put(cells::decimal(&data.0, precision.into(), scale.into())?);
         }
         if !matches!(column_type, 7 | 10..=12) {
@@ -122,20 +126,26 @@ impl Writer {
             return self
                 .string(format!("base64:type{column_type}:{}", lines.join("\n")).as_bytes());
         }
-        let signed = data.little(8)? as i64;
-        let (packed, us) = (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
-        let [year, month, day] = cells::date(packed);
+        let signed = data.read_u64_le()? as i64;
+        let (read_length_encoded_int, us) =
+            (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
+        let [year, month, day] = cells::date(read_length_encoded_int);
         let date = format!("{year:04}-{month:02}-{day:02}");
-        let time =
-            |hours: i64| format!("{hours:02}:{:02}:{:02}.{us:06}", packed >> 6 & 63, packed & 63);
+        let time = |hours: i64| {
+            format!(
+                "{hours:02}:{:02}:{:02}.{us:06}",
+                read_length_encoded_int >> 6 & 63,
+                read_length_encoded_int & 63
+            )
+        };
         match column_type {
             10 => self.put(format_args!("\"{date}\"")),
             11 => self.put(format_args!(
                 "\"{}{}\"",
                 if signed < 0 { "-" } else { "" },
-                time(packed >> 12)
+                time(read_length_encoded_int >> 12)
             )),
-            _ => self.put(format_args!("\"{date} {}\"", time(packed >> 12 & 31))),
+            _ => self.put(format_args!("\"{date} {}\"", time(read_length_encoded_int >> 12 & 31))),
         }
     }
 }

@@ -60,29 +60,25 @@ pub(super) enum Message {
     Type,
 }
 
-fn id(input: &mut Cursor) -> Option<u32> {
-    input.big(4).map(|id| id as u32)
-}
-
 pub(super) fn parse(mut input: Cursor) -> Option<Message> {
     let input = &mut input;
-    Some(match input.byte()? {
+    Some(match input.read_u8()? {
         b'B' => Message::Begin {
-            commit_lsn: input.big(8)?,
-            time_us: (input.big(8)? as i64).checked_add(super::EPOCH_US)?,
-            id: id(input)?,
+            commit_lsn: input.read_u64()?,
+            time_us: (input.read_u64()? as i64).checked_add(super::EPOCH_US)?,
+            id: input.read_u32()?,
         },
-        b'C' => Message::Commit { end_lsn: input.skip(9).and_then(|()| input.big(8))? },
-        b'O' => Message::Origin { lsn: input.big(8)?, name: input.terminated()? },
+        b'C' => Message::Commit { end_lsn: input.skip(9).and_then(|()| input.read_u64())? },
+        b'O' => Message::Origin { lsn: input.read_u64()?, name: input.read_cstring()? },
         b'R' => Message::Relation(relation(input)?),
         b'Y' => Message::Type,
         b'T' => {
-            let (count, _options) = (input.big(4)?, input.byte()?);
-            Message::Truncate((0..count).map(|_| id(input)).collect::<Option<_>>()?)
+            let (count, _options) = (input.read_u32()?, input.read_u8()?);
+            Message::Truncate((0..count).map(|_| input.read_u32()).collect::<Option<_>>()?)
         }
         tag => {
-            let relation = id(input)?;
-            let (old, new) = match (tag, input.byte()?) {
+            let relation = input.read_u32()?;
+            let (old, new) = match (tag, input.read_u8()?) {
                 (b'I' | b'U', b'N') => (None, Some(tuple(input)?)),
                 (b'D', b'K' | b'O') => (Some(tuple(input)?), None),
                 (b'U', b'K' | b'O') => {
@@ -103,16 +99,18 @@ impl Relation {
 }
 
 fn relation(input: &mut Cursor) -> Option<Relation> {
-    let (relation, name) =
-        (id(input)?, TableName { namespace: input.terminated()?, name: input.terminated()? });
-    let has_full_identity = input.byte()? == b'f';
-    let columns = (0..input.big(2)?).map(|_| {
-        let is_identity = input.byte()? & 1 == 1;
+    let (relation, name) = (
+        input.read_u32()?,
+        TableName { namespace: input.read_cstring()?, name: input.read_cstring()? },
+    );
+    let has_full_identity = input.read_u8()? == b'f';
+    let columns = (0..input.read_u16()?).map(|_| {
+        let is_identity = input.read_u8()? & 1 == 1;
         Some(Attribute {
             is_identity,
-            name: input.terminated()?,
-            type_id: id(input)?,
-            modifier: id(input)? as i32,
+            name: input.read_cstring()?,
+            type_id: input.read_u32()?,
+            modifier: input.read_u32()? as i32,
         })
     });
     Some(Relation {
@@ -124,13 +122,13 @@ fn relation(input: &mut Cursor) -> Option<Relation> {
 }
 
 fn tuple(input: &mut Cursor) -> Option<Vec<Datum>> {
-    let count = input.big(2)? as usize;
+    let count = input.read_u16()? as usize;
     let mut tuple = Vec::with_capacity(count);
     for _ in 0..count {
-        tuple.push(match input.byte()? {
+        tuple.push(match input.read_u8()? {
             b'n' => Datum::Null,
             b'u' => Datum::Unchanged,
-            b't' => Datum::Text(input.big(4).and_then(|length| input.take(length as usize))?),
+            b't' => Datum::Text(input.read_u32().and_then(|length| input.take(length as usize))?),
             _ => return None,
         });
     }
@@ -148,7 +146,7 @@ mod tests {
         #![proptest_config(crate::seeded())]
 
         #[test]
-        fn an_insert_is_read_whole_or_not_at_all(cells in vec(any::<Option<Vec<u8>>>(), 0..6), cut: prop::sample::Index) {
+        fn rejects_truncated_insert(cells in vec(any::<Option<Vec<u8>>>(), 0..6), cut: prop::sample::Index) {
             let mut bytes = vec![b'I', 0, 0, 0, 7, b'N', 0, cells.len() as u8];
             for cell in &cells {
                 match cell {
@@ -163,7 +161,7 @@ mod tests {
         }
 
         #[test]
-        fn only_known_tags_give_a_message(tag in b'A'..=b'Z', rest in vec(prop::sample::select(&b"\0\0\0\x01\xffNKntu"[..]), 0..40)) {
+        fn rejects_unknown_tags(tag in b'A'..=b'Z', rest in vec(prop::sample::select(&b"\0\0\0\x01\xffNKntu"[..]), 0..40)) {
             let message = parse(Cursor([&[tag][..], &rest].concat().into()));
             prop_assert!(message.is_none() || b"BCORYTIUD".contains(&tag));
         }

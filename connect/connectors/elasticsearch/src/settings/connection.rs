@@ -11,7 +11,7 @@ use url::Url;
 use crate::keys::{self, API_KEY, PASSWORD, URL, USER, Values, Vendor, confluent};
 
 /// Substitute for a timeout of 0, which means unlimited in Java.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(300);
+const MAX_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// It has no `Debug`, because `tls` has passwords.
 pub(crate) struct Connection {
@@ -30,7 +30,8 @@ pub(crate) struct Connection {
 impl Connection {
     pub(super) fn read(vendor: Vendor, values: &Values) -> Result<Connection, ConfigProblem> {
         let urls = values.list(URL).into_iter().zip(1..).map(|(text, place)| {
-            url(&text).map_err(|why| ConfigProblem::invalid(URL, format!("URL {place} {why}")))
+            url(&text)
+                .map_err(|reason| ConfigProblem::invalid(URL, format!("URL {place} {reason}")))
         });
         let urls = urls.collect::<Result<Vec<_>, _>>()?;
         if urls.is_empty() {
@@ -46,9 +47,8 @@ impl Connection {
             let value = values.text_or_empty(&format!("{tls_prefix}{key}"))?;
             Some(((*key).to_owned(), value.to_owned()))
         });
-        let timeout = |key| {
-            Some(values.duration(key)).filter(|time| !time.is_zero()).unwrap_or(LONGEST_TIMEOUT)
-        };
+        let timeout =
+            |key| Some(values.duration(key)).filter(|time| !time.is_zero()).unwrap_or(MAX_TIMEOUT);
         Ok(Connection {
             urls,
             authorization: authorization(values)?,
@@ -62,15 +62,25 @@ impl Connection {
     }
 }
 
-/// The error does not quote the text, which may have a password.
-fn url(text: &str) -> Result<Url, String> {
+/// An invalid URL. No message quotes it, since it may contain a password.
+#[derive(Debug, thiserror::Error)]
+enum UrlError {
+    #[error("is not like http://host:9200 or https://host:9200")]
+    Malformed,
+    #[error("has a user or a password: give them as {USER} and {PASSWORD}")]
+    Credentials,
+    #[error("has a query or a fragment")]
+    QueryOrFragment,
+}
+
+fn url(text: &str) -> Result<Url, UrlError> {
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    let url = url.ok_or("is not like http://host:9200 or https://host:9200")?;
+    let url = url.ok_or(UrlError::Malformed)?;
     if !url.username().is_empty() || url.password().is_some() {
-        return Err(format!("has a user or a password: give them as {USER} and {PASSWORD}"));
+        return Err(UrlError::Credentials);
     }
     if url.query().is_some() || url.fragment().is_some() {
-        return Err("has a query or a fragment".to_owned());
+        return Err(UrlError::QueryOrFragment);
     }
     Ok(url)
 }

@@ -3,7 +3,7 @@
 use connect_file_layout::unescape;
 
 use super::columns::Columns;
-use super::table::{LOCATION, STORAGE, Table, is_at};
+use super::table::{EvolveError, LOCATION, STORAGE, Table, is_at};
 use super::thrift::{Struct, Value};
 
 // Thrift field ids of a partition.
@@ -14,13 +14,13 @@ const PARTITION_STORAGE: i16 = 6;
 
 impl Table<'_> {
     /// Returns the partition for a directory such as `year=2026/month=12`, if its names match.
-    pub(super) fn partition(&self, table: &Struct, folder: &str) -> Option<Struct> {
+    pub(super) fn partition(&self, table: &Struct, dir: &str) -> Option<Struct> {
         let parts: Vec<_> =
-            folder.split('/').map(|part| part.split_once('=')).collect::<Option<_>>()?;
+            dir.split('/').map(|part| part.split_once('=')).collect::<Option<_>>()?;
         let names: Vec<_> = parts.iter().map(|(name, _)| unescape(name).to_lowercase()).collect();
         let values: Vec<_> = parts.iter().map(|(_, value)| unescape(value)).collect();
         let storage = table.child(STORAGE);
-        let location = format!("{}/{folder}", storage.text(LOCATION).trim_end_matches('/'));
+        let location = format!("{}/{dir}", storage.text(LOCATION).trim_end_matches('/'));
         let partition = Struct::default()
             .with(VALUES, Value::strings(&values))
             .with(DATABASE, self.database)
@@ -35,22 +35,23 @@ impl Table<'_> {
     /// Adds the table's columns to `partition`, since Hive reads files by partition schema.
     ///
     /// # Errors
-    /// If queries would not find the files. The text completes a sentence about the table.
+    /// If queries would not find the files.
     pub(super) fn evolved_partition(
         &self,
         partition: Struct,
         table: &Struct,
-        folder: &str,
-    ) -> Result<Struct, String> {
-        let (storage, path) =
-            (partition.child(PARTITION_STORAGE), format!("{}/{folder}", self.folder));
+        dir: &str,
+    ) -> Result<Struct, EvolveError> {
+        let (storage, path) = (partition.child(PARTITION_STORAGE), format!("{}/{dir}", self.dir));
         let location = storage.text(LOCATION);
         if !is_at(location, &path) {
-            return Err(format!(
-                "has its partition {folder} in {location}; move those files to {path}, and set that as the partition's location"
-            ));
+            return Err(EvolveError::WrongLocation {
+                partition: dir.to_owned(),
+                location: location.to_owned(),
+                path,
+            });
         }
-        let storage = Columns::of_table(table).added_to(storage, self.partition_columns);
+        let storage = Columns::from_table(table).added_to(storage, self.partition_columns);
         Ok(partition.with(PARTITION_STORAGE, storage))
     }
 }

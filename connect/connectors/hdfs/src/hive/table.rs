@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use super::avro;
 use super::columns::Columns;
 use super::thrift::{Struct, Value};
-use crate::error::Failure;
+use crate::error::SinkError;
 
 // Field ids in `hive_metastore.thrift` of a table, a storage descriptor and a column.
 pub(super) const STORAGE: i16 = 7;
@@ -35,7 +35,7 @@ pub(super) struct Table<'a> {
     pub(super) name: String,
     /// `hdfs://namenode:8020`.
     pub(super) server: String,
-    pub(super) folder: String,
+    pub(super) dir: String,
     pub(super) partition_columns: &'a [String],
     pub(super) is_avro: bool,
 }
@@ -44,15 +44,32 @@ pub(super) fn column(name: &str, type_: &str) -> Struct {
     Struct::default().with(NAME, name).with(TYPE, type_)
 }
 
-/// Whether the location of a table or partition is `folder`. One HDFS may have several names.
-pub(super) fn is_at(location: &str, folder: &str) -> bool {
-    location.splitn(4, '/').nth(3).unwrap_or_default().trim_matches('/') == folder.trim_matches('/')
+/// Whether the location of a table or partition is `dir`. One HDFS may have several names.
+pub(super) fn is_at(location: &str, dir: &str) -> bool {
+    location.splitn(4, '/').nth(3).unwrap_or_default().trim_matches('/') == dir.trim_matches('/')
+}
+
+/// A table that queries could not read. The message completes a sentence about the table.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum EvolveError {
+    #[error("or a file has an Avro schema that is not that of a record")]
+    NotAvroRecord,
+    #[error(
+        "{conflict}; convert the field with a transformation such as Cast, or choose another \
+         topics.dir and hive.table.name"
+    )]
+    TypeConflict { conflict: String },
+    #[error(
+        "has its partition {partition} in {location}; move those files to {path}, and set that \
+         as the partition's location"
+    )]
+    WrongLocation { partition: String, location: String, path: String },
 }
 
 impl Table<'_> {
     /// The task resumes automatically once the table is fixed.
-    pub(super) fn failure(&self, why: &str) -> Failure {
-        Failure::Passing(format!("the table {}.{} {why}", self.database, self.name))
+    pub(super) fn failure(&self, reason: &str) -> SinkError {
+        SinkError::Retriable(format!("the table {}.{} {reason}", self.database, self.name))
     }
 
     fn classes(&self) -> [String; 3] {
@@ -63,7 +80,7 @@ impl Table<'_> {
     /// Returns a table with only partition columns.
     pub(super) fn empty(&self) -> Struct {
         let [input, output, rows] = self.classes();
-        let (none, location) = (Value::string_map(&[]), format!("{}{}", self.server, self.folder));
+        let (none, location) = (Value::string_map(&[]), format!("{}{}", self.server, self.dir));
         let rows = Struct::default()
             .with(2, &*rows)
             .with(3, Value::string_map(&[("serialization.format", "1")]));
@@ -93,8 +110,8 @@ impl Table<'_> {
         let (storage, keys) = (table.child(STORAGE), table.children(PARTITION_KEYS));
         let keys: Vec<&str> = keys.iter().map(|key| key.text(NAME)).collect();
         let location = storage.text(LOCATION);
-        if !is_at(location, &self.folder) {
-            Some(format!("is for the directory {location}, not for {}", self.folder))
+        if !is_at(location, &self.dir) {
+            Some(format!("is for the directory {location}, not for {}", self.dir))
         } else if keys != self.partition_columns {
             Some(format!("has the partition columns {keys:?}, not {:?}", self.partition_columns))
         } else if storage.text(3) != self.classes()[0] {
@@ -109,26 +126,23 @@ impl Table<'_> {
     /// `table` with the columns that it has had before, and with those of `file`.
     ///
     /// # Errors
-    /// If queries could not read the file. The text completes a sentence about the table.
+    /// If queries could not read the file.
     pub(super) fn evolved(
         &self,
         mut table: Struct,
         earlier: &[Columns],
         file: &Columns,
-    ) -> Result<Struct, String> {
+    ) -> Result<Struct, EvolveError> {
         for columns in earlier.iter().chain([file]) {
             let storage = columns.added_to(table.child(STORAGE), self.partition_columns);
             table = table.with(STORAGE, storage);
             if let Some(schema) = columns.avro.as_ref().filter(|_| self.is_avro) {
                 let merged = self.with_avro_schema(table, schema);
-                table =
-                    merged.ok_or("or a file has an Avro schema that is not that of a record")?;
+                table = merged.ok_or(EvolveError::NotAvroRecord)?;
             }
         }
-        match Columns::of_table(&table).conflict(file) {
-            Some(conflict) => Err(format!(
-                "{conflict}; convert the field with a transformation such as Cast, or choose another topics.dir and hive.table.name"
-            )),
+        match Columns::from_table(&table).conflict(file) {
+            Some(conflict) => Err(EvolveError::TypeConflict { conflict }),
             None => Ok(table),
         }
     }

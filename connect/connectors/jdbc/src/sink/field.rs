@@ -15,7 +15,7 @@ const VARIABLE_DECIMAL: &str = "io.debezium.data.VariableScaleDecimal";
 const MAX_KEPT_SCALE: i32 = 30;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Place {
+pub(super) enum FieldSource {
     Topic,
     Partition,
     Offset,
@@ -37,8 +37,24 @@ pub(super) struct Field {
     /// The type for a new column, if it follows the field's meaning instead of its encoding.
     pub(super) semantic_type: Option<&'static str>,
     semantic: Option<Semantic>,
-    place: Place,
+    source: FieldSource,
     default: Option<Value>,
+}
+
+/// A value that its column cannot store. The message completes a sentence about the value.
+#[derive(Debug, thiserror::Error)]
+enum ValueError {
+    #[error("does not fit its schema")]
+    SchemaMismatch,
+    #[error("is out of range")]
+    OutOfRange,
+    #[error(
+        "is a number without a unit, but its column stores dates or times; convert it with \
+         TimestampConverter"
+    )]
+    NumberAsTime,
+    #[error("is a date or time that its column cannot store; change the column's type")]
+    IncompatibleTime,
 }
 
 impl Field {
@@ -46,7 +62,7 @@ impl Field {
         settings: &Settings,
         name: &str,
         schema: &Schema,
-        place: Place,
+        source: FieldSource,
     ) -> Result<Field, DataError> {
         let is_array = schema.type_() == Type::Array;
         let element = schema.value_schema().filter(|_| is_array).unwrap_or(schema);
@@ -56,7 +72,7 @@ impl Field {
             let unit = settings.timestamp_unit;
             (Some(Semantic::Instant(unit)), Some(Semantic::WallClock(unit)))
         } else {
-            let semantic = Semantic::of(element);
+            let semantic = Semantic::from_schema(element);
             (semantic, semantic.filter(|_| settings.events.is_some()))
         };
         let type_ = sql_type(element).filter(|type_| {
@@ -77,35 +93,36 @@ impl Field {
             semantic_type: created
                 .and_then(|created| settings.database.dialect.semantic_type(created)),
             semantic,
-            place,
+            source,
             default: schema.default_value().filter(|_| settings.fills_defaults).cloned(),
         })
     }
 
     pub(super) fn cell(&self, settings: &Settings, record: &SinkRecord) -> Result<Cell, DataError> {
-        let value = match self.place {
-            Place::Topic => return Ok(Cell::Text(record.original.topic.clone())),
-            Place::Partition => return Ok(Cell::Int(record.original.partition.into())),
-            Place::Offset => return Ok(Cell::Int(record.offset)),
-            Place::WholeKey => &record.record.key.value,
-            Place::WholeValue => &record.record.value.value,
-            Place::InKey(at) => member(&record.record.key.value, at),
-            Place::InValue(at) => member(&record.record.value.value, at),
+        let value = match self.source {
+            FieldSource::Topic => return Ok(Cell::Text(record.original.topic.clone())),
+            FieldSource::Partition => return Ok(Cell::Int(record.original.partition.into())),
+            FieldSource::Offset => return Ok(Cell::Int(record.offset)),
+            FieldSource::WholeKey => &record.record.key.value,
+            FieldSource::WholeValue => &record.record.value.value,
+            FieldSource::InKey(at) => member(&record.record.key.value, at),
+            FieldSource::InValue(at) => member(&record.record.value.value, at),
         };
         let value = self.default.as_ref().filter(|_| value.is_null()).unwrap_or(value);
-        self.convert(settings, value)
-            .map_err(|why| DataError::new(format!("the value of the field {} {why}", self.name)))
+        self.convert(settings, value).map_err(|reason| {
+            DataError::new(format!("the value of the field {} {reason}", self.name))
+        })
     }
 
     /// Converts a value for its column. Rejects combinations whose meaning the server would guess.
-    fn convert(&self, settings: &Settings, value: &Value) -> Result<Cell, &'static str> {
+    fn convert(&self, settings: &Settings, value: &Value) -> Result<Cell, ValueError> {
         if let Value::Array(items) = value {
             let cells = items.iter().map(|item| self.convert(settings, item));
             return cells.collect::<Result<_, _>>().map(Cell::Array);
         }
-        let mut cell = self.scalar(value).ok_or("does not fit its schema")?;
+        let mut cell = self.scalar(value).ok_or(ValueError::SchemaMismatch)?;
         if let Some(semantic) = self.semantic {
-            cell = semantic.decode(cell, self.target).ok_or("is out of range")?;
+            cell = semantic.decode(cell, self.target).ok_or(ValueError::OutOfRange)?;
         }
         let is_number = match cell {
             Cell::Text(_) => matches!(self.type_, SqlType::Decimal(_)),
@@ -113,16 +130,14 @@ impl Field {
         };
         let zone = &settings.database.zone;
         match (cell, self.target) {
-            (_, target) if is_number && target.is_temporal() => Err(
-                "is a number without a unit, but its column stores dates or times; convert it with TimestampConverter",
-            ),
+            (_, target) if is_number && target.is_temporal() => Err(ValueError::NumberAsTime),
             (Cell::Date(_), Target::Number | Target::Time | Target::Interval)
             | (
                 Cell::Time(_),
                 Target::Number | Target::Date | Target::WallClock | Target::Instant,
             )
             | (Cell::WallClock(_) | Cell::Instant(_), Target::Number | Target::Interval) => {
-                Err("is a date or time that its column cannot store; change the column's type")
+                Err(ValueError::IncompatibleTime)
             }
             (Cell::Boolean(bit), Target::BitString) => Ok(Cell::Int(bit.into())),
             (cell, Target::Instant) => Ok(zone.fit(cell, SqlType::Instant)),

@@ -41,12 +41,8 @@ impl Amqp {
     }
 }
 
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 pub(super) fn uuid(id: &[u8; 16]) -> String {
-    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex(&id[part])).join("-")
+    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| hex::encode(&id[part])).join("-")
 }
 
 /// An entry of a map, with its key as text.
@@ -58,7 +54,7 @@ pub(super) fn entry((name, item): (Amqp, Amqp)) -> (String, Value) {
 pub(super) fn primitive(amqp: Amqp) -> Value {
     match value(amqp) {
         nested @ (Value::Array(_) | Value::Map(_)) => {
-            Value::String(json::of(None, &nested).to_string().into())
+            Value::String(json::to_json(None, &nested).to_string().into())
         }
         primitive => primitive,
     }

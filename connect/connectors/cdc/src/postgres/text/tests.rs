@@ -2,7 +2,6 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::*;
-use crate::mapping::unhex;
 
 fn quoted(item: &Option<String>) -> String {
     let quote = |text: &String| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
@@ -25,7 +24,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn arrays_and_maps_keep_their_items(items in vec(prop::option::of("[a\"\\\\{}, =>ž]{0,6}|NULL"), 0..5)) {
+    fn arrays_and_hstores_round_trip(items in vec(prop::option::of("[a\"\\\\{}, =>ž]{0,6}|NULL"), 0..5)) {
         let written: Vec<String> = items.iter().map(quoted).collect();
         prop_assert_eq!(array(&format!("{{{}}}", written.join(","))), Some(items.clone()));
         let pairs: Vec<String> = written.iter().map(|value| format!("\"k\"=>{value}")).collect();
@@ -33,8 +32,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_and_intervals_round_trip(bytes: Vec<u8>, counts: [i32; 5], us in -59_999_999i64..60_000_000) {
-        prop_assert_eq!(unhex(crate::mapping::hex(&bytes).as_bytes()), Some(bytes));
+    fn intervals_round_trip(counts: [i32; 5], us in -59_999_999i64..60_000_000) {
         let [a, b, c, d, e] = counts.map(i64::from);
         let interval = Interval([a, b, c, d, e, us]);
         prop_assert_eq!(Interval::read(&interval.to_string()), Some(interval));
