@@ -15,9 +15,8 @@ fn is_allowed(from: &Path, to: &Path) -> bool {
         "e2e" | "testing" | "xtask" => return true,
         "cli" => &["broker", "connect", "crds", "operator", "services", "streams"],
         "crds" | "operator" => &["crds", "streams/spec"],
-        "services" => &["connect/api", "connect/formats"],
         // Only the feature `simulation` enables the platform.
-        "streams" => &["connect/api", "connect/formats", "testing/platform"],
+        "streams" => &["testing/platform"],
         _ => &[],
     };
     [layer, "common"].iter().chain(below).any(|dir| to.starts_with(dir))
@@ -33,8 +32,12 @@ fn metadata() -> Result<Value> {
 
 #[test]
 fn rejects_upward_and_sideways_dependencies() {
-    for (from, to) in [("common/client", "broker"), ("streams", "connect"), ("cli", "testing/sim")]
-    {
+    for (from, to) in [
+        ("common/client", "broker"),
+        ("streams", "connect"),
+        ("services/rest-proxy", "connect/transforms"),
+        ("cli", "testing/sim"),
+    ] {
         assert!(!is_allowed(from.as_ref(), to.as_ref()), "{from} -> {to}");
     }
 }

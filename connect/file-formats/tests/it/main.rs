@@ -6,7 +6,7 @@ mod damage;
 mod lines;
 mod parquet;
 mod parsers;
-#[path = "../../../formats/tests/it/random.rs"]
+#[path = "../../../../common/formats/tests/it/random.rs"]
 mod random;
 mod refusal;
 mod round_trip;
