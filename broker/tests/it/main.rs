@@ -28,7 +28,6 @@ mod login;
 mod long_poll;
 mod lost_volume;
 mod many_partitions;
-mod modules;
 mod offsets_topic;
 mod opening;
 mod quotas;

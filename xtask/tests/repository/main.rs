@@ -1,4 +1,5 @@
 //! Checks of the repository's structure and of its manual.
 
 mod manual;
+mod modules;
 mod workspace;
