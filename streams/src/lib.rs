@@ -81,21 +81,24 @@
 
 pub mod app;
 pub mod cel;
-#[deprecated(since = "0.2.0", note = "use the types in `streams::app::spec`")]
-mod compat;
+mod compiler;
+mod datum;
 mod driver;
 pub mod dsl;
 mod format;
 mod json;
 mod operators;
 mod platform;
+mod process_error;
 mod processor;
 pub mod program;
 pub mod query;
+mod raw_record;
 pub mod record;
 mod reset;
 mod runtime;
 mod serdes;
+mod state;
 mod store;
 mod task;
 pub mod topology;
@@ -104,18 +107,18 @@ mod value;
 mod watermark;
 mod window;
 
+pub use datum::Datum;
 pub use driver::{DriverError, TestDriver};
-pub use dsl::{Datum, KGroupedStream, KGroupedTable, KStream, KTable, StreamsBuilder};
+pub use dsl::{KGroupedStream, KGroupedTable, KStream, KTable, StreamsBuilder};
 pub use format::{Codec, Fetch, Format, FormatError, Purpose};
 pub use operators::{
     BranchedKStream, BufferLimits, CogroupedKStream, EmitStrategy, FixedWindows, GlobalKTable,
     JoinError, JoinWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows, TimeWindows,
     UnlimitedWindows, WhenFull, WindowError, WindowedKStream, Windows,
 };
-pub use processor::{
-    Context, KeyValueStore, ProcessError, Processor, Row, Rows, SessionStore, VersionPut,
-    VersionedStore, WindowStore,
-};
+pub use process_error::ProcessError;
+pub use processor::{Clock, Context, Processor, Timer};
+pub use raw_record::{Input, ORIGIN_HEADER, Output};
 pub use reset::{Reset, ResetError};
 #[cfg(feature = "simulation")]
 #[doc(hidden)]
@@ -125,13 +128,14 @@ pub use runtime::{
     WorkerConfig, WorkerHandle, WorkerState, WorkerStatus,
 };
 pub use serdes::{Serde, SerdeError};
+pub use state::{
+    KeyValueStore, Row, Rows, SessionStore, Variable, VersionPut, VersionedStore, WindowStore,
+};
 pub use store::{
     COMMIT_HEADER, FjallStores, KeyRange, MemoryStores, RestoredRows, StateEngine, StateStore,
     StoreError, Write,
 };
-pub use task::{
-    Clock, Failure, Input, ORIGIN_HEADER, Output, RecordCounts, Task, TaskCounters, Timer, Variable,
-};
+pub use task::{Failure, RecordCounts, Task, TaskCounters};
 pub use topology::{ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, Topology};
 pub use types::Type;
 pub use value::{Map, Value};

@@ -1,7 +1,6 @@
 //! A window, and the key of a record that belongs to one.
 
-use crate::dsl::DatumError;
-use crate::{Datum, Format, Map, Serde, Type, Value};
+use crate::{Map, Type, Value};
 use protocol::Str;
 use std::sync::Arc;
 
@@ -82,33 +81,10 @@ impl WindowedKeys {
 /// The key of an aggregate in a window.
 ///
 /// [`crate::KStream::to`] writes it as Kafka does for its kind of windows. To read such a topic,
-/// give [`crate::StreamsBuilder::stream_with`] that format: [`Format::time_windowed`] or
-/// [`Format::session_windowed`].
+/// give [`crate::StreamsBuilder::stream_with`] that format: [`crate::Format::time_windowed`] or
+/// [`crate::Format::session_windowed`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Windowed<K> {
     pub key: K,
     pub window: Window,
-}
-
-impl<K: Datum> Datum for Windowed<K> {
-    const SERDE: Serde = Serde::Json;
-
-    /// Uses the session format, which encodes both bounds of any window.
-    fn format() -> Format {
-        Format::session_windowed(K::format())
-    }
-
-    fn format_within_window() -> Option<Format> {
-        Some(K::format())
-    }
-
-    fn from_value(value: &Value) -> Result<Windowed<K>, DatumError> {
-        let (key, window) =
-            Window::split_key(value).ok_or_else(|| DatumError::new(value, "a windowed key"))?;
-        Ok(Windowed { key: K::from_value(key)?, window })
-    }
-
-    fn into_value(self) -> Value {
-        self.window.with_key(self.key.into_value())
-    }
 }

@@ -1,52 +1,14 @@
-//! The static type of an aggregate.
+//! Keeps the aggregate types of release 0.1 where formats depend on them.
 //!
 //! The fields of a map or list aggregate can have any type that its expressions put there. Release
 //! 0.1 gave them the type of `init`. Types determine default formats, so an app whose formats depend
 //! on that difference keeps the types of 0.1, which its state and its consumers may expect.
 
 use super::compile::{Compiled, build};
-use super::compiler::Compiler;
-use super::formats::Schemas;
-use super::{Diagnostic, Fate, StepCompiler, state_changes};
-use crate::Type;
-use crate::cel::{Expression, Scope};
+use super::{Fate, state_changes};
+use crate::compiler::formats::Schemas;
+use crate::compiler::{Compiler, Diagnostic};
 use app_spec::AppSpec;
-
-impl StepCompiler<'_, '_> {
-    /// Returns a type that covers `init` and the results of `updates`, whose scopes lack `agg`. A
-    /// scalar keeps its type unless it becomes a decimal. The caller reports invalid expressions.
-    pub(crate) fn aggregate_type<'e>(
-        &mut self,
-        init: Type,
-        updates: impl IntoIterator<Item = (&'e str, Scope)>,
-    ) -> Type {
-        let wide = match &init {
-            Type::List(_) => Type::list(Type::Dyn),
-            Type::Map(_) => Type::map(Type::Dyn),
-            _ => Type::Dyn,
-        };
-        for (source, scope) in updates.into_iter().filter(|_| wide != init) {
-            match Expression::compile(source, &scope.with_agg(init.clone())) {
-                Ok(update) if init.join(update.type_of()).as_ref() == Some(&init) => {}
-                Ok(update) if update.has_decimals() => return wide.clone(),
-                Ok(update) if init == Type::Int && *update.type_of() == Type::Dyn => {
-                    let message = format!(
-                        "`{source}` can have a fraction, which fails the record because the aggregate is int: \
-                         begin with 0.0 or decimal(0), or convert whole numbers with int(…)"
-                    );
-                    self.warn("init", message);
-                }
-                _ if wide == Type::Dyn || self.compiler.types_aggregates_by_init => {}
-                _ => {
-                    let path = self.path("");
-                    self.compiler.widened_aggregates.push((self.name().to_owned(), path));
-                    return wide.clone();
-                }
-            }
-        }
-        init
-    }
-}
 
 /// Compiles `spec`. If its aggregates must keep the types of `init`, also returns the reasons.
 pub(super) fn build_compatible(

@@ -1,8 +1,8 @@
 //! Compiles a spec into a topology.
 
-use super::compiler::{Compiler, Topics};
-use super::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
-use super::{Diagnostic, aggregate_type, inputs, pipeline, processing, queries, tests_check};
+use super::{aggregate_type, inputs, pipeline, processing, queries, tests_check};
+use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
+use crate::compiler::{Compiler, Diagnostic, Topics};
 use crate::topology::Topology;
 use app_spec::{AppSpec, MAX_PARTS};
 

@@ -1,6 +1,6 @@
 //! `value: csv` on sources, tables and sinks.
 
-use super::compiler::Compiler;
+use crate::compiler::Compiler;
 use crate::format::csv::Csv;
 use crate::processor::supply;
 use crate::topology::{GraphBuilder, NodeId};

@@ -3,7 +3,8 @@
 //! Stores and repartition topics are matched by name. Expressions are not compared, so a store
 //! keeps its rows when its step's logic changes.
 
-use crate::topology::{NodeId, NodeKind, RowLayout, StoreDefinition, Topic, Topology};
+use crate::store::{RowLayout, StoreDefinition};
+use crate::topology::{NodeId, NodeKind, Topic, Topology};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -131,7 +132,8 @@ mod tests {
     use crate::Serde;
     use crate::app::compile_app;
     use crate::operators::testing::spec;
-    use crate::topology::{GraphBuilder, StoreKind};
+    use crate::store::StoreKind;
+    use crate::topology::GraphBuilder;
 
     fn changes(running: &Topology, edited: &Topology) -> Vec<String> {
         state_changes(running, edited).iter().map(ToString::to_string).collect()

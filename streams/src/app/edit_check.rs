@@ -1,7 +1,8 @@
 //! Validates an edit of a declarative app against the running version.
 
-use super::{Diagnostic, Fate, StateChange, StateKind, state_changes};
+use super::{Fate, StateChange, StateKind, state_changes};
 use crate::Topology;
+use crate::compiler::Diagnostic;
 use app_spec::AppSpec;
 
 /// Compares the edited app, compiled from `spec`, with the running version. Returns a message for

@@ -1,14 +1,13 @@
 //! Compiles an app's sources and tables.
 
-use super::compiler::Compiler;
-use super::{Flow, Shape, csv, expressions};
+use super::csv;
 use crate::cel::{Scope, epoch_millis};
+use crate::compiler::{Compiler, Flow, Shape, expressions};
 use crate::format::csv::Csv;
-use crate::operators::{GlobalRows, millis};
+use crate::operators::millis;
 use crate::processor::ProcessError;
-use crate::topology::{
-    GlobalTable, NodeId, StoreDefinition, StoreKind, TimestampExtractor, ValueUse,
-};
+use crate::store::{GlobalTable, StoreDefinition, StoreKind};
+use crate::topology::{GlobalRows, NodeId, TimestampExtractor, ValueUse};
 use crate::{Format, Serde, Type, Value};
 use app_spec::{Table, ValueType};
 use std::sync::Arc;

@@ -10,16 +10,12 @@
 //! [`compile`] and [`run_tests`] are the 0.1 API.
 
 mod aggregate_type;
+#[deprecated(since = "0.2.0", note = "use the types in `streams::app::spec`")]
+mod compat;
 mod compile;
-mod compiler;
 mod csv;
-mod diagnostic;
-mod duration;
 mod edit;
 mod edit_check;
-pub(crate) mod expressions;
-mod flow;
-mod formats;
 mod graph;
 mod inputs;
 mod literal;
@@ -33,23 +29,20 @@ mod tests_check;
 mod tests_run;
 mod value_use;
 
+pub use crate::compiler::Diagnostic;
+pub use crate::compiler::formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
+pub use app_spec as spec;
 #[allow(deprecated)]
-pub use crate::compat::{
+pub use compat::{
     Aggregate, AppSpec, AppTest, Count, Filter, GroupBy, GroupByKey, Map, MapValues, Pipeline,
     Processing, Reduce, SelectKey, Sink, Source, Step, TestInput, TestOutput, ToStream, ToTable,
     compile, run_tests,
 };
-pub use app_spec as spec;
 pub use compile::{check_app, compile_app, compile_app_with};
-pub use diagnostic::Diagnostic;
 pub use edit::{Fate, StateChange, StateKind, state_changes};
 pub use edit_check::check_edit;
-pub(crate) use flow::{Flow, Shape};
-pub use formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
 pub use graph::graph_svg;
 pub use reference::reference_page;
-pub(crate) use step::{Ending, Operator, StepCompiler};
-pub(crate) use tests_run::test_output;
 pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
 
 #[cfg(test)]

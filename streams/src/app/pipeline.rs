@@ -1,7 +1,7 @@
 //! Compiles pipelines, checking each step against its input.
 
-use super::compiler::Compiler;
-use super::{Ending, Flow, Shape, queries, sink, step};
+use super::{queries, sink, step};
+use crate::compiler::{Compiler, Ending, Flow, Shape};
 use app_spec::Pipeline;
 
 pub(super) fn compile_all(compiler: &mut Compiler<'_>) {

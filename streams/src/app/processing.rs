@@ -1,6 +1,6 @@
 //! The `processing` settings.
 
-use super::compiler::Compiler;
+use crate::compiler::Compiler;
 use crate::topology::{
     ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, MAX_RECORD_BYTES, Topology,
 };

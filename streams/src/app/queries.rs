@@ -1,7 +1,6 @@
 //! `query: true` on tables and steps.
 
-use super::compiler::Compiler;
-use super::{Diagnostic, Flow, Shape};
+use crate::compiler::{Compiler, Diagnostic, Flow, Shape};
 use crate::topology::Topology;
 use app_spec::{AppSpec, Operation, Step};
 

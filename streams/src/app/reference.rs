@@ -1,7 +1,7 @@
 //! Generates the reference page for operations, variables and functions.
 
-use super::Operator;
 use crate::cel::{FUNCTIONS, VARIABLES};
+use crate::compiler::Operator;
 use app_spec::operations::TypeVisitor;
 use app_spec::{Described, Operation};
 use std::collections::BTreeSet;

@@ -1,9 +1,8 @@
 //! Compiles a pipeline's sink.
 
-use super::compiler::Compiler;
-use super::formats::Written;
-use super::{Flow, expressions};
 use crate::cel::convert;
+use crate::compiler::formats::Written;
+use crate::compiler::{Compiler, Flow, expressions};
 use crate::operators::write_routed;
 use crate::processor::ValueFn;
 use crate::{Format, Serde, Type};

@@ -1,4 +1,5 @@
-use super::{Diagnostic, compile_app as compile, test_app as run_tests};
+use super::{compile_app as compile, test_app as run_tests};
+use crate::compiler::Diagnostic;
 use app_spec::AppSpec;
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! Validates the names and literals of an app's embedded tests.
 
-use super::compiler::{Compiler, unknown};
 use super::literal::typed;
 use crate::Format;
+use crate::compiler::{Compiler, unknown};
 use serde_json::Value as Json;
 
 pub(super) fn check(compiler: &mut Compiler<'_>) {

@@ -1,9 +1,9 @@
 //! Runs an app's embedded tests with the [`TestDriver`].
 
-use super::Diagnostic;
 use super::compile::{Compiled, compile_with_topics};
-use super::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use super::literal::{as_read, typed};
+use crate::compiler::Diagnostic;
+use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::driver::{DriverError, TestDriver};
 use crate::{ErrorHandlers, Failure, Format, ProcessError, Value};
 use app_spec::{AppSpec, AppTest, TestInput};

@@ -1,8 +1,8 @@
 //! Exact numbers, aggregate types and bad records in whole apps.
 
-use super::formats::NO_SCHEMA_FORMATS;
 use super::{check_app, compile_app, test_app};
 use crate::TestDriver;
+use crate::compiler::formats::NO_SCHEMA_FORMATS;
 use crate::operators::testing::{passes, pipe, refused, spec, written};
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Declares how steps use their input values, so that sources can omit the other fields.
 
-use super::compiler::Compiler;
+use crate::compiler::Compiler;
 use crate::topology::ValueUse;
 use crate::value::Fields;
 use app_spec::operations::{Join, LeftJoin};

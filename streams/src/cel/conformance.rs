@@ -4,7 +4,7 @@
 //! runtime error, or `rejected: TEXT` for a compile error.
 
 use super::*;
-use crate::app::expressions::bindings;
+use crate::compiler::expressions::bindings;
 use crate::json::{Numbers, read_shared};
 use crate::record::{Origin, Record};
 

@@ -46,7 +46,6 @@ pub use problem::Problem;
 pub(crate) use scope::VARIABLES;
 pub use scope::{Bindings, Scope};
 pub(crate) use time_text::epoch_millis;
-pub(crate) use types::Type as InnerType;
 
 use crate::value::Fields;
 use crate::{Type, Value};

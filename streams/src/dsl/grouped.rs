@@ -1,7 +1,7 @@
 //! Grouped streams and tables. Their aggregation methods are in `operators`.
 
-use super::{Datum, Graph, KTable};
-use crate::operators::{Aggregation, StreamGroups, TableGroups};
+use super::Graph;
+use crate::datum::Datum;
 use crate::topology::NodeId;
 use std::marker::PhantomData;
 
@@ -17,16 +17,6 @@ impl<K: Datum, V: Datum> KGroupedStream<K, V> {
     pub(crate) fn at(graph: &Graph, node: NodeId) -> KGroupedStream<K, V> {
         KGroupedStream { graph: graph.clone(), node, types: PhantomData }
     }
-
-    pub(crate) fn aggregated<A: Datum>(
-        &self,
-        name: &str,
-        aggregation: Aggregation,
-    ) -> KTable<K, A> {
-        let node =
-            StreamGroups::node(&mut self.graph.lock(), (name, K::format()), self.node, aggregation);
-        KTable::stored(&self.graph, node, name)
-    }
 }
 
 /// Table rows grouped by a new key.
@@ -40,15 +30,5 @@ pub struct KGroupedTable<K, V> {
 impl<K: Datum, V: Datum> KGroupedTable<K, V> {
     pub(crate) fn at(graph: &Graph, node: NodeId) -> KGroupedTable<K, V> {
         KGroupedTable { graph: graph.clone(), node, types: PhantomData }
-    }
-
-    pub(crate) fn aggregated<A: Datum>(
-        &self,
-        name: &str,
-        aggregation: Aggregation,
-    ) -> KTable<K, A> {
-        let node =
-            TableGroups::node(&mut self.graph.lock(), (name, K::format()), self.node, aggregation);
-        KTable::stored(&self.graph, node, name)
     }
 }

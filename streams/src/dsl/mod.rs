@@ -19,21 +19,19 @@
 //! Closures must be deterministic, because deduplication after a crash relies on reprocessed input
 //! producing the same records.
 
-mod datum;
 mod grouped;
 mod stream;
 mod table;
 mod timestamps;
 
-pub use datum::{Datum, DatumError};
+pub use crate::datum::{Datum, DatumError};
 pub use grouped::{KGroupedStream, KGroupedTable};
 pub use stream::KStream;
 pub use table::KTable;
 
 use crate::processor::ProcessError;
-use crate::topology::{
-    GraphBuilder, StoreDefinition, StoreSpec, TimestampExtractor, Topology, TopologyError,
-};
+use crate::store::{StoreDefinition, StoreSpec};
+use crate::topology::{GraphBuilder, TimestampExtractor, Topology, TopologyError};
 use crate::{Format, Serde};
 use parking_lot::Mutex;
 use protocol::Str;

@@ -1,7 +1,9 @@
 //! `KStream`: a stream of events. Its methods are in `operators`.
 
-use super::{Datum, Graph};
-use crate::topology::{NodeId, Supplier};
+use super::Graph;
+use crate::datum::Datum;
+use crate::processor::Supplier;
+use crate::topology::NodeId;
 use std::marker::PhantomData;
 
 /// A stream of events with keys of type `K` and values of type `V`.

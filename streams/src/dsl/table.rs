@@ -1,8 +1,9 @@
 //! `KTable`: the latest value of each key, and its changes. Its methods are in `operators`.
 
-use super::{Datum, Graph};
-use crate::processor::ValueFn;
-use crate::topology::{NodeId, Supplier};
+use super::Graph;
+use crate::datum::Datum;
+use crate::processor::{Supplier, ValueFn};
+use crate::topology::NodeId;
 use protocol::Str;
 use std::marker::PhantomData;
 

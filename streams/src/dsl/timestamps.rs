@@ -1,7 +1,8 @@
 //! Event time extraction (Kafka's `TimestampExtractor`).
 
-use super::{Datum, KStream, KTable, StreamsBuilder};
+use super::{KStream, KTable, StreamsBuilder};
 use crate::Format;
+use crate::datum::Datum;
 use crate::topology::TimestampExtractor;
 use std::sync::Arc;
 

@@ -4,6 +4,7 @@ use super::{JsonError, MAX_DEPTH, Numbers, end_of_plain_text};
 use crate::Value;
 use crate::value::NumberText;
 use std::cell::Cell;
+use std::fmt;
 
 /// Largest buffer that is kept for the next value.
 const MAX_BUFFER_BYTES: usize = 64 * 1024;
@@ -114,6 +115,20 @@ impl Writer {
             return Err(JsonError::TooLong(self.max_bytes));
         }
         Ok(())
+    }
+}
+
+/// Formats as JSON for messages and test reports. Bytes are shown as `b"…"`.
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Value::Null => f.write_str("null"),
+            Value::Bytes(bytes) => write!(f, "b\"{}\"", bytes.escape_ascii()),
+            other => match write(other, usize::MAX) {
+                Ok(json) => f.write_str(&String::from_utf8_lossy(&json)),
+                Err(_) => write!(f, "{other:?}"),
+            },
+        }
     }
 }
 

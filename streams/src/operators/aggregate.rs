@@ -1,8 +1,7 @@
 //! `aggregate`: folds the records of each group into a value of any type.
 
-use super::{Aggregation, Groups};
-use crate::app::{Flow, Operator, StepCompiler, expressions};
 use crate::cel::{Expression, Scope};
+use crate::compiler::{Aggregation, Flow, Groups, Operator, StepCompiler, expressions};
 use crate::processor::{AggregateFn, ProcessError};
 use crate::{Datum, KGroupedStream, KGroupedTable, KTable, Type, Value, json};
 use app_spec::operations::Aggregate;

@@ -1,7 +1,6 @@
 //! `count`: the number of records in each group.
 
-use super::Aggregation;
-use crate::app::{Flow, Operator, StepCompiler};
+use crate::compiler::{Aggregation, Flow, Operator, StepCompiler};
 use crate::processor::{AggregateFn, ProcessError};
 use crate::{Datum, KGroupedStream, KGroupedTable, KTable, Type, Value};
 use app_spec::operations::Count;

@@ -3,9 +3,9 @@
 use super::millis;
 use super::select_key::select_key;
 use super::time_queue::{Queued, TimeQueue};
-use crate::app::{Flow, Shape, StepCompiler, expressions};
-use crate::processor::{Late, ValueFn};
-use crate::topology::{StoreDefinition, Supplier};
+use crate::compiler::{Flow, Shape, StepCompiler, expressions};
+use crate::processor::{Late, Supplier, ValueFn};
+use crate::store::StoreDefinition;
 use crate::{Context, ProcessError, Serde, Value, Variable};
 use bytes::Bytes;
 use std::sync::Arc;

@@ -3,10 +3,9 @@
 use super::deadlines::{Deadlines, keyed, period};
 use super::parts;
 use super::windows::event_time;
-use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{Late, ValueFn};
+use crate::compiler::{Flow, Operator, StepCompiler, expressions};
+use crate::processor::{Late, Supplier, ValueFn};
 use crate::record::{Headers, Record};
-use crate::topology::Supplier;
 use crate::{Context, ProcessError, Processor, Serde};
 use app_spec::operations::Deduplicate;
 use bytes::{Bytes, BytesMut};

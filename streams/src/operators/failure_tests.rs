@@ -2,7 +2,7 @@
 
 use super::testing::{pipe, written};
 use super::windows::tests::ms;
-use crate::dsl::DatumError;
+use crate::datum::DatumError;
 use crate::{
     BufferLimits, EmitStrategy, Format, FormatError, JoinWindows, KTable, Serde, StreamsBuilder,
     TestDriver, TimeWindows, Value, WhenFull,

@@ -1,8 +1,7 @@
 //! `filter`: keeps the records or rows for which a condition holds.
 
-use crate::app::{Flow, Operator, StepCompiler};
-use crate::processor::{Predicate, ProcessError, ValueFn, in_place, supply, with_value};
-use crate::topology::Supplier;
+use crate::compiler::{Flow, Operator, StepCompiler};
+use crate::processor::{Predicate, ProcessError, Supplier, ValueFn, in_place, supply, with_value};
 use crate::{Datum, KStream, KTable, Value};
 use app_spec::operations::Filter;
 use std::sync::Arc;

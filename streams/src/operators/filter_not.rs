@@ -1,7 +1,7 @@
 //! `filterNot`: drops the records or rows for which a condition holds.
 
 use super::filter::keep;
-use crate::app::{Flow, Operator, StepCompiler};
+use crate::compiler::{Flow, Operator, StepCompiler};
 use crate::{Datum, KStream, KTable};
 use app_spec::operations::FilterNot;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! `flatMap`: transforms each record into zero or more records with new keys.
 
 use super::flat_map_values::list;
-use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
 use crate::cel::Budget;
+use crate::compiler::{Flow, Operator, Shape, StepCompiler, expressions};
 use crate::processor::supply;
 use crate::record::Record;
 use crate::{Datum, KStream, Value};

@@ -1,9 +1,8 @@
 //! `flatMapValues`: transforms each record into zero or more values.
 
-use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{Forwarded, ValuesFn, supply};
+use crate::compiler::{Flow, Operator, StepCompiler, expressions};
+use crate::processor::{Forwarded, Supplier, ValuesFn, supply};
 use crate::record::Record;
-use crate::topology::Supplier;
 use crate::{Datum, KStream, Type};
 use app_spec::operations::FlatMapValues;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! `foreach`: a terminal action on each record.
 
 use super::peek::log;
-use crate::app::{Ending, Flow, Operator, StepCompiler};
+use crate::compiler::{Ending, Flow, Operator, StepCompiler};
 use crate::processor::supply;
 use crate::{Datum, KStream};
 use app_spec::operations::Foreach;

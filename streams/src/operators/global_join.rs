@@ -1,10 +1,10 @@
 //! Global tables, and joins with them: each event looks up any key, without a repartition topic.
 
-use crate::processor::{Context, ProcessError, ValueFn, supply};
+use crate::processor::{Context, ProcessError, Supplier, ValueFn, supply};
 use crate::record::Record;
-use crate::topology::{GlobalTable, GraphBuilder, Supplier};
+use crate::store::GlobalTable;
+use crate::topology::GlobalRows;
 use crate::{Datum, Format, KStream, StreamsBuilder, Value};
-use protocol::Str;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -16,22 +16,7 @@ pub struct GlobalKTable<K, V> {
     types: PhantomData<fn() -> (K, V)>,
 }
 
-/// A global table as its joins see it.
-#[derive(Clone, Debug)]
-pub(crate) struct GlobalRows {
-    /// Index into the topology's global tables.
-    pub index: usize,
-    name: Str,
-    pub key: Format,
-    pub value: Format,
-}
-
 impl GlobalRows {
-    pub(crate) fn add(graph: &mut GraphBuilder, table: GlobalTable) -> GlobalRows {
-        let (name, (key, value)) = (table.name.clone(), table.formats.clone());
-        GlobalRows { index: graph.add_global_table(table), name, key, value }
-    }
-
     /// Returns the row, or null if there is none.
     fn get(&self, context: &Context<'_>, key: &Value) -> Result<Value, ProcessError> {
         let Some((globals, key)) = context.stores.globals.as_ref().zip(self.key.write(key)?) else {

@@ -2,10 +2,10 @@
 
 use super::map::{map, pair_fn, pair_of};
 use super::{StreamGroups, TableGroups};
-use crate::app::{Flow, Operator, Shape, StepCompiler};
-use crate::processor::{PairFn, ProcessError, TableView, in_place};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
+use crate::processor::{PairFn, ProcessError, Supplier, TableView, in_place};
 use crate::record::Record;
-use crate::topology::{GraphBuilder, NodeId, Supplier};
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{
     Datum, Format, KGroupedStream, KGroupedTable, KStream, KTable, Serde, Type, Value, json,
 };

@@ -1,7 +1,7 @@
 //! `groupByKey`: groups records by their existing key.
 
 use super::StreamGroups;
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::{Datum, KGroupedStream, KStream};
 use app_spec::operations::GroupByKey;
 use std::sync::Arc;

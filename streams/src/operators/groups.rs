@@ -1,51 +1,10 @@
 //! Grouped inputs of `count`, `aggregate` and `reduce`.
 
-use crate::app::{Flow, Shape};
-use crate::processor::{self, AggregateFn};
-use crate::topology::{GraphBuilder, NodeId, StoreDefinition, Supplier};
-use crate::{Format, Serde, Type, Value};
-use std::fmt::Debug;
-
-/// The functions that aggregate a group.
-#[derive(Clone)]
-pub(crate) struct Aggregation {
-    /// The initial aggregate. Null for `reduce`.
-    pub init: Value,
-    pub add: AggregateFn,
-    /// Set if [`Groups::subtracts`].
-    pub subtract: Option<AggregateFn>,
-    /// Set if [`Groups::merges`]. The record's value is the other aggregate.
-    pub merge: Option<AggregateFn>,
-    pub ty: Type,
-}
-
-pub(crate) trait Groups: Debug + Send + Sync {
-    /// Returns a description for messages, such as `a grouped stream`.
-    fn describe(&self) -> &'static str;
-
-    /// Whether members leave their group, as the rows of a table do.
-    fn subtracts(&self) -> bool {
-        false
-    }
-
-    /// Whether two groups can become one, as sessions do.
-    fn merges(&self) -> bool {
-        false
-    }
-
-    fn windowed(&self) -> Option<super::WindowedGroups> {
-        None
-    }
-
-    /// Aggregates `flow`, which has these groups, into the store `name`.
-    fn aggregate(
-        &self,
-        graph: &mut GraphBuilder,
-        name: &str,
-        flow: Flow,
-        aggregation: Aggregation,
-    ) -> Flow;
-}
+use crate::compiler::{Aggregation, Flow, Groups, Shape};
+use crate::processor::{self, Supplier};
+use crate::store::StoreDefinition;
+use crate::topology::{GraphBuilder, NodeId};
+use crate::{Datum, Format, KGroupedStream, KGroupedTable, KTable, Serde, Type};
 
 /// The records of a stream, by key.
 #[derive(Debug)]
@@ -124,4 +83,28 @@ fn stored(
     let node = graph.processor(name, parent, supplier, &[name], types);
     graph.set_stored_view(node, name);
     node
+}
+
+impl<K: Datum, V: Datum> KGroupedStream<K, V> {
+    pub(super) fn aggregated<A: Datum>(
+        &self,
+        name: &str,
+        aggregation: Aggregation,
+    ) -> KTable<K, A> {
+        let node =
+            StreamGroups::node(&mut self.graph.lock(), (name, K::format()), self.node, aggregation);
+        KTable::stored(&self.graph, node, name)
+    }
+}
+
+impl<K: Datum, V: Datum> KGroupedTable<K, V> {
+    pub(super) fn aggregated<A: Datum>(
+        &self,
+        name: &str,
+        aggregation: Aggregation,
+    ) -> KTable<K, A> {
+        let node =
+            TableGroups::node(&mut self.graph.lock(), (name, K::format()), self.node, aggregation);
+        KTable::stored(&self.graph, node, name)
+    }
 }

@@ -1,9 +1,8 @@
 //! `map`: transforms the key and value of each record.
 
-use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
 use crate::cel::Expression;
-use crate::processor::{PairFn, in_place};
-use crate::topology::Supplier;
+use crate::compiler::{Flow, Operator, Shape, StepCompiler, expressions};
+use crate::processor::{PairFn, Supplier, in_place};
 use crate::{Datum, KStream};
 use app_spec::operations::Map;
 use std::sync::Arc;

@@ -1,9 +1,8 @@
 //! `mapValues`: transforms the value of each record or row.
 
-use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{ValueFn, in_place, supply, with_value};
+use crate::compiler::{Flow, Operator, StepCompiler, expressions};
+use crate::processor::{Supplier, ValueFn, in_place, supply, with_value};
 use crate::record::Record;
-use crate::topology::Supplier;
 use crate::{Datum, KStream, KTable, Value};
 use app_spec::operations::MapValues;
 use std::sync::Arc;

@@ -4,7 +4,7 @@
 //! Out-of-order updates are forwarded, but table joins and aggregates ignore them. Updates older
 //! than the history are dropped.
 
-use crate::topology::{StoreDefinition, StoreKind};
+use crate::store::{StoreDefinition, StoreKind};
 use crate::{Datum, KStream, KTable, StreamsBuilder};
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! `merge`: the records of several streams as one.
 
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::processor::pass_on;
 use crate::{Datum, KStream};
 use app_spec::operations::Merge;

@@ -8,10 +8,10 @@
 //! 2. `<name>.rs` in this directory, with
 //!    * its [`crate::Processor`] (for one without state, a closure given to `processor::supply`);
 //!    * its methods of the Rust DSL, in an `impl KStream` block or the like;
-//!    * `impl Operator for <the struct>` ([`crate::app::Operator`]): `EXAMPLE`, a small app with a
-//!      test, and `compile`, which maps the input [`crate::app::Flow`] to the output.
-//!      [`crate::app::StepCompiler`] compiles expressions, resolves sources, tables and pipelines
-//!      by name, and reports errors;
+//!    * `impl Operator for <the struct>` ([`crate::compiler::Operator`]): `EXAMPLE`, a small app
+//!      with a test, and `compile`, which maps the input [`crate::compiler::Flow`] to the output.
+//!      [`crate::compiler::StepCompiler`] compiles expressions, resolves sources, tables and
+//!      pipelines by name, and reports errors;
 //!    * its tests, with the helpers of `testing`.
 //! 3. `cargo xtask generate`, for the custom resource's definition and the reference page.
 //!
@@ -19,8 +19,8 @@
 //! `EXAMPLE`.
 //!
 //! Declare additional CEL variables, such as `left`, with `Scope::with_variable` and pass them to
-//! `Expression::eval_with`. A new kind of grouping only needs to implement [`Groups`] to support
-//! `count`, `aggregate` and `reduce`.
+//! `Expression::eval_with`. A new kind of grouping only needs to implement
+//! [`crate::compiler::Groups`] to support `count`, `aggregate` and `reduce`.
 
 mod aggregate;
 mod cogroup;
@@ -65,8 +65,7 @@ mod windows;
 
 pub use cogroup::CogroupedKStream;
 pub use global_join::GlobalKTable;
-pub(crate) use global_join::GlobalRows;
-pub(crate) use groups::{Aggregation, Groups, StreamGroups, TableGroups};
+use groups::{StreamGroups, TableGroups};
 pub use join::{JoinError, JoinWindows};
 pub(crate) use materialize::millis;
 pub use split::BranchedKStream;

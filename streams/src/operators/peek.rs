@@ -1,6 +1,6 @@
 //! `peek`: inspects each record and forwards it unchanged.
 
-use crate::app::{Flow, Operator, StepCompiler, expressions};
+use crate::compiler::{Flow, Operator, StepCompiler, expressions};
 use crate::processor::supply;
 use crate::{Datum, KStream};
 use app_spec::operations::Peek;

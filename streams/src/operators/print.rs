@@ -1,8 +1,7 @@
 //! `print`: writes every record as a line of text, at the end of a stream.
 
-use crate::app::{Ending, Flow, Operator, StepCompiler};
-use crate::processor::{ProcessError, supply};
-use crate::topology::Supplier;
+use crate::compiler::{Ending, Flow, Operator, StepCompiler};
+use crate::processor::{ProcessError, Supplier, supply};
 use crate::{Datum, KStream};
 use app_spec::operations::Print;
 use parking_lot::Mutex;

@@ -1,7 +1,7 @@
 //! `process` and `process_values`: custom Rust processors.
 
+use crate::processor::Supplier;
 use crate::record::Record;
-use crate::topology::Supplier;
 use crate::{Context, Datum, KStream, ProcessError, Processor, Timer};
 use std::sync::Arc;
 

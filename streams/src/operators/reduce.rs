@@ -1,9 +1,8 @@
 //! `reduce`: folds the values of each group into one of the same type.
 
-use super::Aggregation;
 use super::aggregate::{checked_update, subtraction};
-use crate::app::{Flow, Operator, StepCompiler, expressions};
 use crate::cel::Expression;
+use crate::compiler::{Aggregation, Flow, Operator, StepCompiler, expressions};
 use crate::processor::AggregateFn;
 use crate::{Datum, KGroupedStream, KGroupedTable, KTable, Type, Value};
 use app_spec::operations::Reduce;

@@ -1,6 +1,6 @@
 //! `repartition`: sends a stream through a repartition topic.
 
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::topology::{GraphBuilder, NodeId};
 use crate::{Datum, KStream};
 use app_spec::operations::Repartition;
@@ -61,7 +61,7 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::dsl::DatumError;
+    use crate::datum::DatumError;
     use crate::operators::testing::{pipe, refused, written};
     use crate::{Datum, Format, Serde, StreamsBuilder, TestDriver, Value, Window};
 

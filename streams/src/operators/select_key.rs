@@ -1,9 +1,8 @@
 //! `selectKey`: sets a new key for each record.
 
 use super::map_values::of_both;
-use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
-use crate::processor::{ValueFn, in_place};
-use crate::topology::Supplier;
+use crate::compiler::{Flow, Operator, Shape, StepCompiler, expressions};
+use crate::processor::{Supplier, ValueFn, in_place};
 use crate::{Datum, KStream};
 use app_spec::operations::SelectKey;
 

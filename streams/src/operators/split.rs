@@ -1,9 +1,8 @@
 //! `split`: routes each record to the first matching branch.
 
 use super::filter::predicate;
-use crate::app::{Ending, Flow, Operator, StepCompiler};
-use crate::processor::{Predicate, pass_on, supply};
-use crate::topology::Supplier;
+use crate::compiler::{Ending, Flow, Operator, StepCompiler};
+use crate::processor::{Predicate, Supplier, pass_on, supply};
 use crate::{Datum, KStream};
 use app_spec::operations::Split;
 use parking_lot::Mutex;

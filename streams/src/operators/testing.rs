@@ -1,6 +1,7 @@
 //! Helpers for the tests of operators, and the test of their examples.
 
-use crate::app::{Operator, compile_app, test_app};
+use crate::app::{compile_app, test_app};
+use crate::compiler::Operator;
 use crate::{Serde, StreamsBuilder, TestDriver, Value};
 use app_spec::operations::TypeVisitor;
 use app_spec::{AppSpec, Operation};

@@ -1,6 +1,7 @@
 //! A time-ordered queue backed by a store. It may be larger than memory.
 
-use crate::topology::{GraphBuilder, StoreDefinition};
+use crate::store::StoreDefinition;
+use crate::topology::GraphBuilder;
 use crate::{Context, ProcessError, Rows, Serde, Value};
 use bytes::{Buf, Bytes};
 

@@ -2,10 +2,9 @@
 
 use super::map_values::of_both;
 use super::select_key::select_key;
-use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
-use crate::processor::{in_place, supply};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler, expressions};
+use crate::processor::{Supplier, in_place, supply};
 use crate::record::Record;
-use crate::topology::Supplier;
 use crate::{Datum, KStream, KTable, Value};
 use app_spec::operations::ToStream;
 

@@ -1,6 +1,6 @@
 //! `toTable`: the latest value of each key of a stream.
 
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::{Datum, KStream, KTable, Serde};
 use app_spec::operations::ToTable;
 

@@ -1,10 +1,9 @@
 //! Aggregation into the node's only store. Every update is forwarded.
 
 use super::rounded_keys::Row;
-use super::{AggregateFn, Context, ProcessError, in_place, with_value};
+use super::{AggregateFn, Context, ProcessError, Supplier, in_place, with_value};
 use crate::Value;
 use crate::record::Record;
-use crate::topology::Supplier;
 
 /// Aggregates events by key (`KStreamAggregate`).
 pub(crate) fn stream_aggregate(init: Value, add: AggregateFn) -> Supplier {

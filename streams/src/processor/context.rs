@@ -1,12 +1,14 @@
 //! The processor context: forwarding, store access and timers.
 
 use super::{
-    Forwarded, KeyValueStore, ProcessError, Resume, SessionStore, StepFailure, VersionedStore,
-    WindowStore,
+    Clock, Forwarded, MAX_TIMERS, ProcessError, Resume, Room, StepFailure, Timer, Timers,
+    next_after,
 };
 use crate::record::{Origin, Record};
-use crate::task::{Clock, MAX_TIMERS, Room, TaskStores, Timer, Timers, Variable, next_after};
-use crate::topology::StoreDefinition;
+use crate::state::{
+    KeyValueStore, Row, Rows, SessionStore, TaskStores, Variable, VersionedStore, WindowStore,
+};
+use crate::store::StoreDefinition;
 use crate::{Serde, Value};
 use protocol::Str;
 
@@ -193,5 +195,11 @@ impl Context<'_> {
         self.connected.get(store).copied().ok_or_else(|| {
             ProcessError::Record(format!("the processor has no store number {store}"))
         })
+    }
+}
+
+impl Rows {
+    pub fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Row>, ProcessError> {
+        self.next_in(context.stores)
     }
 }

@@ -3,24 +3,26 @@
 mod aggregate;
 mod context;
 mod outcome;
+mod room;
 mod rounded_keys;
 mod stateless;
-mod stores;
 mod table;
 mod table_view;
+mod timers;
 
+pub(crate) use crate::process_error::ProcessError;
 pub(crate) use aggregate::{stream_aggregate, table_aggregate};
 pub use context::Context;
 pub(crate) use outcome::{Forwarded, HeldRecord, Late, Resume, StepFailure};
+pub(crate) use room::Room;
 pub(crate) use stateless::{PairFn, in_place, pass_on, supply, with_value};
-pub(crate) use stores::Retention;
-pub use stores::{KeyValueStore, Row, Rows, SessionStore, VersionPut, VersionedStore, WindowStore};
 pub(crate) use table::{table_store, versioned_table_store};
 pub(crate) use table_view::{FoundRow, Lookup, TableView};
+pub use timers::{Clock, Timer};
+pub(crate) use timers::{MAX_TIMERS, Timers, next_after};
 
+use crate::Value;
 use crate::record::{Origin, Record};
-use crate::store::StoreError;
-use crate::{FormatError, SerdeError, Timer, Value};
 use std::sync::Arc;
 
 /// A step of a task. One instance serves one task, on one thread.
@@ -91,34 +93,8 @@ pub trait Processor: Send {
     }
 }
 
-/// An error processing a record.
-#[derive(Debug, thiserror::Error)]
-pub enum ProcessError {
-    /// The record is invalid. It goes to the error handler, and processing continues.
-    #[error("{0}")]
-    Record(String),
-    /// The state store failed. The task cannot continue.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
-impl From<SerdeError> for ProcessError {
-    fn from(error: SerdeError) -> ProcessError {
-        ProcessError::Record(error.to_string())
-    }
-}
-
-impl From<FormatError> for ProcessError {
-    fn from(error: FormatError) -> ProcessError {
-        ProcessError::Record(error.to_string())
-    }
-}
-
-impl From<crate::cel::EvalError> for ProcessError {
-    fn from(error: crate::cel::EvalError) -> ProcessError {
-        ProcessError::Record(error.to_string())
-    }
-}
+/// A processor factory, called once per task and node.
+pub type Supplier = Arc<dyn Fn() -> Box<dyn Processor> + Send + Sync>;
 
 /// Computes a value from a record.
 pub(crate) type ValueFn =

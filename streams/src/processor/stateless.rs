@@ -1,9 +1,8 @@
 //! Building blocks for stateless steps.
 
-use super::{Context, Forwarded, ProcessError, Processor};
+use super::{Context, Forwarded, ProcessError, Processor, Supplier};
 use crate::Value;
 use crate::record::{Origin, Record};
-use crate::topology::Supplier;
 use std::sync::Arc;
 
 /// A supplier of processors that share `step`.

@@ -1,9 +1,9 @@
 //! The latest value of every key.
 
 use super::rounded_keys::Row;
-use super::{Late, VersionPut, in_place, supply};
+use super::{Late, Supplier, in_place, supply};
 use crate::record::Record;
-use crate::topology::Supplier;
+use crate::state::VersionPut;
 
 /// Keeps a table's rows in the node's only store, and forwards each record with the row it
 /// replaces.

@@ -4,7 +4,7 @@
 
 use super::{Context, Late, ProcessError, ValueFn};
 use crate::record::Record;
-use crate::topology::{StoreDefinition, StoreKind};
+use crate::store::{StoreDefinition, StoreKind};
 use crate::{Value, Window};
 use protocol::Str;
 use std::sync::Arc;

@@ -1,7 +1,8 @@
 //! Tests of the public Processor API.
 
 use crate::record::Record;
-use crate::topology::{GraphBuilder, StoreDefinition, StoreKind, Topic};
+use crate::store::{StoreDefinition, StoreKind};
+use crate::topology::{GraphBuilder, Topic};
 use crate::{
     Clock, Context, Format, ProcessError, Processor, Serde, TestDriver, Timer, Type, Value,
 };

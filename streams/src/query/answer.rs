@@ -1,8 +1,9 @@
 //! Query results.
 
 use super::page::{Page, PageRow};
-use super::{Cursor, QueryError, Queryable};
-use crate::topology::StoreKind;
+use super::{Cursor, QueryError};
+use crate::store::StoreKind;
+use crate::topology::Queryable;
 use crate::{Datum, Format, Window};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

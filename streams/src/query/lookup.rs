@@ -1,7 +1,7 @@
 //! A serialized query, sent to each relevant partition.
 
 use super::{Cursor, QueryError};
-use crate::topology::{StoreDefinition, StoreKind};
+use crate::store::{StoreDefinition, StoreKind};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;

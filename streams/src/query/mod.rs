@@ -12,7 +12,6 @@
 //! * `lookup`, `page`: the serialized queries and rows that workers exchange.
 
 mod answer;
-mod declared;
 mod error;
 mod http;
 mod local;
@@ -24,9 +23,8 @@ mod read;
 mod request;
 mod route;
 
+pub use crate::topology::queryable::NotQueryable;
 pub use answer::{Answer, AnswerRow, InputPosition};
-pub use declared::NotQueryable;
-pub(crate) use declared::Queryable;
 pub use error::QueryError;
 pub use http::{ListenError, QueryListener};
 pub(crate) use local::{LocalStores, OpenStore};

@@ -3,13 +3,10 @@
 use super::lookup::{Blob, Lookup, Selection};
 use super::page::{Page, PageRow};
 use super::{Cursor, InputPosition, OpenStore, QueryError};
-use crate::processor::{
-    KeyValueStore, ProcessError, Row, SessionStore, VersionedStore, WindowStore,
-};
+use crate::processor::ProcessError;
+use crate::state::{KeyValueStore, Row, SessionStore, TaskStores, VersionedStore, WindowStore};
 use crate::store::meta::{Progress, StoreMeta};
-use crate::store::{KeyRange, StateStore};
-use crate::task::TaskStores;
-use crate::topology::{StoreDefinition, StoreKind};
+use crate::store::{KeyRange, StateStore, StoreDefinition, StoreKind};
 use crate::{Rows, Serde, Value};
 use std::ops::Bound;
 use std::time::Instant;

@@ -3,7 +3,7 @@
 use super::lookup::{Blob, Lookup, Selection};
 use super::{Cursor, DEFAULT_ROWS, MAX_ROWS, QueryError};
 use crate::Datum;
-use crate::topology::StoreDefinition;
+use crate::store::StoreDefinition;
 use std::ops::{RangeBounds, RangeInclusive};
 
 /// A query for [`crate::WorkerHandle::query`] on a store with keys of type `K`.

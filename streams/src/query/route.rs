@@ -4,11 +4,10 @@ use super::lookup::{Lookup, Selection};
 use super::owners::Owners;
 use super::page::Page;
 use super::peer::{PeerRequest, Peers};
-use super::{
-    Answer, LocalStores, MAX_QUERIES, MAX_ROWS, MAX_SCANS, Query, QueryError, Queryable, TIMEOUT,
-};
+use super::{Answer, LocalStores, MAX_QUERIES, MAX_ROWS, MAX_SCANS, Query, QueryError, TIMEOUT};
 use crate::platform::Admin;
 use crate::store::GLOBAL_PARTITION;
+use crate::topology::Queryable;
 use crate::{Datum, Topology};
 use client::{TopicPartition, partition_for_key};
 use futures_util::{StreamExt, stream};

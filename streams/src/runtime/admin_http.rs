@@ -113,8 +113,9 @@ async fn status(State(admin): State<Arc<Admin>>) -> Response {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::raw_record::Input;
     use crate::runtime::error::SessionError;
-    use crate::task::{Failure, Input};
+    use crate::task::Failure;
     use std::net::Ipv4Addr;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;

@@ -15,10 +15,11 @@ use super::polled::Polled;
 use super::sender::Sender;
 use super::workshop::Workshop;
 use crate::platform::{Consumer, OffsetWithEpoch, now_ms, planted};
+use crate::raw_record::Output;
 use crate::store::CACHE_BYTES;
 use crate::store::changelog::COMMIT_HEADER;
 use crate::store::epochs::UNKNOWN;
-use crate::task::{Output, Restoring, Task, store_specs};
+use crate::task::{Restoring, Task, store_specs};
 use crate::topology::Guarantee;
 
 const POLL_RECORDS: usize = 5_000;

@@ -1,7 +1,8 @@
 //! Dead letters: the original record with KIP-1034 headers, and fallbacks if the topic rejects it.
 
 use crate::platform::now_ms;
-use crate::task::{Failure, Input, Output};
+use crate::raw_record::{Input, Output};
+use crate::task::Failure;
 use bytes::Bytes;
 use client::ProduceError;
 use protocol::{ErrorCode, Str};

@@ -9,7 +9,8 @@ use super::polled::is_same_partition;
 use super::results::Results;
 use super::thread::{Session, StreamThread};
 use crate::platform::{Consumer, Instant, now_ms};
-use crate::task::{Failure, Input, Task};
+use crate::raw_record::Input;
+use crate::task::{Failure, Task};
 use crate::topology::{ErrorHandler, Guarantee, TaskId};
 
 /// Why a task has stopped processing.

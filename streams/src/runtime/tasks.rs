@@ -3,8 +3,9 @@
 use super::assignment::Inputs;
 use super::polled::Polled;
 use crate::platform::Consumer;
+use crate::raw_record::{Input, record_bytes};
 use crate::store::CACHE_BYTES;
-use crate::task::{Input, InputQueues, Task, record_bytes};
+use crate::task::{InputQueues, Task};
 use crate::topology::TaskId;
 use client::{ConsumerRecord, TopicPartition};
 use std::collections::BTreeMap;

@@ -15,7 +15,8 @@ use super::results::Results;
 use super::thread::{Session, StreamThread};
 use super::workshop::Workshop;
 use crate::platform::{JoinHandle, now_ms};
-use crate::task::{Input, InputQueues, Task};
+use crate::raw_record::Input;
+use crate::task::{InputQueues, Task};
 use crate::topology::TaskId;
 use crate::watermark::{Monitor, Offsets, Stalls};
 

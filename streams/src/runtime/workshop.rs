@@ -20,9 +20,9 @@ use super::plan::Plan;
 use super::thread::Session;
 use super::volume::Volume;
 use crate::platform::{Admin, Client, Consumer, Handle, sleep, timeout};
-use crate::query::{LocalStores, OpenStore, Queryable};
+use crate::query::{LocalStores, OpenStore};
 use crate::store::GLOBAL_PARTITION;
-use crate::topology::{RegistryFormats, TaskId, Topology};
+use crate::topology::{Queryable, RegistryFormats, TaskId, Topology};
 use crate::{Fetch, Input, StoreError};
 
 /// Grace period for cluster requests during shutdown. Giving up is as safe as a crash.

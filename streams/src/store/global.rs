@@ -1,8 +1,7 @@
 //! Global table stores. Their topics act as changelogs, so rows are stored with partition offsets.
 
 use super::meta::{Position, Progress};
-use super::{MAX_KEY_BYTES, StateEngine, StateStore, StoreError, Write};
-use crate::topology::GlobalTable;
+use super::{GlobalTable, MAX_KEY_BYTES, StateEngine, StateStore, StoreError, Write};
 use crate::{FormatError, Input};
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;

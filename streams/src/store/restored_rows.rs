@@ -95,7 +95,7 @@ impl RestoredRows {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::task::stored;
+    use crate::store::timestamped::stored;
     use proptest::collection::vec;
     use proptest::prelude::*;
     use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! Point-in-time store snapshots for readers on other threads.
 
 use super::fjall::{META, copy_row, row, row_bounds};
+use super::timestamped::stored;
 use super::{GLOBAL_PARTITION, KeyRange, StateStore, StoreError, Write};
-use crate::task::stored;
 use bytes::Bytes;
 use fjall::{Database, Keyspace, Readable, Snapshot};
 use std::fmt;

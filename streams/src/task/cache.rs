@@ -6,9 +6,10 @@ mod update;
 mod values;
 
 use super::effects::JsonText;
-use super::key::Key;
-use super::{HashMap, Input};
 use crate::processor::Forwarded;
+use crate::raw_record::Input;
+use crate::state::HashMap;
+use crate::state::key::Key;
 use std::collections::VecDeque;
 use update::Update;
 use values::{add_size, write_key};

@@ -2,7 +2,7 @@
 //! (KIP-904). The last byte is 0 for the old value, 1 for the new one, or 2 for both, prefixed by
 //! the new value's length as a zig-zag varint.
 
-use super::arena::Arena;
+use crate::state::arena::Arena;
 use crate::{Format, FormatError, Value};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 

@@ -1,7 +1,8 @@
 //! Checkpoints a partial restoration, so that the next one can resume from it.
 
+use super::Restoring;
 use super::compare::Local;
-use super::{Restoring, TaskStores};
+use crate::state::TaskStores;
 use crate::store::changelog::{Row, take_finished};
 use crate::store::checkpoint::{Checkpoint, Resume};
 use crate::store::meta::StoreMeta;

@@ -8,14 +8,15 @@
 use bytes::Bytes;
 use protocol::{Str, Uuid};
 
-use super::{Failure, Input, Output, Task};
-use crate::store::StoreError;
+use super::{Failure, Task};
+use crate::raw_record::{Input, Output};
 use crate::store::changelog::{
     COMMIT_HEADER, Change, ChangelogRecord, claim_record, commit_records, lasting_progress,
     passing_progress,
 };
 use crate::store::meta::{Progress, StoreMeta, layout_variable};
-use crate::topology::{Guarantee, RowLayout, StoreSpec};
+use crate::store::{RowLayout, StoreError, StoreSpec};
+use crate::topology::Guarantee;
 
 #[derive(Debug)]
 pub(crate) struct Commit {

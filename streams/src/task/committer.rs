@@ -9,7 +9,8 @@
 //! A local store never includes what its changelog may lack, so a crash at any step leaves a store
 //! that only has to catch up. After any failure the tasks must be abandoned.
 
-use super::{Commit, FinishError, Output, Task};
+use super::{Commit, FinishError, Task};
+use crate::raw_record::Output;
 use crate::topology::{Guarantee, TaskId};
 use protocol::Str;
 use std::collections::BTreeMap;

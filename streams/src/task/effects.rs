@@ -1,11 +1,13 @@
 //! Effects of running a record or timer through a graph.
 
-use super::arena::Arena;
 use super::cache::Cache;
 use super::process::Descent;
-use super::{Input, ORIGIN_HEADER, Output, Room, TaskStores, Timers, change, origin};
-use crate::processor::StepFailure;
+use super::{change, origin};
+use crate::processor::{Room, StepFailure, Timers};
+use crate::raw_record::{Input, ORIGIN_HEADER, Output};
 use crate::record::{Origin, Record};
+use crate::state::TaskStores;
+use crate::state::arena::Arena;
 use crate::topology::{OwnPartitioner, Partitioner};
 use crate::watermark::WATERMARK_HEADER;
 use crate::{Format, FormatError, Serde, Value};

@@ -1,9 +1,10 @@
 //! A task's part in event time: watermarks, late records and the end of input.
 
 use super::process::{Cause, NO_INPUT, call_timers};
-use super::{Clock, Failure, HashMap, Input, InputQueues, Output, RecordCounts, Task, Variable};
-use super::{ORIGIN_HEADER, origin};
-use crate::processor::Late;
+use super::{Failure, InputQueues, RecordCounts, Task, origin};
+use crate::processor::{Clock, Late};
+use crate::raw_record::{Input, ORIGIN_HEADER, Output};
+use crate::state::{HashMap, Variable};
 use crate::store::StoreError;
 use crate::store::meta::Position;
 use crate::topology::{Topic, Topology};

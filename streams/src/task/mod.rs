@@ -4,13 +4,11 @@
 //!
 //! * `position`: decides where each input starts.
 //! * `queues`: selects the next input record; `origin`: identifies duplicates.
-//! * `source`, `process`, `graph`, `effects`, `room`, `timers`, `cache`: record processing.
+//! * `source`, `process`, `graph`, `effects`, `cache`: record processing.
 //! * `event_time`: watermarks, late records and the end of input.
-//! * `stores`, `row_cache`, `scan`, `variables`: the state in memory.
 //! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: restoring and standby tasks.
 
-mod arena;
 mod cache;
 mod change;
 mod checkpoint;
@@ -20,7 +18,6 @@ mod compare;
 mod effects;
 mod event_time;
 mod graph;
-mod key;
 mod origin;
 pub(crate) mod position;
 mod process;
@@ -28,48 +25,30 @@ mod queues;
 mod records;
 mod restore;
 mod rewrite;
-mod room;
-mod row_cache;
-mod scan;
 mod source;
-mod stores;
-mod timers;
-mod variables;
 
 pub(crate) use commit::{Commit, FinishError, changelog_output};
 pub(crate) use committer::{Committer, Step};
-pub use origin::ORIGIN_HEADER;
 pub(crate) use process::MAX_LOGGED;
 pub(crate) use queues::InputQueues;
-pub(crate) use records::record_bytes;
-pub use records::{Failure, Input, Output, RecordCounts, TaskCounters};
+pub use records::{Failure, RecordCounts, TaskCounters};
 pub(crate) use restore::Restoring;
-pub(crate) use room::Room;
-pub(crate) use scan::{RawRow, Scan};
-pub(crate) use stores::{TaskStores, stored};
-pub use timers::{Clock, Timer};
-pub(crate) use timers::{MAX_TIMERS, Timers, next_after};
-pub use variables::Variable;
-pub(crate) use variables::Variables;
 
-use crate::processor::{ProcessError, Row, Rows};
+use crate::processor::ProcessError;
+use crate::processor::{Clock, Timers};
 use crate::record::Origin;
+use crate::state::arena::Arena;
+use crate::state::{MAX_DIRTY_BYTES, TaskStores};
+use crate::state::{Row, Rows};
 use crate::store::changelog::CommitId;
 use crate::store::meta::Progress;
-use crate::store::{GlobalStores, KeyRange, StateStore};
-use crate::topology::{ErrorHandlers, NodeId, StoreSpec, TaskId, Topology};
+use crate::store::{GlobalStores, KeyRange, StateStore, StoreSpec};
+use crate::topology::{ErrorHandlers, NodeId, TaskId, Topology};
 use commit::Changelog;
 use graph::Graph;
 use protocol::{Str, Uuid};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// A fast map for per-record lookups.
-type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
-type IndexMap<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;
-
-/// Size of uncommitted state at which a task requests a commit.
-const MAX_DIRTY_BYTES: usize = 16 * 1024 * 1024;
 
 /// A task that is ready to process.
 #[derive(Debug)]
@@ -108,7 +87,7 @@ pub struct Task {
     /// `None` if the wall clock is simulated.
     max_timestamp_ahead_ms: Option<i64>,
     unfinished: Option<process::Unfinished>,
-    arena: arena::Arena,
+    arena: Arena,
     cache: cache::Cache,
     event_time: event_time::EventTime,
 }

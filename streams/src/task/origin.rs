@@ -1,7 +1,7 @@
 //! Origin tracking, which deduplicates records in repartition topics.
 //!
 //! Each repartition record carries its source record and its index among that record's results in
-//! [`ORIGIN_HEADER`]. A task's output is deterministic, because its steps depend only on the record
+//! [`crate::ORIGIN_HEADER`]. A task's output is deterministic, because its steps depend only on the record
 //! and on state that is restored along with the input position. Partitions preserve order, so a
 //! reader can skip any record that is not newer than the last one from the same origin. Records
 //! resent after a crash thus count once. Records that reuse offsets after truncation are newer by
@@ -15,9 +15,6 @@ use crate::store::meta::{OriginOffset, OriginPartition};
 use bytes::{Buf, BufMut};
 use protocol::Uuid;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
-
-/// Name of the header in repartition topics.
-pub const ORIGIN_HEADER: &str = "vltava.origin";
 
 /// Returns the part of a topic id that identifies an origin.
 pub(crate) fn topic_hash(id: Uuid) -> u64 {

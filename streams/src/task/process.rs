@@ -7,10 +7,12 @@ use protocol::{Str, Uuid};
 
 use super::effects::{Effects, JsonText, TopicFormat};
 use super::graph::Graph;
-use super::{Clock, Failure, Input, ORIGIN_HEADER, Output, Room, Task, Variable, origin};
+use super::{Failure, Task, origin};
 use crate::platform::planted;
-use crate::processor::{Forwarded, HeldRecord, StepFailure};
+use crate::processor::{Clock, Forwarded, HeldRecord, Room, StepFailure};
+use crate::raw_record::{Input, ORIGIN_HEADER, Output};
 use crate::record::{Origin, Record};
+use crate::state::Variable;
 use crate::store::StoreError;
 use crate::store::epochs::UNKNOWN;
 use crate::store::meta::{OriginOffset, OriginPartition, Position};

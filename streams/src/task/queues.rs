@@ -6,7 +6,7 @@
 //!
 //! A repartition topic with watermarks is queued in [`Lanes`], and the task waits for each writer.
 
-use super::Input;
+use crate::raw_record::Input;
 use crate::watermark::{IdleWriter, Lanes};
 use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, VecDeque};

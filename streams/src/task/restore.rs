@@ -3,15 +3,15 @@
 use super::checkpoint::{Found, Loading, read_metas};
 use super::compare::Local;
 use super::rewrite::Rewriting;
-use super::{
-    Changelog, Commit, Graph, Task, TaskCounters, TaskParts, TaskStores, Timers, store_specs,
-};
-use crate::store::StoreError;
+use super::{Changelog, Commit, Graph, Task, TaskCounters, TaskParts, store_specs};
+use crate::processor::Timers;
+use crate::state::TaskStores;
 use crate::store::changelog::{Change, ChangelogReader, CommitId, Row, finish, is_progress_key};
 use crate::store::checkpoint::Resume;
 use crate::store::epochs::UNKNOWN;
 use crate::store::meta::{Progress, log_start_variable};
-use crate::topology::{ErrorHandlers, StoreSpec, TaskId};
+use crate::store::{StoreError, StoreSpec};
+use crate::topology::{ErrorHandlers, TaskId};
 use bytes::Bytes;
 use protocol::{Str, Uuid};
 use std::collections::BTreeMap;

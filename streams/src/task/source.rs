@@ -1,9 +1,10 @@
 //! A source node, which deserializes inputs into records.
 
+use super::change;
 use super::effects::{JsonText, TopicFormat};
 use super::process::origin_of;
-use super::{Input, ORIGIN_HEADER, change};
 use crate::json::LayoutReader;
+use crate::raw_record::{Input, ORIGIN_HEADER};
 use crate::record::Record;
 use crate::topology::TimestampExtractor;
 use crate::watermark::WATERMARK_HEADER;

@@ -2,6 +2,7 @@ use super::*;
 use crate::record::Record;
 use crate::store::{MemoryStores, StateEngine, Write};
 use crate::{Context, Guarantee, Processor, StoreError, StreamsBuilder, Topology};
+use crate::{Input, Timer};
 use bytes::Bytes;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

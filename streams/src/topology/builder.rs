@@ -8,10 +8,10 @@ use protocol::Str;
 use super::split::split;
 use super::{
     ChoosePartitions, DEFAULT_MAX_RECORD_BYTES, Node, NodeDetails, NodeId, NodeKind,
-    OwnPartitioner, Partitioner, Sink, Source, StoreDefinition, StoreKind, StoreSpec, Supplier,
-    TimestampExtractor, Topic, Topology, Windowing,
+    OwnPartitioner, Partitioner, Sink, Source, TimestampExtractor, Topic, Topology, Windowing,
 };
-use crate::processor::{self, TableView, ValueFn};
+use crate::processor::{self, Supplier, TableView, ValueFn};
+use crate::store::{StoreDefinition, StoreKind, StoreSpec};
 use crate::{Format, Serde, Type};
 
 /// Maximum nodes per topology, since records traverse it recursively.
@@ -216,7 +216,7 @@ impl GraphBuilder {
     }
 
     /// Adds a global table, and returns its index among them.
-    pub(crate) fn add_global_table(&mut self, table: super::GlobalTable) -> usize {
+    pub(crate) fn add_global_table(&mut self, table: crate::store::GlobalTable) -> usize {
         if let Err(error) = check_name(&table.name) {
             self.fail(error);
         }

@@ -16,30 +16,30 @@ mod details;
 mod exact_numbers;
 mod global;
 mod internal;
-mod layout;
 mod node;
 mod operations;
 mod ordering;
 mod projection;
+pub(crate) mod queryable;
 mod schemas;
 mod settings;
 mod split;
-mod store;
 mod window_timing;
 
+pub use crate::processor::Supplier;
+pub use crate::store::{StoreDefinition, StoreKind, StoreSpec};
 pub(crate) use ancestors::{Windowing, partition_without_key};
 pub use builder::{GraphBuilder, TopologyError, check_name};
 pub use details::TimestampExtractor;
 pub(crate) use details::{ChoosePartitions, NodeDetails, OwnPartitioner, Partitioner};
-pub(crate) use global::GlobalTable;
+pub(crate) use global::GlobalRows;
 pub use internal::{InternalTopic, InternalTopicKind};
-pub(crate) use layout::{Alignment, RowLayout};
-pub use node::{Node, NodeId, NodeKind, Sink, Source, StoreSpec, Supplier, Topic};
+pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};
 pub(crate) use projection::ValueUse;
+pub(crate) use queryable::Queryable;
 pub(crate) use schemas::RegistryFormats;
 pub(crate) use settings::TRANSACTIONAL_COMMIT_INTERVAL_MS;
 pub use settings::{ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee};
-pub use store::{StoreDefinition, StoreKind};
 pub(crate) use window_timing::{Emission, WindowTiming};
 
 use protocol::Str;
@@ -74,7 +74,7 @@ pub struct Topology {
     settings: settings::Settings,
     engine: Option<std::sync::Arc<dyn crate::StateEngine>>,
     pub(crate) globals: global::Globals,
-    pub(crate) queryable: BTreeMap<Str, crate::query::Queryable>,
+    pub(crate) queryable: BTreeMap<Str, Queryable>,
 }
 
 /// A connected part of the topology.

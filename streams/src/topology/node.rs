@@ -1,10 +1,9 @@
 //! Nodes, stores and topics of a topology.
 
-use crate::processor::Processor;
+use crate::processor::Supplier;
 use crate::{Serde, Type};
 use protocol::Str;
 use std::fmt;
-use std::sync::Arc;
 
 /// Index of a node in its topology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -23,9 +22,6 @@ pub struct Node {
     pub key: Type,
     pub value: Type,
 }
-
-/// A processor factory, called once per task and node.
-pub type Supplier = Arc<dyn Fn() -> Box<dyn Processor> + Send + Sync>;
 
 /// The role of a node.
 pub enum NodeKind {
@@ -82,21 +78,5 @@ impl Topic {
             Topic::External(name) => name.clone(),
             Topic::Repartition(name) => Str::from(format!("{application_id}-{name}-repartition")),
         }
-    }
-}
-
-/// A key-value store; every task of its subtopology has one.
-#[derive(Debug, Clone, PartialEq)]
-pub struct StoreSpec {
-    /// Unique in the topology.
-    pub name: Str,
-    pub key: Serde,
-    pub value: Serde,
-}
-
-impl StoreSpec {
-    /// `<application id>-<store>-changelog`
-    pub fn changelog(&self, application_id: &str) -> Str {
-        Str::from(format!("{application_id}-{}-changelog", self.name))
     }
 }

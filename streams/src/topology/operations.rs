@@ -1,6 +1,8 @@
 //! Nodes shared by several operators.
 
-use super::{GraphBuilder, NodeId, StoreDefinition, Supplier, Topic};
+use super::{GraphBuilder, NodeId, Topic};
+use crate::processor::Supplier;
+use crate::store::StoreDefinition;
 use crate::{Datum, Format, Serde, processor};
 use protocol::Str;
 

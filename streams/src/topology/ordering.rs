@@ -2,10 +2,9 @@
 //!
 //! Ordering adds latency, so it applies only where results depend on event time.
 
-use super::{
-    Guarantee, NodeId, NodeKind, StoreDefinition, StoreKind, Subtopology, Topic, Topology,
-};
+use super::{Guarantee, NodeId, NodeKind, Subtopology, Topic, Topology};
 use crate::Serde;
+use crate::store::{StoreDefinition, StoreKind};
 use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,8 @@
 //! The steps that determine when a windowed table forwards its rows.
 
-use super::{GraphBuilder, NodeId, NodeKind, StoreKind, Windowing};
+use super::{GraphBuilder, NodeId, NodeKind, Windowing};
 use crate::processor::TableView;
+use crate::store::StoreKind;
 use crate::{Format, Processor};
 use std::collections::BTreeSet;
 use std::sync::Arc;

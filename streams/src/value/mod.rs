@@ -16,13 +16,12 @@ pub(crate) use map::MapTemplate;
 pub(crate) use number::NumberText;
 pub(crate) use small_decimal::SmallDecimal;
 
-use crate::{Type, json};
+use crate::Type;
 use bytes::Bytes;
 use protocol::{Str, TextKind};
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 /// Ordered, so that the same map always has the same bytes (a map may be a key).
@@ -269,19 +268,5 @@ impl From<String> for Value {
     #[inline]
     fn from(value: String) -> Value {
         Value::String(Str::from(value))
-    }
-}
-
-/// Formats as JSON for messages and test reports. Bytes are shown as `b"…"`.
-impl fmt::Display for Value {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Value::Null => f.write_str("null"),
-            Value::Bytes(bytes) => write!(f, "b\"{}\"", bytes.escape_ascii()),
-            other => match json::write(other, usize::MAX) {
-                Ok(json) => f.write_str(&String::from_utf8_lossy(&json)),
-                Err(_) => write!(f, "{other:?}"),
-            },
-        }
     }
 }

@@ -1,6 +1,7 @@
 //! Lays out a topology's nodes in rows, each below its parents.
 
-use crate::topology::{GlobalTable, Node, NodeKind, Topic, Topology};
+use crate::store::GlobalTable;
+use crate::topology::{Node, NodeKind, Topic, Topology};
 use std::collections::HashMap;
 
 /// Maximum line length in a box.

@@ -1,7 +1,7 @@
 //! `cogroup` in a declared app.
 
 use super::Members;
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::operators::WindowedGroups;
 use crate::operators::aggregate::{initial, merger, next_aggregate};
 use crate::processor::AggregateFn;
@@ -37,7 +37,7 @@ tests:
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
         let (groups, name) = (step.groups(&flow)?, step.name());
-        let windowed = groups.windowed();
+        let windowed = WindowedGroups::of(&*groups);
         if groups.subtracts() {
             return step
                 .refuse("", "cogroup takes streams, and this is a grouped table: join the tables");
@@ -101,7 +101,11 @@ fn member(
             );
             return step.refuse(&field, message);
         }
-        Shape::Grouped(groups) if !groups.subtracts() && groups.windowed().is_none() => flow.node,
+        Shape::Grouped(groups)
+            if !groups.subtracts() && WindowedGroups::of(&**groups).is_none() =>
+        {
+            flow.node
+        }
         other => {
             let message = format!(
                 "`{from}` is {}: name a stream, or a grouped stream without windows",

@@ -20,11 +20,13 @@ mod declared;
 #[cfg(test)]
 mod tests;
 
+use super::WindowedGroups;
 use super::aggregate::aggregate_fn;
-use super::{Aggregation, WindowedGroups};
+use crate::compiler::Aggregation;
 use crate::dsl::Graph;
 use crate::processor::{AggregateFn, pass_on, stream_aggregate};
-use crate::topology::{GraphBuilder, NodeId, StoreDefinition};
+use crate::store::StoreDefinition;
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{
     Datum, FixedWindows, Format, KGroupedStream, KTable, Serde, SessionWindows, Type, Value,
     Windowed, Windows,

@@ -7,9 +7,8 @@
 use crate::Serde;
 use crate::operators::time_queue::{MAX_TAKEN_BYTES, ROW_OVERHEAD_BYTES};
 use crate::processor::{Context, ProcessError};
-use crate::store::KeyRange;
-use crate::task::{Scan, Variable};
-use crate::topology::StoreDefinition;
+use crate::state::{Scan, Variable};
+use crate::store::{KeyRange, StoreDefinition};
 use bytes::{BufMut, Bytes, BytesMut};
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,7 @@
 //! Validates the fields and key types of a declarative join.
 
 use super::declared::Declared;
-use crate::app::{Flow, Shape, StepCompiler};
+use crate::compiler::{Flow, Shape, StepCompiler};
 use crate::{Serde, Type};
 
 impl Declared<'_> {

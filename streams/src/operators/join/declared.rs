@@ -4,8 +4,8 @@ use super::checks::is_key_changed;
 use super::{
     JoinFn, JoinWindows, Joiner, Kind, Operand, foreign_key, grace, stream_table, streams, tables,
 };
-use crate::app::{Flow, Shape, StepCompiler, expressions};
 use crate::cel::Scope;
+use crate::compiler::{Flow, Shape, StepCompiler, expressions};
 use crate::operators::millis;
 use crate::record::{Origin, Record};
 use crate::topology::NodeId;

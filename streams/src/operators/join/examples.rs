@@ -2,7 +2,7 @@
 
 use super::Kind;
 use super::declared::Declared;
-use crate::app::{Flow, Operator, StepCompiler};
+use crate::compiler::{Flow, Operator, StepCompiler};
 use app_spec::operations::{Join, LeftJoin, OuterJoin};
 
 /// Extracts the fields shared by the three joins.

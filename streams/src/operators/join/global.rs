@@ -3,9 +3,9 @@
 use super::Kind;
 use super::declared::Declared;
 use crate::Type;
-use crate::app::{Flow, StepCompiler, expressions};
-use crate::operators::GlobalRows;
+use crate::compiler::{Flow, StepCompiler, expressions};
 use crate::processor::ValueFn;
+use crate::topology::GlobalRows;
 use std::sync::Arc;
 
 pub(super) const EXAMPLE: &str = r#"

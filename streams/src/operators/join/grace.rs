@@ -4,10 +4,10 @@ use super::buffer::{Buffer, Entry};
 use super::{JoinError, Operand};
 use crate::Format;
 use crate::operators::parts;
-use crate::processor::{Context, HeldRecord, ProcessError, Processor};
+use crate::processor::{Context, HeldRecord, ProcessError, Processor, Supplier};
 use crate::record::{Headers, Record};
-use crate::task::Variable;
-use crate::topology::{GraphBuilder, NodeId, Supplier};
+use crate::state::Variable;
+use crate::topology::{GraphBuilder, NodeId};
 use bytes::BytesMut;
 use std::sync::Arc;
 

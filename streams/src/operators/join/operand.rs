@@ -2,7 +2,8 @@
 
 use super::Kind;
 use crate::processor::{TableView, in_place};
-use crate::topology::{GraphBuilder, NodeId, StoreDefinition, StoreKind};
+use crate::store::{StoreDefinition, StoreKind};
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{Datum, Format, KStream, KTable, Type};
 
 /// Maximum stores read per lookup. A joined table that would exceed it is materialized.

@@ -3,10 +3,9 @@
 use super::buffer::Entry;
 use super::unmatched::Unmatched;
 use super::{JoinWindows, Kind, Operand, Side};
-use crate::processor::{Context, HeldRecord, Late, ProcessError, Processor};
+use crate::processor::{Context, HeldRecord, Late, ProcessError, Processor, Supplier};
 use crate::record::{Headers, Record};
-use crate::task::Variable;
-use crate::topology::Supplier;
+use crate::state::Variable;
 use crate::{Format, Value};
 use protocol::Str;
 use std::sync::Arc;

@@ -3,8 +3,8 @@
 
 use super::{JoinError, Joiner, Kind, Operand, Side, grace};
 use crate::operators::millis;
-use crate::processor::{Lookup, TableView, in_place};
-use crate::topology::{GraphBuilder, NodeId, Supplier};
+use crate::processor::{Lookup, Supplier, TableView, in_place};
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{Datum, KStream, KTable};
 use std::time::Duration;
 

@@ -3,8 +3,9 @@
 use super::buffer::Buffer;
 use super::pairs::Pairs;
 use super::{JoinWindows, Joiner, Kind, Operand, Side};
-use crate::processor::in_place;
-use crate::topology::{GraphBuilder, NodeId, StoreDefinition, Supplier};
+use crate::processor::{Supplier, in_place};
+use crate::store::StoreDefinition;
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{Datum, KStream, Type, Value};
 
 fn join_pairs(joiner: Joiner) -> Supplier {

@@ -8,9 +8,11 @@ pub(crate) use buffered::follow_final_join;
 
 use super::{Joiner, Kind, Operand, Side};
 use crate::operators::time_queue::TimeQueue;
-use crate::processor::{Context, FoundRow, Lookup, ProcessError, TableView, pass_on, supply};
+use crate::processor::{
+    Context, FoundRow, Lookup, ProcessError, Supplier, TableView, pass_on, supply,
+};
 use crate::record::Record;
-use crate::topology::{Emission, GraphBuilder, NodeId, Supplier};
+use crate::topology::{Emission, GraphBuilder, NodeId};
 use crate::{Datum, KTable, Value};
 use protocol::Str;
 use std::collections::BTreeSet;

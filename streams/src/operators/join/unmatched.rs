@@ -3,7 +3,7 @@
 use super::buffer::{Buffer, Entry};
 use super::{JoinWindows, Side};
 use crate::processor::{Context, ProcessError};
-use crate::task::Variable;
+use crate::state::Variable;
 
 /// State shared by both sides of a join.
 #[derive(Clone, Copy)]

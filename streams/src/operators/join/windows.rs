@@ -2,7 +2,7 @@
 
 use super::{JoinError, Side};
 use crate::operators::millis;
-use crate::topology::StoreKind;
+use crate::store::StoreKind;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 

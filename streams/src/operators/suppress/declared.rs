@@ -1,7 +1,7 @@
 //! `suppress` in a declared app.
 
 use super::{BufferLimits, Suppression, WhenFull};
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::{Format, Serde};
 use app_spec::operations::{self, Suppress};
 

@@ -24,7 +24,9 @@ mod view;
 
 use super::join::follow_final_join;
 use super::time_queue::TimeQueue;
-use crate::topology::{Emission, GraphBuilder, NodeId, StoreDefinition, Supplier};
+use crate::processor::Supplier;
+use crate::store::StoreDefinition;
+use crate::topology::{Emission, GraphBuilder, NodeId};
 use crate::{Datum, Format, KTable, Serde, WindowError, Windowed};
 use processor::Suppressor;
 use std::sync::Arc;

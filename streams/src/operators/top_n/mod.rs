@@ -3,11 +3,11 @@
 mod ranking;
 mod table;
 
-use super::Aggregation;
-use crate::app::{Flow, Operator, Shape, StepCompiler};
 use crate::cel::Scope;
+use crate::compiler::{Aggregation, Flow, Operator, Shape, StepCompiler};
 use crate::processor::supply;
-use crate::topology::{GraphBuilder, StoreDefinition};
+use crate::store::StoreDefinition;
+use crate::topology::GraphBuilder;
 use crate::{Serde, Type, Value};
 use app_spec::operations::TopN;
 use ranking::{Ranking, elements};

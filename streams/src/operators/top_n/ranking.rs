@@ -1,7 +1,7 @@
 //! The order of a `topN` list.
 
-use crate::app::expressions::bindings;
 use crate::cel::{Bindings, Expression};
+use crate::compiler::expressions::bindings;
 use crate::record::{Origin, Record};
 use crate::value::Decimal;
 use crate::{ProcessError, Serde, Value};

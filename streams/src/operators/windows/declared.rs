@@ -3,7 +3,7 @@
 use super::{
     EmitStrategy, SessionWindows, SlidingWindows, TimeWindows, WindowError, WindowedGroups, Windows,
 };
-use crate::app::{Flow, Operator, Shape, StepCompiler};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use app_spec::operations::{Emit, WindowedBy};
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +38,7 @@ tests:
             let message = "a table has no events to put into windows: put a step {toStream: {}} before the grouping";
             return step.refuse("", message);
         }
-        if groups.windowed().is_some() {
+        if WindowedGroups::of(&*groups).is_some() {
             return step.refuse("", "the groups have windows already: remove one of the steps");
         }
         let emit = match self.emit {

@@ -1,7 +1,7 @@
 //! Windows in the Rust DSL.
 
 use super::{EmitStrategy, FixedWindows, SessionWindows, WindowError, WindowedGroups, Windows};
-use crate::operators::Aggregation;
+use crate::compiler::Aggregation;
 use crate::operators::aggregate::aggregate_fn;
 use crate::{Datum, KGroupedStream, KTable, Windowed};
 use std::marker::PhantomData;

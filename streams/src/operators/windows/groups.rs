@@ -2,13 +2,13 @@
 
 use super::processor::WindowAggregate;
 use super::{EmitStrategy, TimeWindows, WindowError, Windows, kinds, zoned};
-use crate::app::{Flow, Shape};
+use crate::compiler::{Aggregation, Flow, Groups, Shape};
 use crate::operators::time_queue::TimeQueue;
-use crate::operators::{Aggregation, Groups};
-use crate::topology::{
-    Alignment, Emission, GraphBuilder, NodeId, StoreDefinition, StoreKind, Supplier, Windowing,
-};
+use crate::processor::Supplier;
+use crate::store::{Alignment, StoreDefinition, StoreKind};
+use crate::topology::{Emission, GraphBuilder, NodeId, Windowing};
 use crate::{Format, Serde, Type, Window};
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,6 +36,11 @@ impl Windows {
 impl WindowedGroups {
     pub(crate) fn new(windows: impl Into<Windows>) -> WindowedGroups {
         WindowedGroups { windows: windows.into(), emit: EmitStrategy::default(), retention_ms: 0 }
+    }
+
+    /// Returns `groups` if they have windows.
+    pub(crate) fn of(groups: &dyn Groups) -> Option<WindowedGroups> {
+        (groups as &dyn Any).downcast_ref().copied()
     }
 
     pub(super) fn with_retention(self, retention: Duration) -> Result<WindowedGroups, WindowError> {
@@ -136,10 +141,6 @@ impl Groups for WindowedGroups {
 
     fn merges(&self) -> bool {
         matches!(self.windows, Windows::Session(_))
-    }
-
-    fn windowed(&self) -> Option<WindowedGroups> {
-        Some(*self)
     }
 
     fn aggregate(&self, graph: &mut GraphBuilder, name: &str, flow: Flow, of: Aggregation) -> Flow {

@@ -1,7 +1,7 @@
 //! Logic shared by windowed aggregations: stream time, late records and emit strategies.
 
 use super::{EmitStrategy, TimeWindows, WindowedGroups, Windows, session, sliding, time, zoned};
-use crate::operators::Aggregation;
+use crate::compiler::Aggregation;
 use crate::operators::time_queue::{Queued, TimeQueue};
 use crate::processor::{Forwarded, HeldRecord};
 use crate::record::{Headers, Record};

@@ -1,7 +1,8 @@
 //! JSON responses and errors.
 
 use crate::query::lookup::{Blob, kind_name};
-use crate::query::{Answer, AnswerRow, InputPosition, MAX_BYTES, QueryError, Queryable};
+use crate::query::{Answer, AnswerRow, InputPosition, MAX_BYTES, QueryError};
+use crate::topology::Queryable;
 use crate::{Map, Value, json};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};

@@ -2,7 +2,7 @@
 
 use crate::query::lookup::{Blob, Selection};
 use crate::query::{Query, QueryError};
-use crate::topology::StoreDefinition;
+use crate::store::StoreDefinition;
 use crate::{Type, Value, json};
 use std::collections::BTreeMap;
 use std::ops::{Bound, RangeInclusive};

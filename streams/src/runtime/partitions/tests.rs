@@ -1,6 +1,8 @@
 use super::*;
-use crate::topology::{GraphBuilder, NodeId, Sink, Source, StoreDefinition};
-use crate::{Context, ProcessError, Processor, Serde, Type, record::Record};
+use crate::record::Record;
+use crate::store::StoreDefinition;
+use crate::topology::{GraphBuilder, NodeId, Sink, Source};
+use crate::{Context, ProcessError, Processor, Serde, Type};
 use std::sync::Arc;
 
 struct Nothing;

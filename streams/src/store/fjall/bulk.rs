@@ -108,8 +108,8 @@ fn row_in<'a>(buffer: &'a mut Vec<u8>, key: &[u8]) -> &'a [u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store::timestamped::stored;
     use crate::store::{FjallStores, StateEngine, StateStore};
-    use crate::task::stored;
 
     const ROWS: u16 = 1100;
 

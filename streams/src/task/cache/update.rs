@@ -2,8 +2,8 @@
 
 use super::values::add_size;
 use crate::processor::Forwarded;
+use crate::raw_record::{Input, ORIGIN_HEADER};
 use crate::task::effects::JsonText;
-use crate::task::{Input, ORIGIN_HEADER};
 use bytes::Bytes;
 use std::mem::swap;
 

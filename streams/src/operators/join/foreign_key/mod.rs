@@ -12,10 +12,9 @@ mod right;
 
 use super::{Joiner, Kind, Operand, Side};
 use crate::operators::map_values::of_both;
-use crate::processor::{ValueFn, pass_on, supply, table_store};
-use crate::topology::{
-    GraphBuilder, NodeId, Partitioner, StoreDefinition, Supplier, Topic, partition_without_key,
-};
+use crate::processor::{Supplier, ValueFn, pass_on, supply, table_store};
+use crate::store::StoreDefinition;
+use crate::topology::{GraphBuilder, NodeId, Partitioner, Topic, partition_without_key};
 use crate::{Datum, Format, KTable, Serde, Type, Value};
 use bytes::Bytes;
 use left::Left;

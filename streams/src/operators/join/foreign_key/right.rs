@@ -5,8 +5,9 @@
 
 use super::bytes_of;
 use super::messages::{Instruction, Response, RightRow, Subscription};
-use crate::processor::{Context, Lookup, ProcessError, Processor, Rows, TableView};
+use crate::processor::{Context, Lookup, ProcessError, Processor, TableView};
 use crate::record::Record;
+use crate::state::Rows;
 use crate::{Format, Value};
 use bytes::Bytes;
 use std::collections::VecDeque;

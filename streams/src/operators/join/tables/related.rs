@@ -6,9 +6,8 @@
 
 use super::{Side, Tables};
 use crate::Value;
-use crate::processor::{Context, ProcessError, Processor, supply};
+use crate::processor::{Context, ProcessError, Processor, Supplier, supply};
 use crate::record::Record;
-use crate::topology::Supplier;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -12,9 +12,9 @@ pub(super) use clock::synchronize;
 
 use super::{Side, Tables, related};
 use crate::operators::time_queue::{Queued, TimeQueue};
-use crate::processor::{HeldRecord, Lookup};
+use crate::processor::{HeldRecord, Lookup, Supplier};
 use crate::record::Record;
-use crate::topology::{Emission, GraphBuilder, Supplier, WindowTiming};
+use crate::topology::{Emission, GraphBuilder, WindowTiming};
 use crate::{Context, Format, ProcessError, Processor, Timer, Value, Variable, Window};
 use bytes::{Buf, Bytes};
 use clock::{REACHED, Times};

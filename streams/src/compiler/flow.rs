@@ -1,0 +1,72 @@
+//! The data flow between two pipeline steps.
+
+use super::Groups;
+use crate::Type;
+use crate::cel::Scope;
+use crate::topology::NodeId;
+use std::sync::Arc;
+
+/// Decides which operations may follow.
+#[derive(Clone, Debug)]
+pub(crate) enum Shape {
+    /// A stream. If `key_changed` since the source topic, grouping must repartition.
+    Stream { key_changed: bool },
+    /// The latest value of each key, and its changes.
+    Table,
+    /// The input of count, aggregate and reduce.
+    Grouped(Arc<dyn Groups>),
+}
+
+impl Shape {
+    pub(crate) fn describe(&self) -> &'static str {
+        match self {
+            Shape::Stream { .. } => "a stream",
+            Shape::Table => "a table",
+            Shape::Grouped(groups) => groups.describe(),
+        }
+    }
+}
+
+/// The result of a source, a table or a step.
+#[derive(Clone, Debug)]
+pub(crate) struct Flow {
+    pub node: NodeId,
+    pub shape: Shape,
+    pub key: Type,
+    pub value: Type,
+    /// If the keys are windowed: the type of the key without its window.
+    pub key_in_window: Option<Type>,
+}
+
+impl Flow {
+    /// Creates a flow with new keys. Use `Flow { node, ..flow }` to preserve keys.
+    pub(crate) fn new(node: NodeId, shape: Shape, (key, value): (Type, Type)) -> Flow {
+        Flow { node, shape, key, value, key_in_window: None }
+    }
+
+    pub(crate) fn types(&self) -> (Type, Type) {
+        (self.key.clone(), self.value.clone())
+    }
+
+    pub(crate) fn is_table(&self) -> bool {
+        matches!(self.shape, Shape::Table)
+    }
+
+    /// Returns the variables available to expressions.
+    pub(crate) fn scope(&self) -> Scope {
+        let (key, value) = self.types();
+        self.with_window(match &self.shape {
+            Shape::Table => Scope::row(key, value),
+            Shape::Grouped(groups) if groups.subtracts() => Scope::row(key, value),
+            Shape::Stream { .. } | Shape::Grouped(_) => Scope::record(key, value),
+        })
+    }
+
+    /// Splits a windowed key into `key` and `window` in `scope`.
+    pub(crate) fn with_window(&self, scope: Scope) -> Scope {
+        match &self.key_in_window {
+            Some(key) => scope.with_window(key.clone()),
+            None => scope,
+        }
+    }
+}
