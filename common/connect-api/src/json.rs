@@ -162,18 +162,7 @@ fn text(out: &mut Vec<u8>, text: &str) {
 /// Returns the number of leading bytes that need no escaping in a JSON string.
 #[inline]
 pub fn unescaped_len(bytes: &[u8]) -> usize {
-    const ONES: u64 = u64::MAX / 0xff;
-    // The lowest set bit of the result is in the first byte that is less than `limit`.
-    let below = |word: u64, limit: u64| word.wrapping_sub(ONES * limit) & !word & (ONES << 7);
-    let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-    let (words, rest) = bytes.as_chunks();
-    for (index, word) in words.iter().copied().map(u64::from_le_bytes).enumerate() {
-        let found = below(word, 0x20) | equal(word, b'"') | equal(word, b'\\');
-        if found != 0 {
-            return index * 8 + found.trailing_zeros() as usize / 8;
-        }
-    }
-    words.len() * 8 + rest.iter().take_while(|byte| !matches!(byte, ..0x20 | b'"' | b'\\')).count()
+    json_tokens::end_of_plain_text(bytes).unwrap_or(bytes.len())
 }
 
 #[inline]

@@ -56,37 +56,3 @@ pub(crate) enum JsonError {
     #[error("it is nested deeper than {MAX_DEPTH}")]
     TooDeep,
 }
-
-/// A one in each byte of a word.
-const ONES: u64 = u64::MAX / 0xff;
-
-/// The position of the first quote, backslash or control character.
-#[inline]
-fn end_of_plain_text(bytes: &[u8]) -> Option<usize> {
-    end_of_run::<false>(bytes)
-}
-
-/// Like [`end_of_plain_text`], but with `ASCII` it also stops at other characters. It looks at eight
-/// bytes at a time.
-#[inline]
-fn end_of_run<const ASCII: bool>(bytes: &[u8]) -> Option<usize> {
-    let below = |word: u64, byte: u8| word.wrapping_sub(ONES * u64::from(byte)) & !word;
-    let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
-    let find = |word: &[u8; 8]| {
-        let word = u64::from_le_bytes(*word);
-        let special = equal(word, b'"') | equal(word, b'\\') | below(word, b' ');
-        let found = (special | if ASCII { word } else { 0 }) & (ONES << 7);
-        (found != 0).then_some(found.trailing_zeros() as usize / 8)
-    };
-    let Some(last) = bytes.last_chunk() else {
-        return bytes
-            .iter()
-            .position(|b| matches!(b, b'"' | b'\\' | 0..b' ') || (ASCII && !b.is_ascii()));
-    };
-    for (number, word) in bytes.as_chunks().0.iter().enumerate() {
-        if let Some(at) = find(word) {
-            return Some(number * 8 + at);
-        }
-    }
-    Some(bytes.len() - 8 + find(last)?)
-}

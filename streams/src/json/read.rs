@@ -68,11 +68,11 @@ struct Reader<'a> {
 impl Reader<'_> {
     #[inline]
     fn document(mut self, wanted: &Fields) -> Option<Value> {
-        let value = match self.scanner.peek()? {
+        let value = match self.scanner.tokens.peek_token()? {
             b'{' => Value::Map(self.map(wanted, 1)?),
             _ => self.value(wanted, 0)?,
         };
-        self.scanner.peek().is_none().then_some(value)
+        self.scanner.tokens.peek_token().is_none().then_some(value)
     }
 
     fn value(&mut self, wanted: &Fields, depth: u32) -> Option<Value> {
@@ -82,9 +82,9 @@ impl Reader<'_> {
 
     #[inline(always)]
     fn value_into(&mut self, slot: &mut Value, wanted: &Fields, depth: u32) -> Option<()> {
-        match self.scanner.peek()? {
+        match self.scanner.tokens.peek_token()? {
             b'"' => *slot = Value::String(self.scanner.string()?),
-            b'1'..=b'9' => match (self.scanner.short_integer(), slot) {
+            b'1'..=b'9' => match (self.scanner.tokens.short_integer(), slot) {
                 (Some(int), Value::Int(old)) => *old = int,
                 (Some(int), slot) => *slot = Value::Int(int),
                 (None, slot) => *slot = self.scanner.literal()?,
@@ -110,7 +110,7 @@ impl Reader<'_> {
     }
 
     fn map(&mut self, wanted: &Fields, depth: u32) -> Option<Arc<Map>> {
-        let (start, place) = (self.scanner, Layouts::place(self.scanner.rest, depth));
+        let (start, place) = (self.scanner, Layouts::place(self.scanner.tokens.rest, depth));
         let mut matched = Matched::Part(Map::new());
         if let Some(mut layout) = self.layouts.take(place, wanted) {
             let read = layout.read(self, depth);
@@ -121,7 +121,10 @@ impl Reader<'_> {
             Matched::Whole(map) => return Some(map),
             Matched::Part(map) => map,
         };
-        while self.scanner.has_element(self.scanner.since(start.rest).is_empty(), b'}')? {
+        while self
+            .scanner
+            .has_element(self.scanner.tokens.since(start.tokens.rest).is_empty(), b'}')?
+        {
             let name = self.scanner.name()?;
             match wanted.within(&name) {
                 Some(inner) => _ = map.insert(name, self.value(inner, depth)?),

@@ -1,8 +1,9 @@
 //! JSON serializer.
 
-use super::{JsonError, MAX_DEPTH, Numbers, end_of_plain_text};
+use super::{JsonError, MAX_DEPTH, Numbers};
 use crate::Value;
 use crate::value::NumberText;
+use json_tokens::end_of_plain_text;
 use std::cell::Cell;
 use std::fmt;
 

@@ -54,11 +54,11 @@ impl Reader<'_> {
     /// Reads into `out`. Moving a value that was just written would stall the processor.
     fn read(&mut self, schema: Option<&Schema>, out: &mut Value) -> Option<()> {
         self.scanner.whitespace();
-        if self.scanner.eat(b"null") {
+        if self.scanner.tokens.eat(b"null") {
             *out = schema.map_or(Some(Value::Null), |schema| self.null(schema))?;
             return Some(());
         }
-        let type_ = match (schema, self.scanner.peek()?) {
+        let type_ = match (schema, self.scanner.tokens.peek()?) {
             (Some(schema), _) => schema.type_(),
             (None, b'"') => Type::String,
             (None, b'[') => Type::Array,
@@ -73,7 +73,7 @@ impl Reader<'_> {
             Type::Int64 => *out = Value::Int64(self.integer()?),
             Type::Float32 => *out = Value::Float32(self.float()? as f32),
             Type::Float64 => *out = Value::Float64(self.float()?),
-            Type::Boolean => *out = Value::Boolean(self.scanner.boolean()?),
+            Type::Boolean => *out = Value::Boolean(self.scanner.tokens.boolean()?),
             Type::String => *out = Value::String(self.string()?),
             Type::Bytes => *out = Value::Bytes(self.binary(schema?)?.into()),
             Type::Array => *out = Value::Array(self.array(schema.and_then(Schema::value_schema))?),
@@ -106,7 +106,7 @@ impl Reader<'_> {
     }
 
     fn binary(&mut self, schema: &Schema) -> Option<Vec<u8>> {
-        if self.scanner.peek()? == b'"' {
+        if self.scanner.tokens.peek()? == b'"' {
             return base64::decode(&self.string()?);
         }
         let number = self.scanner.number().filter(|number| number.float().is_some())?;
@@ -125,7 +125,7 @@ impl Reader<'_> {
     #[inline]
     fn member(&mut self, schema: Option<&Schema>, out: &mut Value) -> Option<()> {
         self.scanner.whitespace();
-        if self.scanner.eat(b":") { self.read(schema, out) } else { None }
+        if self.scanner.tokens.eat(b":") { self.read(schema, out) } else { None }
     }
 
     fn array(&mut self, item: Option<&Schema>) -> Option<Vec<Value>> {

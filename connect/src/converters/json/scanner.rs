@@ -1,4 +1,4 @@
-//! Splits standard JSON into tokens without allocating.
+//! Reads JSON tokens for the fast paths of the converter.
 //!
 //! `None` means that the text is malformed or unusual. The caller then uses the general parser,
 //! which alone decides what is an error.
@@ -7,14 +7,12 @@
 
 use std::ops::Range;
 
+use json_tokens::{Escapes, INT64_DIGITS, NumberParts, Tokenizer};
+
 use crate::api::Value;
-use crate::api::json::unescaped_len;
 
 /// Well below the general parser's limit, towards which an envelope also counts.
 const MAX_DEPTH: usize = 64;
-
-/// Integers with up to this many digits fit an `i64`.
-const INT64_DIGITS: usize = 18;
 
 /// Decimal numbers with up to this many digits survive a round trip through an `f64`.
 const FLOAT64_DIGITS: usize = 15;
@@ -24,7 +22,7 @@ pub(super) const FEW_NAMES: usize = 16;
 
 pub(super) struct Scanner<'a> {
     text: &'a str,
-    position: usize,
+    pub(super) tokens: Tokenizer<'a>,
     depth: usize,
 }
 
@@ -32,14 +30,6 @@ pub(super) struct Scanner<'a> {
 pub(super) struct Quoted<'a> {
     pub(super) text: &'a str,
     pub(super) escapes: Escapes,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Escapes {
-    None,
-    /// Only two-character sequences that the encoder also writes.
-    Canonical,
-    Other,
 }
 
 impl<'a> Quoted<'a> {
@@ -87,130 +77,67 @@ impl Number<'_> {
 
 impl<'a> Scanner<'a> {
     pub(super) fn new(bytes: &'a [u8]) -> Option<Self> {
-        Some(Self { text: str::from_utf8(bytes).ok()?, position: 0, depth: 0 })
+        Some(Self {
+            text: str::from_utf8(bytes).ok()?,
+            tokens: Tokenizer { rest: bytes },
+            depth: 0,
+        })
     }
 
     #[inline]
     pub(super) fn position(&self) -> usize {
-        self.position
-    }
-
-    #[inline]
-    pub(super) fn peek(&self) -> Option<u8> {
-        self.text.as_bytes().get(self.position).copied()
-    }
-
-    #[inline]
-    fn rest(&self) -> &'a [u8] {
-        self.text.as_bytes().get(self.position..).unwrap_or_default()
-    }
-
-    /// Consumes `token` if it is next.
-    #[inline]
-    pub(super) fn eat<const N: usize>(&mut self, token: &[u8; N]) -> bool {
-        let is_next = self.rest().first_chunk() == Some(token);
-        if is_next {
-            self.position += N;
-        }
-        is_next
+        self.text.len() - self.tokens.rest.len()
     }
 
     /// Skips whitespace and returns its range.
     #[inline]
     pub(super) fn whitespace(&mut self) -> Range<usize> {
-        let start = self.position;
-        while let Some(b' ' | b'\t' | b'\n' | b'\r') = self.peek() {
-            self.position += 1;
+        let start = self.position();
+        // Most tokens follow no whitespace. This check lets the caller skip the range arithmetic.
+        if self.tokens.peek().is_none_or(|byte| byte > b' ') {
+            return start..start;
         }
-        start..self.position
+        self.tokens.peek_token();
+        start..self.position()
     }
 
     /// Consumes the opening bracket of an array or object.
     #[inline]
     pub(super) fn open(&mut self, bracket: u8) -> Option<()> {
         self.depth += 1;
-        (self.depth <= MAX_DEPTH && self.eat(&[bracket])).then_some(())
+        (self.depth <= MAX_DEPTH && self.tokens.eat(&[bracket])).then_some(())
     }
 
     /// Consumes the closing bracket or a separator, and returns whether an item follows.
     #[inline]
     pub(super) fn has_item(&mut self, bracket: u8, is_first: bool) -> Option<bool> {
-        if self.eat(&[bracket]) {
-            self.depth -= 1;
-            return Some(false);
-        }
-        (is_first || self.eat(b",")).then_some(true)
-    }
-
-    #[inline]
-    pub(super) fn boolean(&mut self) -> Option<bool> {
-        if self.eat(b"true") { Some(true) } else { self.eat(b"false").then_some(false) }
+        let has_item = self.tokens.has_item(bracket, is_first)?;
+        self.depth -= usize::from(!has_item);
+        Some(has_item)
     }
 
     #[inline(always)]
     pub(super) fn string(&mut self) -> Option<Quoted<'a>> {
-        let (start, mut escapes) = (self.position, Escapes::None);
-        self.eat(b"\"").then_some(())?;
-        loop {
-            self.position += unescaped_len(self.rest());
-            escapes = escapes.max(match self.rest() {
-                [b'"', ..] => break,
-                [b'\\', b'"' | b'\\' | b'b' | b'f' | b'n' | b'r' | b't', ..] => Escapes::Canonical,
-                [b'\\', b'/' | b'u', ..] => Escapes::Other,
-                _ => return None,
-            });
-            self.position += 2;
-        }
-        self.position += 1;
-        Some(Quoted { text: self.text.get(start..self.position)?, escapes })
+        let start = self.position();
+        let escapes = self.tokens.skip_quoted()?;
+        Some(Quoted { text: self.text.get(start..self.position())?, escapes })
     }
 
     #[inline(always)]
     pub(super) fn number(&mut self) -> Option<Number<'a>> {
-        let start = self.position;
-        let is_negative = self.eat(b"-");
-        let whole = self.digits().filter(|digits| !matches!(digits, [b'0', _, ..]))?;
+        let start = self.position();
+        let NumberParts { is_negative, whole, fraction, has_exponent } =
+            self.tokens.number_parts()?;
         // Only a float can represent negative zero.
-        let mut is_integer = !(is_negative && whole == b"0");
-        let mut is_canonical = is_integer && whole.len() <= INT64_DIGITS;
-        if self.eat(b".") {
-            let fraction = self.digits()?;
+        let is_integer = fraction.is_none() && !has_exponent && !(is_negative && whole == b"0");
+        let is_canonical = match fraction {
+            None => is_integer && whole.len() <= INT64_DIGITS,
             // The encoder omits trailing zeros, and writes tiny numbers with an exponent.
-            let has_zeros = matches!(fraction, [.., _, b'0'] | [b'0', b'0', b'0', b'0', ..]);
-            is_canonical = !has_zeros && whole.len() + fraction.len() <= FLOAT64_DIGITS;
-            is_integer = false;
-        }
-        if let Some(b'e' | b'E') = self.peek() {
-            self.position += if let [_, b'+' | b'-', ..] = self.rest() { 2 } else { 1 };
-            self.digits()?;
-            (is_integer, is_canonical) = (false, false);
-        }
-        Some(Number { text: self.text.get(start..self.position)?, is_canonical, is_integer })
+            Some([.., _, b'0'] | [b'0', b'0', b'0', b'0', ..]) => false,
+            Some(fraction) => !has_exponent && whole.len() + fraction.len() <= FLOAT64_DIGITS,
+        };
+        Some(Number { text: self.text.get(start..self.position())?, is_canonical, is_integer })
     }
-
-    #[inline(always)]
-    fn digits(&mut self) -> Option<&'a [u8]> {
-        let rest = self.rest();
-        let count = leading_digits(rest);
-        self.position += count;
-        (count > 0).then(|| &rest[..count])
-    }
-}
-
-/// Counts the ASCII digits at the start, eight at a time.
-#[inline]
-fn leading_digits(bytes: &[u8]) -> usize {
-    const ONES: u64 = u64::MAX / 0xff;
-    let (words, rest) = bytes.as_chunks();
-    for (index, word) in words.iter().copied().map(u64::from_le_bytes).enumerate() {
-        let values = word ^ (ONES * u64::from(b'0'));
-        // The lowest set bit is in the first byte whose value exceeds 9.
-        let found = (values.wrapping_add(ONES * (0x80 - 10)) | values) & (ONES << 7);
-        if found != 0 {
-            return index * 8 + found.trailing_zeros() as usize / 8;
-        }
-    }
-    words.len() * 8 + rest.iter().take_while(|byte| byte.is_ascii_digit()).count()
 }
 
 /// Returns whether `number` is an integer that would lose digits without a schema.

@@ -6,9 +6,10 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use json_tokens::Escapes;
 
 use super::JsonConverter;
-use super::scanner::{Escapes, Scanner, are_distinct};
+use super::scanner::{Scanner, are_distinct};
 use crate::api::json::{Encoder, text_value};
 use crate::api::{Converter, DataError, SchemaAndValue, Value};
 
@@ -45,7 +46,7 @@ pub(super) fn normalize(record: &Bytes) -> Option<Bytes> {
     let (scanner, names) = (Scanner::new(record)?, Vec::with_capacity(USUAL_NAMES));
     let mut normalizer = Normalizer { scanner, record, names, out: Vec::new(), copied: 0 };
     normalizer.value()?;
-    if normalizer.scanner.peek().is_some() {
+    if normalizer.scanner.tokens.peek().is_some() {
         return None;
     }
     if normalizer.copied == 0 {
@@ -70,11 +71,11 @@ impl Normalizer<'_> {
     fn value(&mut self) -> Option<()> {
         self.whitespace();
         let start = self.scanner.position();
-        match self.scanner.peek()? {
+        match self.scanner.tokens.peek()? {
             b'{' => self.object()?,
             b'[' => self.array()?,
-            b'n' => self.scanner.eat(b"null").then_some(())?,
-            b't' | b'f' => self.scanner.boolean().map(drop)?,
+            b'n' => self.scanner.tokens.eat(b"null").then_some(())?,
+            b't' | b'f' => self.scanner.tokens.boolean().map(drop)?,
             b'"' => {
                 let string = self.scanner.string()?;
                 if string.escapes == Escapes::Other {
@@ -112,7 +113,7 @@ impl Normalizer<'_> {
             let name = self.scanner.string().filter(|name| name.escapes != Escapes::Other)?;
             self.names.push(name.text);
             self.whitespace();
-            self.scanner.eat(b":").then_some(())?;
+            self.scanner.tokens.eat(b":").then_some(())?;
             self.value()?;
         }
         are_distinct(&self.names[outer..], |name| name.as_bytes())

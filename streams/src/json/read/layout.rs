@@ -96,11 +96,11 @@ impl Layout {
     /// Returns `None` for an object that is empty, too large or repeats a wanted name.
     #[cold]
     fn of(mut object: Scanner<'_>, wanted: &Fields) -> Option<Layout> {
-        let (mut fields, mut from, mut room) = (Vec::new(), object.rest, MAX_BYTES);
+        let (mut fields, mut from, mut room) = (Vec::new(), object.tokens.rest, MAX_BYTES);
         while object.has_element(fields.is_empty(), b'}')? {
             let name = object.name()?;
-            object.peek()?;
-            let (before, wanted) = (object.since(from), wanted.within(&name).cloned());
+            object.tokens.peek_token()?;
+            let (before, wanted) = (object.tokens.since(from), wanted.within(&name).cloned());
             room = room.checked_sub(before.len())?;
             fields.push(Field {
                 before: before.into(),
@@ -109,7 +109,7 @@ impl Layout {
                 position: 0,
             });
             object.skip_value(0)?;
-            from = object.rest;
+            from = object.tokens.rest;
         }
         let kept: Vec<_> = fields.iter_mut().filter(|field| field.wanted.is_some()).collect();
         let template = MapTemplate::new(&kept.iter().map(|field| &field.name).collect::<Vec<_>>())?;
@@ -130,18 +130,18 @@ impl Layout {
         let part = map::with_slots(Arc::make_mut(&mut shared), |mut slots| {
             let mut count = 0;
             for field in &self.fields {
-                if !starts_with(reader.scanner.rest, &field.before) {
+                if !starts_with(reader.scanner.tokens.rest, &field.before) {
                     break;
                 }
-                reader.scanner.advance(field.before.len())?;
+                reader.scanner.tokens.advance(field.before.len())?;
                 match &field.wanted {
                     Some(wanted) => reader.value_into(slots.at(field.position)?, wanted, depth)?,
                     None => reader.scanner.skip_value(depth)?,
                 }
                 count += 1;
             }
-            if count == self.fields.len() && reader.scanner.peek()? == b'}' {
-                return reader.scanner.advance(1).map(|()| None);
+            if count == self.fields.len() && reader.scanner.tokens.peek_token()? == b'}' {
+                return reader.scanner.tokens.advance(1).map(|()| None);
             }
             let mut part = Map::new();
             for field in self.fields.iter().take(count).filter(|field| field.wanted.is_some()) {

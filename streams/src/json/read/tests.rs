@@ -1,6 +1,6 @@
 use super::*;
 use crate::json::scanner::any_number;
-use crate::json::{end_of_plain_text, write};
+use crate::json::write;
 
 #[test]
 fn integers_of_any_length_round_trip() {
@@ -93,17 +93,6 @@ fn matches_serde_json() {
 }
 
 #[test]
-fn the_end_of_plain_text_is_found_at_any_position_among_any_bytes() {
-    for (filler, at) in [b'a', b' ', b'!', b'#', b']', 0x7f, 0x80, 0xa2, 0xff]
-        .into_iter()
-        .flat_map(|b| (0..20).map(move |at| (b, at)))
-    {
-        for byte in 0..=u8::MAX {
-            let mut bytes = [filler; 20];
-            bytes[at] = byte;
-            let expected = matches!(byte, b'"' | b'\\' | 0..0x20).then_some(at);
-            assert_eq!(end_of_plain_text(&bytes), expected, "{bytes:?}");
-        }
-    }
+fn rejects_invalid_utf8() {
     assert!(read(b"\"\xff\"").is_err());
 }
