@@ -7,7 +7,7 @@ use connect_api::{Schema, Type};
 use super::binary::put_size;
 use super::encode::{Source, Step, Writing};
 use super::matching::{label, matching};
-use super::types::{Field, Id, Kind, Types};
+use super::types::{self, Field, Id, Kind, Types};
 use super::{Avro, defaults, names};
 use crate::format::{Encoder, Fit, FormatError};
 use crate::limits::Visited;
@@ -122,7 +122,7 @@ impl Binder<'_> {
                 Step::Fixed { size: *size, decimal: names::logical_type(schema).is_some() }
             }
             Kind::Enum(symbols) => Step::Enum(symbols.iter().cloned().zip(0..).collect()),
-            Kind::Array(item) => match types.map_entry(*item) {
+            Kind::Array(item) => match types::map_entry(types, *item) {
                 Some((key, value)) if schema.type_() == Type::Map => Step::Map(Box::new((
                     part(model::keys(schema)?, key)?,
                     part(model::items(schema)?, value)?,

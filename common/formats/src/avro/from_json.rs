@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 
 use super::binary::{Input, put_bytes, put_items, put_long, put_size};
 use super::defaults::{self, latin1};
-use super::types::{Field, Id, Kind, Types};
+use super::types::{self, Field, Id, Kind, Types};
 use crate::embedded::{self, JsonCodec, float, integer};
 use crate::format::{Definition, FormatError};
 use crate::limits::{Visited, check_depth};
@@ -18,7 +18,7 @@ pub(crate) struct JsonEncoding(Types);
 
 impl JsonEncoding {
     pub(crate) fn new(definition: &Definition) -> Result<JsonEncoding, FormatError> {
-        Types::parse(definition).map(JsonEncoding)
+        types::parse(definition).map(JsonEncoding)
     }
 }
 

@@ -5,7 +5,7 @@ use protocol::Str;
 
 use super::annotate::Place;
 use super::decode::{Reading, Step};
-use super::types::{Field, Id, Kind, Types};
+use super::types::{self, Field, Id, Kind, Types};
 use super::{Avro, names};
 use crate::format::FormatError;
 use crate::identifier;
@@ -77,7 +77,7 @@ impl Interpreter<'_> {
                 (Type::String, Step::Enum(symbols.iter().map(Str::from).collect()))
             }
             Kind::Array(item) => {
-                if let Some((key, value)) = self.types.map_entry(*item) {
+                if let Some((key, value)) = types::map_entry(self.types, *item) {
                     return Ok(map(self.part(key)?, self.part(value)?));
                 }
                 let item = self.part(*item)?;

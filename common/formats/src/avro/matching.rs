@@ -3,7 +3,7 @@
 use connect_api::{Schema, Type, logical};
 
 use super::names;
-use super::types::{Id, Kind, Types};
+use super::types::{self, Id, Kind, Types};
 use crate::identifier;
 use crate::model;
 
@@ -38,7 +38,9 @@ pub(super) fn matching(
         (Type::Map, Kind::Map(_)) if schema.key_schema()?.type_() == Type::String => {
             Match::SameType
         }
-        (Type::Map, Kind::Array(item)) if types.map_entry(*item).is_some() => Match::SameType,
+        (Type::Map, Kind::Array(item)) if types::map_entry(types, *item).is_some() => {
+            Match::SameType
+        }
         (Type::Int8 | Type::Int16 | Type::Int32, Kind::Long | Kind::Float | Kind::Double)
         | (Type::Int64, Kind::Float | Kind::Double)
         | (Type::Float32, Kind::Double)

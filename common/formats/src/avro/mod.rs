@@ -2,16 +2,13 @@
 //!
 //! | from | to | file |
 //! |---|---|---|
-//! | text | Avro's types | `parse`, `types` |
+//! | text | Avro's types | `types` |
 //! | Connect's schema | text | `describe`, `attributes`, `named`, `names`, `defaults` |
 //! | Connect's schema and Avro's types | a plan for writing | `bind`, `matching`, `encode` |
 //! | Avro's types | Connect's schema and a plan for reading | `interpret`, `annotate`, `decode` |
 //! | the JSON encoding | the binary one, and back | `from_json`, `to_json` |
 //!
 //! `sequence` builds the same plans for consecutive values, as in a container file.
-//!
-//! Schemas are parsed here because the mapping lives in attributes of primitive types, which Avro's
-//! own crate drops.
 
 mod annotate;
 mod attributes;
@@ -26,7 +23,6 @@ mod interpret;
 mod matching;
 mod named;
 mod names;
-mod parse;
 mod schemaless;
 mod sequence;
 mod to_json;
@@ -39,7 +35,7 @@ pub(crate) use self::from_json::JsonEncoding;
 pub use self::names::is_union;
 use self::schemaless::Schemaless;
 pub use self::sequence::SequenceDecoder;
-use self::types::{Kind, Types};
+use self::types::Kind;
 use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
 use crate::recursion::Unrolled;
 
@@ -96,7 +92,7 @@ impl Format for Avro {
     }
 
     fn record_name(&self, definition: &Definition) -> Option<String> {
-        let types = Types::parse(definition).ok()?;
+        let types = types::parse(definition).ok()?;
         let root = match &types[types.root].kind {
             Kind::Union(branches) => types.optional(branches)?,
             _ => types.root,
@@ -110,7 +106,7 @@ impl Format for Avro {
         target: &Definition,
         fit: Fit,
     ) -> Result<Box<dyn Encoder>, FormatError> {
-        let types = Types::parse(target)?;
+        let types = types::parse(target)?;
         match schema {
             _ if schemaless::is_schema(&types) => Ok(Box::new(Schemaless)),
             Some(schema) => Ok(Box::new(bind::bind(self, schema, &types, fit)?)),
@@ -123,7 +119,7 @@ impl Format for Avro {
         definition: &Definition,
         version: Option<i32>,
     ) -> Result<Box<dyn Decoder>, FormatError> {
-        let types = Types::parse(definition)?;
+        let types = types::parse(definition)?;
         if schemaless::is_schema(&types) {
             return Ok(Box::new(Schemaless));
         }

@@ -40,11 +40,3 @@ pub(super) fn logical_type(schema: &Schema) -> Option<&'static str> {
 pub fn is_union(schema: &Schema) -> bool {
     schema.type_() == Type::Struct && schema.name() == Some(UNION)
 }
-
-pub(super) fn qualify(name: &str, namespace: &str) -> String {
-    if name.contains('.') || namespace.is_empty() {
-        name.trim_start_matches('.').to_owned()
-    } else {
-        format!("{namespace}.{name}")
-    }
-}

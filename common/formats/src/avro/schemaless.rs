@@ -7,7 +7,7 @@ use connect_api::{Schema, SchemaAndValue, Type, Value};
 use serde_json::json;
 
 use super::binary::{Input, put_bytes, put_items, put_long, put_size};
-use super::types::Types;
+use super::types::{self, Types};
 use crate::format::{Decoder, Definition, Encoder, FormatError};
 use crate::limits::check_depth;
 use crate::model;
@@ -43,7 +43,7 @@ pub(super) fn schema() -> String {
 
 pub(super) fn is_schema(types: &Types) -> bool {
     static OURS: LazyLock<Types> =
-        LazyLock::new(|| Types::parse(&Definition::new(schema())).unwrap_or_default());
+        LazyLock::new(|| types::parse(&Definition::new(schema())).unwrap_or_default());
     let [ours, theirs] = [&*OURS, types].map(|all| all.nodes.iter().map(|n| (&n.name, &n.kind)));
     ours.eq(theirs)
 }

@@ -10,7 +10,7 @@ use super::binary::Input;
 use super::bind::Binder;
 use super::decode::{Reading, Step};
 use super::schemaless::{self, Schemaless};
-use super::types::Types;
+use super::types;
 use super::{Avro, interpret};
 use crate::format::{Definition, Encoder, Fit, Format, FormatError};
 use crate::limits::Visited;
@@ -31,7 +31,7 @@ impl Avro {
     ) -> Result<(String, Box<dyn Encoder>), FormatError> {
         let definition = Definition::new(self.describe(schema)?);
         let Some(schema) = schema else { return Ok((definition.text, Box::new(Schemaless))) };
-        let types = Types::parse(&definition)?;
+        let types = types::parse(&definition)?;
         let mut walk =
             Binder { avro: self, types: &types, fit: Fit::Own, visited: Visited::default() };
         Ok((definition.text, Box::new(walk.any(schema, types.root, false, 0)?)))
@@ -42,7 +42,7 @@ impl Avro {
     /// # Errors
     /// When the schema is not valid, or Connect's data model cannot hold it.
     pub fn sequence_decoder(&self, text: &str) -> Result<SequenceDecoder, FormatError> {
-        let types = Types::parse(&Definition::new(text))?;
+        let types = types::parse(&Definition::new(text))?;
         if schemaless::is_schema(&types) {
             return Ok(SequenceDecoder(None));
         }

@@ -6,7 +6,7 @@ use connect_api::{Field, Schema, Type};
 
 use super::logical::Logical;
 use super::print::{self, Body};
-use super::{Protobuf, compile, names, scalars};
+use super::{Protobuf, names, scalars};
 use crate::format::FormatError;
 use crate::limits::Visited;
 use crate::{identifier, model};
@@ -85,7 +85,7 @@ impl Describer<'_> {
         let type_ = type_.map_err(|error| error.in_field(&field.name))?;
         let options = print::options(value);
         if !options.is_empty() {
-            self.imports.insert(compile::META);
+            self.imports.insert(schema_parser::protobuf::META);
         }
         Ok(format!("{label}{type_} {name} = {number}{options};\n"))
     }

@@ -18,9 +18,6 @@ pub(crate) const AVRO: &str = "AVRO";
 pub(crate) const JSON: &str = "JSON";
 pub(crate) const PROTOBUF: &str = "PROTOBUF";
 
-/// Maximum length of a qualified name. Parsers copy it for each nested element.
-const MAX_NAME_BYTES: usize = 1_024;
-
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct InvalidSchema(String);

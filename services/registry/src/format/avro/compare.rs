@@ -5,112 +5,87 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::{Body, Field, Named, Schema, Type};
+use schema_parser::avro::{Field, Id, Kind, Node, Types, split_name};
+
+use super::Schema;
 use crate::format::Incompatibility;
 
-/// Pairs are keyed by the addresses of the reader's and writer's type or definition.
-type Walk = crate::format::walk::Walk<(Part, Part)>;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Part {
-    Type(*const Type),
-    Named(usize),
-}
-
-impl Part {
-    fn of(type_: &Type) -> Part {
-        match type_ {
-            Type::Named(index) => Part::Named(*index),
-            _ => Part::Type(type_),
-        }
-    }
-}
+/// Pairs are keyed by the ids of the reader's and the writer's type.
+type Walk = crate::format::walk::Walk<(Id, Id)>;
 
 pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
+    let (reader, writer) = (&reader.types, &writer.types);
     let mut walk = Walk::new();
-    Pair { reader, writer }.types(&mut walk, &reader.root, &writer.root, "");
+    Pair { reader, writer }.types(&mut walk, reader.root, writer.root, "");
     walk.finish()
 }
 
 struct Pair<'a> {
-    reader: &'a Schema,
-    writer: &'a Schema,
+    reader: &'a Types,
+    writer: &'a Types,
 }
 
 impl Pair<'_> {
-    fn types(&self, walk: &mut Walk, reader: &Type, writer: &Type, path: &str) {
-        walk.once((Part::of(reader), Part::of(writer)), |walk| match (reader, writer) {
-            (_, Type::Union(branches)) => {
-                branches.iter().for_each(|branch| self.types(walk, reader, branch, path));
+    fn types(&self, walk: &mut Walk, reader_id: Id, writer_id: Id, path: &str) {
+        let (reader, writer) = (&self.reader[reader_id], &self.writer[writer_id]);
+        walk.once((reader_id, writer_id), |walk| match (&reader.kind, &writer.kind) {
+            (_, Kind::Union(branches)) => {
+                branches.iter().for_each(|branch| self.types(walk, reader_id, *branch, path));
             }
-            (Type::Union(branches), _) => self.choose(walk, branches, writer, path),
-            (Type::Primitive(to, _), Type::Primitive(from, _)) if promotes(from, to) => {}
-            (Type::Array(reader, _), Type::Array(writer, _)) => {
-                self.types(walk, reader, writer, &format!("{path}/items"));
+            (Kind::Union(branches), _) => self.select_branch(walk, branches, writer_id, path),
+            (Kind::Array(reader), Kind::Array(writer)) => {
+                self.types(walk, *reader, *writer, &format!("{path}/items"));
             }
-            (Type::Map(reader, _), Type::Map(writer, _)) => {
-                self.types(walk, reader, writer, &format!("{path}/values"));
+            (Kind::Map(reader), Kind::Map(writer)) => {
+                self.types(walk, *reader, *writer, &format!("{path}/values"));
             }
-            (Type::Named(reader), Type::Named(writer)) => {
-                self.named(walk, &self.reader.named[*reader], &self.writer.named[*writer], path);
+            _ if reader.name.is_some() && writer.name.is_some() => {
+                self.named(walk, reader, writer, path);
             }
+            _ if matches(reader, writer) => {}
             _ => {
-                let reader = Schema::describe(&self.reader.named, reader);
-                let writer = Schema::describe(&self.writer.named, writer);
-                walk.report("TYPE_MISMATCH", path, format!("{writer} cannot be read as {reader}"));
+                let message =
+                    format!("{} cannot be read as {}", writer.describe(), reader.describe());
+                walk.report("TYPE_MISMATCH", path, message);
             }
         });
     }
 
     /// Compares the branch that a reader selects: the one with the same full name, or the first
     /// match.
-    fn choose(&self, walk: &mut Walk, branches: &[Type], writer: &Type, path: &str) {
-        let has_other_name = |branch: &Type| match (branch, writer) {
-            (Type::Named(reader), Type::Named(writer)) => {
-                self.reader.named[*reader].name != self.writer.named[*writer].name
-            }
-            _ => true,
+    fn select_branch(&self, walk: &mut Walk, branches: &[Id], writer_id: Id, path: &str) {
+        let writer = &self.writer[writer_id];
+        let candidates =
+            branches.iter().enumerate().filter(|(_, id)| matches(&self.reader[**id], writer));
+        let Some((index, branch)) =
+            candidates.min_by_key(|(_, id)| self.reader[**id].name != writer.name)
+        else {
+            let message = format!("the reader's union has no branch for {}", writer.describe());
+            return walk.report("MISSING_UNION_BRANCH", path, message);
         };
-        let meant = branches.iter().enumerate().filter(|(_, branch)| self.is_meant(branch, writer));
-        let Some((index, branch)) = meant.min_by_key(|(_, branch)| has_other_name(branch)) else {
-            let writer = Schema::describe(&self.writer.named, writer);
-            let what = format!("the reader's union has no branch for {writer}");
-            return walk.report("MISSING_UNION_BRANCH", path, what);
-        };
-        self.types(walk, branch, writer, &format!("{path}/{index}"));
+        self.types(walk, *branch, writer_id, &format!("{path}/{index}"));
     }
 
-    fn is_meant(&self, reader: &Type, writer: &Type) -> bool {
-        match (reader, writer) {
-            (Type::Primitive(to, _), Type::Primitive(from, _)) => promotes(from, to),
-            (Type::Array(..), Type::Array(..)) | (Type::Map(..), Type::Map(..)) => true,
-            (Type::Named(reader), Type::Named(writer)) => {
-                answers_to(&self.reader.named[*reader], &self.writer.named[*writer])
-            }
-            _ => false,
-        }
-    }
-
-    fn named(&self, walk: &mut Walk, reader: &Named, writer: &Named, path: &str) {
-        let (name, written) = (&reader.name, &writer.name);
-        if !answers_to(reader, writer) {
+    fn named(&self, walk: &mut Walk, reader: &Node, writer: &Node, path: &str) {
+        let (name, written) = (reader.label(), writer.label());
+        if !matches(reader, writer) {
             let what = format!("'{name}' needs the alias '{written}'");
             walk.report("NAME_MISMATCH", &format!("{path}/name"), what);
         }
-        match (&reader.body, &writer.body) {
-            (Body::Record { fields, .. }, Body::Record { fields: written, .. }) => {
+        match (&reader.kind, &writer.kind) {
+            (Kind::Record(fields), Kind::Record(written)) => {
                 self.fields(walk, fields, written, path);
             }
-            (Body::Enum { symbols, default }, Body::Enum { symbols: written, .. }) => {
+            (Kind::Enum(symbols), Kind::Enum(written)) => {
                 let known: HashSet<_> = symbols.iter().collect();
                 let missing: Vec<_> = written.iter().filter(|s| !known.contains(s)).collect();
-                if default.is_none() && !missing.is_empty() {
+                if reader.text("default").is_none() && !missing.is_empty() {
                     let what = format!("'{name}' has no default and lacks the symbols {missing:?}");
                     walk.report("MISSING_ENUM_SYMBOLS", &format!("{path}/symbols"), what);
                 }
             }
-            (Body::Fixed { size }, Body::Fixed { size: written }) if size == written => {}
-            (Body::Fixed { size }, Body::Fixed { size: written }) => {
+            (Kind::Fixed(size), Kind::Fixed(written)) if size == written => {}
+            (Kind::Fixed(size), Kind::Fixed(written)) => {
                 let what = format!("{written} bytes cannot be read as {size}");
                 walk.report("FIXED_SIZE_MISMATCH", &format!("{path}/size"), what);
             }
@@ -126,8 +101,8 @@ impl Pair<'_> {
         for (index, field) in fields.iter().enumerate() {
             let path = format!("{path}/fields/{index}");
             match std::iter::once(&field.name).chain(&field.aliases).find_map(|n| written.get(n)) {
-                Some(from) => self.types(walk, &field.type_, &from.type_, &format!("{path}/type")),
-                None if field.default.is_some() => {}
+                Some(from) => self.types(walk, field.type_, from.type_, &format!("{path}/type")),
+                None if field.attributes.contains_key("default") => {}
                 None => {
                     let what =
                         format!("the field '{}' is not written and has no default", field.name);
@@ -138,19 +113,21 @@ impl Pair<'_> {
     }
 }
 
-/// Ignores namespaces, except in aliases.
-fn answers_to(reader: &Named, writer: &Named) -> bool {
-    reader.name.simple == writer.name.simple || reader.aliases.contains(&writer.name)
-}
-
-fn promotes(from: &str, to: &str) -> bool {
-    from == to
+/// Returns whether the types match, without comparing their contents. Namespaces are ignored,
+/// except in aliases.
+fn matches(reader: &Node, writer: &Node) -> bool {
+    if let (Some(name), Some(written)) = (&reader.name, &writer.name) {
+        let ((namespace, simple), written) = (split_name(name, ""), split_name(written, ""));
+        return simple == written.1
+            || reader.aliases.iter().any(|alias| split_name(alias, namespace) == written);
+    }
+    std::mem::discriminant(&reader.kind) == std::mem::discriminant(&writer.kind)
         || matches!(
-            (from, to),
-            ("int", "long" | "float" | "double")
-                | ("long", "float" | "double")
-                | ("float", "double")
-                | ("string", "bytes")
-                | ("bytes", "string")
+            (&writer.kind, &reader.kind),
+            (Kind::Int, Kind::Long | Kind::Float | Kind::Double)
+                | (Kind::Long, Kind::Float | Kind::Double)
+                | (Kind::Float, Kind::Double)
+                | (Kind::String, Kind::Bytes)
+                | (Kind::Bytes, Kind::String)
         )
 }

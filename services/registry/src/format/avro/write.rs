@@ -1,78 +1,87 @@
 //! Serializes types to JSON. Attribute order matches Avro's Java library, and thus stored schemas.
 
+use schema_parser::avro::{Field, Id, Kind, Node, split_name};
 use serde_json::{Map, Value, json};
 
-use super::{Body, Field, Named, Properties, Schema, Type};
+use super::Schema;
 use crate::format::json_text;
 
 /// The canonical form. With `normalize`, properties and aliases are sorted.
 pub(super) fn text(schema: &Schema, normalize: bool) -> String {
-    Writer { schema, normalize, defined: schema.imported }.type_(&schema.root, "").to_string()
+    Writer { schema, normalize, defined: schema.imported }.type_(schema.types.root, "").to_string()
 }
 
 struct Writer<'a> {
     schema: &'a Schema,
     normalize: bool,
-    /// Number of named types already defined. Types are visited in parse order.
-    defined: usize,
+    /// Named types with a lower id are already defined. Types are visited in parse order.
+    defined: Id,
 }
 
 impl Writer<'_> {
-    fn type_(&mut self, type_: &Type, space: &str) -> Value {
-        let (mut object, properties) = match type_ {
-            Type::Primitive(name, properties) if properties.is_empty() => return json!(name),
-            Type::Primitive(name, properties) => (begin("type", name), properties),
-            Type::Array(inner, properties) | Type::Map(inner, properties) => {
-                let is_array = matches!(type_, Type::Array(..));
-                let (name, key) = if is_array { ("array", "items") } else { ("map", "values") };
-                let mut object = begin("type", name);
-                object.insert(key.to_owned(), self.type_(inner, space));
-                (object, properties)
+    fn type_(&mut self, id: Id, namespace: &str) -> Value {
+        let node = &self.schema.types[id];
+        let mut object = begin("type", node.label());
+        match &node.kind {
+            Kind::Union(branches) => {
+                return branches.iter().map(|branch| self.type_(*branch, namespace)).collect();
             }
-            Type::Union(branches) => {
-                return branches.iter().map(|branch| self.type_(branch, space)).collect();
+            Kind::Array(items) => add(&mut object, "items", Some(self.type_(*items, namespace))),
+            Kind::Map(values) => add(&mut object, "values", Some(self.type_(*values, namespace))),
+            _ if node.name.is_some() && id < self.defined => {
+                return json!(relative(split_name(node.label(), ""), namespace));
             }
-            Type::Named(index) if *index < self.defined => {
-                return json!(self.schema.named[*index].name.within(space));
+            _ if node.name.is_some() => {
+                self.defined = id + 1;
+                return self.definition(node, namespace);
             }
-            Type::Named(index) => return self.definition(&self.schema.named[*index], space),
-        };
-        self.add_properties(&mut object, properties);
-        object.into()
-    }
-
-    fn definition(&mut self, named: &Named, around: &str) -> Value {
-        self.defined += 1;
-        let space = named.name.space.as_str();
-        let (kind, key, content) = match &named.body {
-            Body::Record { fields, is_error } => {
-                let fields = fields.iter().map(|field| self.field(field, space)).collect();
-                (if *is_error { "error" } else { "record" }, "fields", fields)
-            }
-            Body::Enum { symbols, .. } => ("enum", "symbols", json!(symbols)),
-            Body::Fixed { size } => ("fixed", "size", json!(size)),
-        };
-        let mut object = begin("type", kind);
-        add(&mut object, "name", Some(named.name.simple.as_str()));
-        add(&mut object, "namespace", (space != around).then_some(space));
-        add(&mut object, "doc", named.doc.as_deref());
-        add(&mut object, key, Some(content));
-        if let Body::Enum { default, .. } = &named.body {
-            add(&mut object, "default", default.as_deref());
+            _ if node.attributes.is_empty() => return json!(node.label()),
+            _ => {}
         }
-        self.add_properties(&mut object, &named.properties);
-        self.add_aliases(&mut object, named.aliases.iter().map(|a| a.within(space)).collect());
+        self.add_properties(&mut object, &node.attributes, &[]);
         object.into()
     }
 
-    fn field(&mut self, field: &Field, space: &str) -> Value {
+    fn definition(&mut self, node: &Node, enclosing: &str) -> Value {
+        let (namespace, simple) = split_name(node.label(), "");
+        let (keyword, key, content) = match &node.kind {
+            Kind::Record(fields) => {
+                let fields = fields.iter().map(|field| self.field(field, namespace)).collect();
+                (if node.is_error { "error" } else { "record" }, "fields", fields)
+            }
+            Kind::Enum(symbols) => ("enum", "symbols", json!(symbols)),
+            _ => ("fixed", "size", json!(node.attributes.get("size"))),
+        };
+        let mut object = begin("type", keyword);
+        add(&mut object, "name", Some(simple));
+        add(&mut object, "namespace", (namespace != enclosing).then_some(namespace));
+        add(&mut object, "doc", node.text("doc"));
+        add(&mut object, key, Some(content));
+        let mut reserved = vec!["name", "namespace", "doc", "aliases", key];
+        if let Kind::Enum(_) = node.kind {
+            add(&mut object, "default", node.text("default"));
+            reserved.push("default");
+        }
+        self.add_properties(&mut object, &node.attributes, &reserved);
+        let aliases = node.aliases.iter().map(|it| relative(split_name(it, namespace), namespace));
+        self.add_aliases(&mut object, aliases.collect());
+        object.into()
+    }
+
+    fn field(&mut self, field: &Field, namespace: &str) -> Value {
+        let attributes = &field.attributes;
+        let order = attributes.get("order").and_then(Value::as_str).map(str::to_ascii_lowercase);
         let mut object = begin("name", &field.name);
-        add(&mut object, "type", Some(self.type_(&field.type_, space)));
-        add(&mut object, "doc", field.doc.as_deref());
-        add(&mut object, "default", field.default.clone().map(|value| self.ordered(value)));
-        add(&mut object, "order", field.order.as_deref());
+        add(&mut object, "type", Some(self.type_(field.type_, namespace)));
+        add(&mut object, "doc", attributes.get("doc").and_then(Value::as_str));
+        add(&mut object, "default", attributes.get("default").map(|it| self.ordered(it.clone())));
+        add(&mut object, "order", order.filter(|order| order != "ascending"));
         self.add_aliases(&mut object, field.aliases.clone());
-        self.add_properties(&mut object, &field.properties);
+        self.add_properties(
+            &mut object,
+            attributes,
+            &["name", "doc", "default", "order", "aliases"],
+        );
         object.into()
     }
 
@@ -80,8 +89,16 @@ impl Writer<'_> {
         if self.normalize { json_text::sorted(value) } else { value }
     }
 
-    fn add_properties(&self, object: &mut Map<String, Value>, properties: &Properties) {
-        if let Value::Object(properties) = self.ordered(properties.clone().into()) {
+    /// Adds the extension attributes, such as `logicalType`.
+    fn add_properties(
+        &self,
+        object: &mut Map<String, Value>,
+        attributes: &Map<String, Value>,
+        reserved: &[&str],
+    ) {
+        let mut properties = attributes.clone();
+        properties.retain(|key, _| !reserved.contains(&key.as_str()));
+        if let Value::Object(properties) = self.ordered(properties.into()) {
             object.extend(properties);
         }
     }
@@ -92,6 +109,11 @@ impl Writer<'_> {
         }
         add(object, "aliases", (!aliases.is_empty()).then_some(aliases));
     }
+}
+
+/// Returns a name as it is written inside the `enclosing` namespace.
+fn relative((namespace, simple): (&str, &str), enclosing: &str) -> String {
+    if namespace == enclosing { simple.to_owned() } else { format!("{namespace}.{simple}") }
 }
 
 fn begin(key: &str, value: &str) -> Map<String, Value> {

@@ -1,9 +1,10 @@
 //! Validates the types of keyword values. Unknown keywords are allowed, as in every draft.
 
+use schema_parser::MAX_NAME_BYTES;
 use serde_json::Value;
 
 use super::{Document, TYPES};
-use crate::format::{InvalidSchema, MAX_NAME_BYTES};
+use crate::format::InvalidSchema;
 
 impl Document {
     /// Also collects anchors and references.

@@ -3,7 +3,6 @@
 
 mod compare;
 mod compile;
-mod limits;
 mod options;
 mod print;
 #[cfg(test)]
@@ -11,10 +10,11 @@ mod tests;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use schema_parser::protobuf::Source;
 
 use super::{Import, InvalidSchema, Model, Parsed};
 pub(super) use compare::compare;
-use compile::{Source, compile};
+use compile::{compile, source};
 
 #[derive(Debug)]
 pub(super) struct Schema {
@@ -30,7 +30,7 @@ impl Schema {
 }
 
 pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, InvalidSchema> {
-    let source = Source::new(text);
+    let source = source(text);
     let given = compile(source.clone(), imports)?;
     let printed = print::text(&given.file, false);
     // Reparse the printed form to verify that it is equivalent to the input.

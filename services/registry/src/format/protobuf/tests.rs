@@ -153,11 +153,11 @@ fn rejects_input_exceeding_linker_limits() {
     parse(&name(30));
     parse(&value("n {", 31));
     for (text, limit) in [
-        (name(10_000), "32 deep"),
-        (unlinked(name(10_000)), "32 deep"),
-        (unlinked(value("n {", 10_000)), "32 deep"),
-        (value("n { # }\n", 10_000), "32 deep"),
-        ("message M { option (o) = { > }; ".repeat(10_000), "32 deep"),
+        (name(10_000), "32 levels deep"),
+        (unlinked(name(10_000)), "32 levels deep"),
+        (unlinked(value("n {", 10_000)), "32 levels deep"),
+        (value("n { # }\n", 10_000), "32 levels deep"),
+        ("message M { option (o) = { > }; ".repeat(10_000), "32 levels deep"),
         (format!("package a{};", ".a".repeat(1_000)), "1024 bytes"),
     ] {
         let error = Parsed::new(PROTOBUF, &text, &[]).unwrap_err().to_string();
