@@ -40,19 +40,18 @@ pub(super) fn to_csv(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     dialect(args.get(1).copied())?.join(list(args, 0)?).map(Value::from).map_err(invalid)
 }
 
-fn hex(hash: impl AsRef<[u8]>) -> Value {
-    let nibbles = hash.as_ref().iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-    nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect::<String>().into()
-}
-
 pub(super) fn md5(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    Ok(hex(Md5::digest(octets(args, 0)?)))
+    Ok(hex::encode(Md5::digest(octets(args, 0)?)).into())
 }
 
 pub(super) fn sha(args: Args<'_, '_>, algorithm: &'static digest::Algorithm) -> Result<Value> {
-    Ok(hex(digest::digest(algorithm, octets(args, 0)?)))
+    Ok(hex::encode(digest::digest(algorithm, octets(args, 0)?)).into())
 }
 
 pub(super) fn hmac_sha256(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    Ok(hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, octets(args, 1)?), octets(args, 0)?)))
+    Ok(hex::encode(hmac::sign(
+        &hmac::Key::new(hmac::HMAC_SHA256, octets(args, 1)?),
+        octets(args, 0)?,
+    ))
+    .into())
 }

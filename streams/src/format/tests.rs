@@ -14,8 +14,7 @@ fn value(text: &str) -> Value {
 }
 
 fn unhex(text: &str) -> Bytes {
-    let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
-    (0..text.len()).step_by(2).map(byte).collect()
+    hex::decode(text).unwrap().into()
 }
 
 #[test]

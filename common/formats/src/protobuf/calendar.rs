@@ -1,33 +1,27 @@
 //! Converts between epoch days and calendar dates.
 //!
-//! Years are counted from March here, which puts the leap day last.
+//! `jiff` ends at the year 9999, so dates are shifted by whole cycles of the Gregorian calendar.
 
-/// The days from 0000-03-01 to 1970-01-01.
-const EPOCH: i64 = 719_468;
+use jiff::SignedDuration;
+use jiff::civil::{self, Date};
 
-fn march_first(year: i64) -> i64 {
-    365 * year + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400) - EPOCH
-}
+const EPOCH: Date = civil::date(1970, 1, 1);
+const CYCLE_YEARS: i64 = 400;
+const CYCLE_DAYS: i64 = 146_097;
 
-/// The days of a year before a month. The months from March repeat 31, 30, 31, 30, 31.
-fn days_before(month: i64) -> i64 {
-    (153 * month + 2) / 5
-}
-
-/// `days` must fit in 32 bits.
+/// Returns the year, month and day.
 pub(super) fn date(days: i64) -> [i64; 3] {
-    let guess = ((days + EPOCH) * 400).div_euclid(146_097) + 1;
-    let year = guess - i64::from(march_first(guess) > days);
-    let within = days - march_first(year);
-    let month = (5 * within + 2) / 153;
-    [year + i64::from(month >= 10), (month + 2) % 12 + 1, within - days_before(month) + 1]
+    let date = EPOCH.saturating_add(SignedDuration::from_hours(days.rem_euclid(CYCLE_DAYS) * 24));
+    let year = i64::from(date.year()) + days.div_euclid(CYCLE_DAYS) * CYCLE_YEARS;
+    [year, date.month().into(), date.day().into()]
 }
 
-/// None if there is no such day.
-pub(super) fn days(given: [i64; 3]) -> Option<i64> {
-    let [year @ -10_000_000..10_000_000, month @ 1..=12, day @ 1..=31] = given else { return None };
-    let days = march_first(year - i64::from(month < 3)) + days_before((month + 9) % 12) + day - 1;
-    (date(days) == given).then_some(days)
+/// Returns `None` if there is no such day.
+pub(super) fn days([year, month, day]: [i64; 3]) -> Option<i64> {
+    let year_of_cycle = year.rem_euclid(CYCLE_YEARS).try_into().ok()?;
+    let date = Date::new(year_of_cycle, month.try_into().ok()?, day.try_into().ok()?).ok()?;
+    let cycles = i64::from(i32::try_from(year).ok()?).div_euclid(CYCLE_YEARS);
+    Some(cycles * CYCLE_DAYS + date.duration_since(EPOCH).as_hours() / 24)
 }
 
 #[cfg(test)]
