@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use connect_api::Role;
 use connect_formats::cache::Cache;
-use connect_formats::format::{Decoder, Definition};
-use connect_formats::registry::RegistryClient;
+use connect_formats::format::{Decoder, Definition, FormatError as SchemaError};
+use connect_formats::registry::{RegistryClient, RegistryError};
 use connect_formats::wire::{self, SchemaId, WireError};
 use parking_lot::Mutex;
 use streams::{Codec, Fetch, Format, FormatError, Purpose, Serde, Type, Value};
@@ -29,10 +29,21 @@ pub(crate) struct Subject {
     pub schema: Option<Definition>,
 }
 
+/// The reason why a payload cannot be decoded.
+#[derive(Clone, Debug, thiserror::Error)]
+enum DecodeError {
+    #[error("{NOT_FETCHED}")]
+    NotFetched,
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    #[error(transparent)]
+    Format(#[from] SchemaError),
+}
+
 /// Cached registry response for an id.
 #[derive(Clone, Debug)]
 struct Answer {
-    decoder: Result<Arc<dyn Decoder>, String>,
+    decoder: Result<Arc<dyn Decoder>, DecodeError>,
     expires: Option<Instant>,
 }
 
@@ -65,11 +76,11 @@ impl RegistryCodec {
         let answer = match self.client.schema(id).await {
             Ok(schema) => {
                 let decoder = self.language.format().decoder(&schema.definition, None);
-                Answer { decoder: decoder.map(Arc::from).map_err(|e| e.to_string()), expires: None }
+                Answer { decoder: decoder.map(Arc::from).map_err(Into::into), expires: None }
             }
             Err(error) if error.is_retriable() => return Err(error.to_string()),
             Err(error) => Answer {
-                decoder: Err(error.to_string()),
+                decoder: Err(error.into()),
                 expires: Some(Instant::now() + REFUSAL_LIFETIME),
             },
         };
@@ -87,22 +98,23 @@ impl RegistryCodec {
         let what = if schema.is_some() { "registering the schema" } else { "the latest schema" };
         let failed = |why: String| format!("{what} of the subject `{name}`: {why}");
         let (id, definition) = found.map_err(|error| failed(error.to_string()))?;
-        let writing = Writing::new(self.language, &definition).map_err(failed)?;
+        let writing =
+            Writing::new(self.language, &definition).map_err(|error| failed(error.to_string()))?;
         self.writing.get_or_init(|| (id, writing));
         Ok(())
     }
 }
 
 /// The role matters only for headers, which a codec does not see.
-fn split(bytes: &Bytes) -> Result<(SchemaId, Bytes), String> {
-    wire::split(Role::Value, &[], bytes).map_err(|error| match error {
+fn split(bytes: &Bytes) -> Result<(SchemaId, Bytes), FormatError> {
+    wire::split(Role::Value, &[], bytes).map_err(|error| FormatError::Codec(match error {
         WireError::Magic(byte) => {
             format!(
                 "it begins with the byte {byte:#04x}, so it was not written with a schema registry"
             )
         }
         other => other.to_string(),
-    })
+    }))
 }
 
 impl Codec for RegistryCodec {
@@ -142,13 +154,13 @@ impl Codec for RegistryCodec {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        let (id, payload) = split(bytes).map_err(FormatError::Codec)?;
+        let (id, payload) = split(bytes)?;
         // JSON is self-describing. Decoding with the schema would drop unlisted properties.
         if self.language == Language::JsonSchema {
             return Ok(Serde::Json.read(Some(&payload))?);
         }
-        let decoder = self.answer(id).map_or_else(|| Err(NOT_FETCHED.to_owned()), |it| it.decoder);
-        let value = decoder.and_then(|decoder| decode(&*decoder, &payload));
+        let decoder = self.answer(id).map_or(Err(DecodeError::NotFetched), |it| it.decoder);
+        let value = decoder.and_then(|decoder| Ok(decode(&*decoder, &payload)?));
         value.map_err(|why| FormatError::Codec(format!("schema {id}: {why}")))
     }
 
@@ -156,7 +168,7 @@ impl Codec for RegistryCodec {
         if self.language != Language::JsonSchema {
             return self.read(bytes);
         }
-        let (_, payload) = split(bytes).map_err(FormatError::Codec)?;
+        let (_, payload) = split(bytes)?;
         Format::from(Serde::Json).with_exact_numbers().read(Some(&payload))
     }
 

@@ -23,7 +23,8 @@ impl SchemaFormats for AppFormats {
         let language = language.ok_or_else(|| format!("{name} has no schemas"))?;
         let Some(url) = wanted.url else {
             let writing = wanted.schema.map(|text| Writing::new(language, &Definition::new(text)));
-            return Ok(Format::new(InTests { language, writing: writing.transpose()? }));
+            let writing = writing.transpose().map_err(|error| error.to_string())?;
+            return Ok(Format::new(InTests { language, writing }));
         };
         let format = SchemaRegistry::new(url).and_then(|registry| match wanted.subject {
             Some(subject) => registry.writer(language, subject, wanted.schema),

@@ -4,17 +4,17 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use connect_api::{Schema, Struct, Value as Data, base64, logical};
-use connect_formats::format::Decoder;
+use connect_formats::format::{Decoder, FormatError};
 use connect_formats::{avro, protobuf};
 use protocol::Str;
 use streams::{Map, Value};
 
-pub(crate) fn decode(decoder: &dyn Decoder, payload: &Bytes) -> Result<Value, String> {
-    let data = decoder.decode(payload).map_err(|error| error.to_string())?;
+pub(crate) fn decode(decoder: &dyn Decoder, payload: &Bytes) -> Result<Value, FormatError> {
+    let data = decoder.decode(payload)?;
     value(&data.value, data.schema.as_ref())
 }
 
-fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, String> {
+fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, FormatError> {
     let item = |data| value(data, schema.and_then(Schema::value_schema));
     Ok(match data {
         Data::Null => Value::Null,
@@ -29,7 +29,9 @@ fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, String> {
         Data::Bytes(bytes) => match schema.and_then(logical::decimal_scale) {
             Some(scale) => {
                 let digits = logical::decimal_to_string(bytes, scale);
-                digits.ok_or("a decimal is empty or too long")?.into()
+                digits
+                    .ok_or_else(|| FormatError::Data("a decimal is empty or too long".into()))?
+                    .into()
             }
             None => base64::encode(bytes).into(),
         },
@@ -51,7 +53,7 @@ fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, String> {
 
 /// An Avro union has only the member that is set. The members of a `oneof` are fields of their
 /// message.
-fn fields(record: &Struct) -> Result<Map, String> {
+fn fields(record: &Struct) -> Result<Map, FormatError> {
     let (mut map, is_union) = (Map::new(), avro::is_union(record.schema()));
     for (field, data) in record.schema().fields().iter().zip(record.values()) {
         match data {

@@ -73,7 +73,8 @@ impl SchemaRegistry {
     ) -> Result<Format, RegistryError> {
         let schema = schema.map(Definition::new);
         if let Some(schema) = &schema {
-            Writing::new(language, schema).map_err(RegistryError::Unusable)?;
+            Writing::new(language, schema)
+                .map_err(|error| RegistryError::Unusable(error.to_string()))?;
         }
         self.format(language, Some(Subject { name: subject.to_owned(), schema }))
     }

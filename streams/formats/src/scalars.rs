@@ -4,12 +4,28 @@ use connect_api::{Schema, Type, Value as Data, base64, logical};
 use protocol::TextKind;
 use streams::Value;
 
-pub(crate) fn scalar(value: &Value, schema: &Schema) -> Result<Data, String> {
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ScalarError {
+    #[error("the number is out of the range of {0}")]
+    OutOfRange(Type),
+    #[error("the number does not fit {0}")]
+    NotRepresentable(Type),
+    #[error("the text is not a time such as 2009-02-13T23:31:30Z")]
+    NotTimestamp,
+    #[error("the text for bytes is not Base64")]
+    NotBase64,
+    #[error("it is not a number with at most {0} digits after the point")]
+    NotDecimal(i32),
+    #[error("it is {0}, and the schema has {1}")]
+    WrongType(streams::Type, Type),
+}
+
+pub(crate) fn scalar(value: &Value, schema: &Schema) -> Result<Data, ScalarError> {
     let type_ = schema.type_();
     if let Some(scale) = logical::decimal_scale(schema) {
         return decimal(value, scale);
     }
-    let out_of_range = || format!("the number is out of the range of {type_}");
+    let out_of_range = || ScalarError::OutOfRange(type_);
     match (value, type_) {
         (Value::Bool(flag), Type::Boolean) => Ok(Data::Boolean(*flag)),
         (Value::Int(int), Type::Int8) => {
@@ -35,31 +51,29 @@ pub(crate) fn scalar(value: &Value, schema: &Schema) -> Result<Data, String> {
             Type::Float32 | Type::Float64 => {
                 scalar(&Value::Double(digits.parse().map_err(|_| out_of_range())?), schema)
             }
-            _ => Err(format!("the number does not fit {type_}")),
+            _ => Err(ScalarError::NotRepresentable(type_)),
         },
         (Value::String(text), Type::String) => Ok(Data::String(text.clone())),
         (Value::String(text), Type::Int64) if schema.name() == Some(logical::TIMESTAMP) => {
-            let time =
-                text.parse().map_err(|_| "the text is not a time such as 2009-02-13T23:31:30Z")?;
+            let time = text.parse().map_err(|_| ScalarError::NotTimestamp)?;
             Ok(Data::Int64(jiff::Timestamp::as_millisecond(time)))
         }
         (Value::String(text), Type::Bytes) => {
-            let bytes = base64::decode(text).ok_or("the text for bytes is not Base64")?;
+            let bytes = base64::decode(text).ok_or(ScalarError::NotBase64)?;
             Ok(Data::Bytes(bytes.into()))
         }
         (Value::Bytes(bytes), Type::Bytes) => Ok(Data::Bytes(bytes.clone())),
-        _ => Err(format!("it is {}, and the schema has {type_}", value.type_of())),
+        _ => Err(ScalarError::WrongType(value.type_of(), type_)),
     }
 }
 
 /// Never rounds.
-fn decimal(value: &Value, scale: i32) -> Result<Data, String> {
+fn decimal(value: &Value, scale: i32) -> Result<Data, ScalarError> {
     let unscaled = match value {
         Value::String(digits) => logical::decimal_from_str(digits, scale),
         Value::Int(int) => logical::decimal_from_str(&int.to_string(), scale),
         Value::Double(double) => logical::decimal_from_str(&double.to_string(), scale),
         _ => None,
     };
-    let unfit = || format!("it is not a number with at most {scale} digits after the point");
-    unscaled.map(|bytes| Data::Bytes(bytes.into())).ok_or_else(unfit)
+    unscaled.map(|bytes| Data::Bytes(bytes.into())).ok_or(ScalarError::NotDecimal(scale))
 }

@@ -9,6 +9,10 @@ use crate::Language;
 use crate::from_connect::decode;
 use crate::to_connect::to_connect;
 
+#[derive(Debug, thiserror::Error)]
+#[error("the schema cannot be used: {0}")]
+pub(crate) struct UnusableSchema(#[from] SchemaError);
+
 #[derive(Debug)]
 pub(crate) struct Writing {
     decoder: Box<dyn Decoder>,
@@ -18,15 +22,17 @@ pub(crate) struct Writing {
 }
 
 impl Writing {
-    pub(crate) fn new(language: Language, definition: &Definition) -> Result<Writing, String> {
-        let unusable = |error: SchemaError| format!("the schema cannot be used: {error}");
+    pub(crate) fn new(
+        language: Language,
+        definition: &Definition,
+    ) -> Result<Writing, UnusableSchema> {
         let format = language.format();
-        let decoder = format.decoder(definition, None).map_err(unusable)?;
+        let decoder = format.decoder(definition, None)?;
         if language == Language::JsonSchema {
             return Ok(Writing { decoder, encoder: None });
         }
-        let schema = decoder.schema().map_err(unusable)?;
-        let encoder = format.encoder(Some(&schema), definition, Fit::Lenient).map_err(unusable)?;
+        let schema = decoder.schema()?;
+        let encoder = format.encoder(Some(&schema), definition, Fit::Lenient)?;
         Ok(Writing { decoder, encoder: Some((schema, encoder)) })
     }
 
@@ -52,6 +58,7 @@ impl Writing {
         if self.encoder.is_none() {
             return Ok(value.clone());
         }
-        decode(&*self.decoder, &Bytes::from(payload)).map_err(FormatError::Codec)
+        decode(&*self.decoder, &Bytes::from(payload))
+            .map_err(|error| FormatError::Codec(error.to_string()))
     }
 }

@@ -1,10 +1,24 @@
 //! Literals of embedded tests as keys and values.
 
-use crate::{Format, Type, Value};
+use crate::{Format, FormatError, Type, Value};
 use serde_json::Value as Json;
 
-/// Converts `literal` to the topic's type, or describes the expected type.
-pub(super) fn typed(literal: Option<&Json>, format: &Format) -> Result<Value, String> {
+#[derive(Debug, thiserror::Error)]
+pub(super) enum LiteralError {
+    #[error("{0} is not a string; write \"{0}\"")]
+    NotString(Json),
+    #[error("{0} is not an int")]
+    NotInt(Json),
+    #[error("{0} is not a {1}")]
+    WrongType(Json, String),
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    #[error(transparent)]
+    Format(#[from] FormatError),
+}
+
+/// Converts `literal` to the topic's type.
+pub(super) fn typed(literal: Option<&Json>, format: &Format) -> Result<Value, LiteralError> {
     let name = format.to_string();
     of_type(literal.unwrap_or(&Json::Null), &format.type_of(), &name)
 }
@@ -18,7 +32,7 @@ pub(super) fn as_read(value: Value, format: &Format) -> Value {
 }
 
 /// `name` is the format's name.
-fn of_type(literal: &Json, ty: &Type, name: &str) -> Result<Value, String> {
+fn of_type(literal: &Json, ty: &Type, name: &str) -> Result<Value, LiteralError> {
     let value = match (ty, literal) {
         (_, Json::Null) => Some(Value::Null),
         (Type::String, Json::String(text)) => Some(Value::text(text)),
@@ -31,14 +45,12 @@ fn of_type(literal: &Json, ty: &Type, name: &str) -> Result<Value, String> {
             let elements = elements.iter().map(|element| of_type(element, ty, name));
             Some(Value::list(elements.collect::<Result<_, _>>()?))
         }
-        (Type::Dyn | Type::Map(_), literal) => {
-            Some(serde_json::from_value(literal.clone()).map_err(|e| e.to_string())?)
-        }
+        (Type::Dyn | Type::Map(_), literal) => Some(serde_json::from_value(literal.clone())?),
         _ => None,
     };
     value.ok_or_else(|| match name {
-        "string" => format!("{literal} is not a string; write \"{literal}\""),
-        "int" => format!("{literal} is not an int"),
-        _ => format!("{literal} is not a {name}"),
+        "string" => LiteralError::NotString(literal.clone()),
+        "int" => LiteralError::NotInt(literal.clone()),
+        _ => LiteralError::WrongType(literal.clone(), name.to_owned()),
     })
 }

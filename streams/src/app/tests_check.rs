@@ -44,10 +44,10 @@ fn check_literals(
             if format.uses_registry() {
                 return Ok(());
             }
-            format.write(&value).map(drop).map_err(|error| error.to_string())
+            Ok(format.write(&value).map(drop)?)
         });
-        if let Err(message) = checked {
-            compiler.report(format!("{path}.{field}"), message);
+        if let Err(error) = checked {
+            compiler.report(format!("{path}.{field}"), error.to_string());
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Adapts compiled expressions to step functions.
 
 use crate::Value;
-use crate::cel::{Bindings, Expression};
+use crate::cel::{Bindings, EvalError, Expression};
 use crate::processor::{Predicate, ProcessError, ValueFn, ValuesFn};
 use crate::record::{Origin, Record};
 use std::sync::Arc;
@@ -51,7 +51,7 @@ pub(crate) fn values(expression: Expression) -> ValuesFn {
 }
 
 /// Evaluates an expression that needs no record, such as an aggregate's `init`.
-pub(crate) fn constant(expression: &Expression) -> Result<Value, String> {
+pub(crate) fn constant(expression: &Expression) -> Result<Value, EvalError> {
     let (record, origin) = (Record::default(), Origin::default());
-    expression.eval(&bindings(&record, &Value::Null, &origin)).map_err(|e| e.to_string())
+    expression.eval(&bindings(&record, &Value::Null, &origin))
 }

@@ -32,6 +32,23 @@ impl Format {
     }
 }
 
+/// The reason why bytes are not a serialized list.
+#[derive(Debug, thiserror::Error)]
+enum ListError {
+    #[error("it begins with the byte {0:#04x}")]
+    Strategy(u8),
+    #[error("the bytes end before the list does")]
+    Truncated,
+    #[error("{0} is not a valid length")]
+    Length(i32),
+    #[error("{NULL_LENGTH} is not a valid count")]
+    NullCount,
+    #[error("element {0}: {1}")]
+    Element(usize, FormatError),
+    #[error("{0} bytes follow its last element")]
+    TrailingBytes(usize),
+}
+
 #[derive(Debug)]
 struct List {
     element: Format,
@@ -40,15 +57,15 @@ struct List {
 }
 
 impl List {
-    fn elements(&self, mut input: Bytes) -> Result<Vec<Value>, String> {
+    fn elements(&self, mut input: Bytes) -> Result<Vec<Value>, ListError> {
         let (element_bytes, mut nulls) = match (input.try_get_u8(), self.element_bytes) {
             (Ok(WITH_LENGTHS), _) => (None, BTreeSet::new()),
             (Ok(ONE_SIZE), Some(bytes)) => {
                 let indexes = (0..take_count(&mut input)?).map(|_| take_count(&mut input));
                 (Some(bytes), indexes.collect::<Result<_, _>>()?)
             }
-            (Ok(other), _) => return Err(format!("it begins with the byte {other:#04x}")),
-            (Err(_), _) => return Err(ENDED.to_owned()),
+            (Ok(other), _) => return Err(ListError::Strategy(other)),
+            (Err(_), _) => return Err(ListError::Truncated),
         };
         // Each element takes bytes of the input, so a wrong count ends the loop soon.
         let mut elements = Vec::new();
@@ -58,14 +75,14 @@ impl List {
                 None => take_length(&mut input)?,
             };
             if length.is_some_and(|length| length > input.len()) {
-                return Err(ENDED.to_owned());
+                return Err(ListError::Truncated);
             }
             let element = self.element.read(length.map(|length| input.split_to(length)).as_ref());
-            elements.push(element.map_err(|error| format!("element {index}: {error}"))?);
+            elements.push(element.map_err(|error| ListError::Element(index, error))?);
         }
         match input.len() {
             0 => Ok(elements),
-            left => Err(format!("{left} bytes follow its last element")),
+            left => Err(ListError::TrailingBytes(left)),
         }
     }
 }
@@ -114,20 +131,16 @@ impl Codec for List {
     }
 }
 
-const ENDED: &str = "the bytes end before the list does";
-
 /// `None` for null.
-fn take_length(input: &mut Bytes) -> Result<Option<usize>, String> {
-    match input.try_get_i32().map_err(|_| ENDED)? {
+fn take_length(input: &mut Bytes) -> Result<Option<usize>, ListError> {
+    match input.try_get_i32().map_err(|_| ListError::Truncated)? {
         NULL_LENGTH => Ok(None),
-        length => {
-            length.try_into().map(Some).map_err(|_| format!("{length} is not a valid length"))
-        }
+        length => length.try_into().map(Some).map_err(|_| ListError::Length(length)),
     }
 }
 
-fn take_count(input: &mut Bytes) -> Result<usize, String> {
-    take_length(input)?.ok_or_else(|| format!("{NULL_LENGTH} is not a valid count"))
+fn take_count(input: &mut Bytes) -> Result<usize, ListError> {
+    take_length(input)?.ok_or(ListError::NullCount)
 }
 
 fn put_count(out: &mut Vec<u8>, count: usize) -> Result<(), FormatError> {

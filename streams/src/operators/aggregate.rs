@@ -107,7 +107,7 @@ pub(super) fn initial(step: &mut StepCompiler<'_, '_>, source: &str) -> Option<(
         return step.refuse("init", "an aggregate begins with a value, for instance 0, '' or {}");
     }
     expressions::constant(&init)
-        .map_or_else(|why| step.refuse("init", why), |init| Some((init, ty)))
+        .map_or_else(|error| step.refuse("init", error.to_string()), |init| Some((init, ty)))
 }
 
 /// Compiles `merge`. Returns `Some(None)` if it is not needed.

@@ -3,6 +3,12 @@
 /// A step that emits in chunks uses this fraction of the limit per chunk.
 const PIECES: usize = 64;
 
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the results of this record take more than the {0} bytes that processing.maxResultBytes allows"
+)]
+pub(crate) struct ResultsTooLarge(usize);
+
 /// Counts the bytes of a record's results.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room {
@@ -17,13 +23,10 @@ impl Room {
 
     /// Charges a result's key and value `bytes`. Fails if the limit is exceeded.
     #[inline]
-    pub(crate) fn take(&mut self, bytes: usize) -> Result<(), String> {
+    pub(crate) fn take(&mut self, bytes: usize) -> Result<(), ResultsTooLarge> {
         self.taken_bytes = self.taken_bytes.saturating_add(size_of::<crate::Output>() + bytes);
         if self.is_exceeded() {
-            return Err(format!(
-                "the results of this record take more than the {} bytes that processing.maxResultBytes allows",
-                self.max_bytes
-            ));
+            return Err(ResultsTooLarge(self.max_bytes));
         }
         Ok(())
     }

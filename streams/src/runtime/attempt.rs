@@ -2,16 +2,33 @@
 
 use super::transactions::Transactions;
 use crate::platform::{Admin, Client, JoinError, JoinSet, timeout};
-use client::{ProducerConfig, TransactionConfig};
+use client::{ApiError, ClientError, ProducerConfig, TransactionConfig, TransactionError};
 use std::time::Duration;
 
 /// Created by the brokers on the first transaction coordinator lookup.
 const STATE_TOPIC: &str = "__transaction_state";
 const CREATION: Duration = Duration::from_secs(10);
 
+/// The reason why transactions are unavailable.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum InitError {
+    #[error(
+        "the brokers do not create {STATE_TOPIC}: see their transaction.state.log.replication.factor"
+    )]
+    NoStateTopic,
+    #[error("the brokers reject them: {0}")]
+    Rejected(ApiError),
+    #[error("cannot find the coordinator: {0}")]
+    NoCoordinator(ClientError),
+    #[error("cannot get a producer id: {0}")]
+    NoProducerId(TransactionError),
+    #[error(transparent)]
+    Join(#[from] JoinError),
+}
+
 /// At most one running attempt, which yields a producer or an error.
 #[derive(Debug, Default)]
-pub(super) struct Attempt(JoinSet<Result<Transactions, String>>);
+pub(super) struct Attempt(JoinSet<Result<Transactions, InitError>>);
 
 impl Attempt {
     pub(super) fn start(
@@ -22,8 +39,7 @@ impl Attempt {
     ) {
         self.0.spawn(async move {
             find_coordinator(&client.admin(), &identity.transactional_id).await?;
-            let made = Transactions::init(&client, config, identity).await;
-            made.map_err(|error| format!("cannot get a producer id: {error}"))
+            Transactions::init(&client, config, identity).await.map_err(InitError::NoProducerId)
         });
     }
 
@@ -36,39 +52,29 @@ impl Attempt {
     }
 
     /// Returns the outcome without blocking, if it is ready.
-    pub(super) fn outcome(&mut self) -> Option<Result<Transactions, String>> {
-        self.0.try_join_next().map(flatten)
+    pub(super) fn outcome(&mut self) -> Option<Result<Transactions, InitError>> {
+        self.0.try_join_next().map(|joined| joined?)
     }
 
     /// Waits for the outcome, if an attempt runs.
-    pub(super) async fn finish(&mut self) -> Option<Result<Transactions, String>> {
-        self.0.join_next().await.map(flatten)
+    pub(super) async fn finish(&mut self) -> Option<Result<Transactions, InitError>> {
+        self.0.join_next().await.map(|joined| joined?)
     }
-}
-
-fn flatten(
-    joined: Result<Result<Transactions, String>, JoinError>,
-) -> Result<Transactions, String> {
-    joined.map_err(|error| error.to_string())?
 }
 
 /// If the state topic exists, the coordinator is only unavailable, so wait for the client's full
 /// retry timeout.
-async fn find_coordinator(admin: &Admin, id: &str) -> Result<(), String> {
+async fn find_coordinator(admin: &Admin, id: &str) -> Result<(), InitError> {
     let mut asked = std::pin::pin!(admin.refusal_of_transactions(id));
     let answer = match timeout(CREATION, &mut asked).await {
         Ok(answer) => answer,
-        Err(_) if lacks_state_topic(admin).await => {
-            return Err(format!(
-                "the brokers do not create {STATE_TOPIC}: see their transaction.state.log.replication.factor"
-            ));
-        }
+        Err(_) if lacks_state_topic(admin).await => return Err(InitError::NoStateTopic),
         Err(_) => asked.await,
     };
     match answer {
         Ok(None) => Ok(()),
-        Ok(Some(refusal)) => Err(format!("the brokers reject them: {refusal}")),
-        Err(error) => Err(format!("cannot find the coordinator: {error}")),
+        Ok(Some(error)) => Err(InitError::Rejected(error)),
+        Err(error) => Err(InitError::NoCoordinator(error)),
     }
 }
 

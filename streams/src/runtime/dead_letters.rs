@@ -7,7 +7,7 @@ use super::sender::Sender;
 use crate::platform::Admin;
 use crate::task::{Failure, MAX_LOGGED};
 use crate::topology::Topology;
-use client::{ApiError, NewTopic};
+use client::{ApiError, ClientError, NewTopic};
 use protocol::{ErrorCode, Str};
 
 /// Appended to the application id to form the default topic name.
@@ -66,7 +66,7 @@ impl DeadLetters {
             reason,
         };
         if !self.is_there {
-            self.make(admin).await.map_err(|reason| refused(&self.topic, reason))?;
+            self.make(admin).await.map_err(|error| refused(&self.topic, error.to_string()))?;
             self.is_there = true;
         }
         let letter = |failure| Letter::new(self.topic.clone(), failure);
@@ -77,17 +77,16 @@ impl DeadLetters {
         })
     }
 
-    async fn make(&self, admin: &Admin) -> Result<(), String> {
+    async fn make(&self, admin: &Admin) -> Result<(), ClientError> {
         let topic = self.topic.to_string();
         let described = admin.describe_topics(std::slice::from_ref(&topic)).await;
-        if described.map_err(|e| e.to_string())?.iter().all(|topic| topic.error.is_none()) {
+        if described?.iter().all(|topic| topic.error.is_none()) {
             return Ok(());
         }
-        let made =
-            admin.create_topics(vec![NewTopic::new(topic)]).await.map_err(|e| e.to_string())?;
+        let made = admin.create_topics(vec![NewTopic::new(topic)]).await?;
         let exists = |error: &ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
         match made.into_iter().find_map(|(_, made)| made.err()) {
-            Some(error) if !exists(&error) => Err(error.to_string()),
+            Some(error) if !exists(&error) => Err(ClientError::Api(error)),
             _ => Ok(()),
         }
     }

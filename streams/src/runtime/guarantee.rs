@@ -17,6 +17,7 @@ use client::{
 };
 use protocol::{ErrorCode, Str};
 
+use super::attempt::InitError;
 use super::error::SessionError;
 use super::plain::Plain;
 use super::plan::Plan;
@@ -112,7 +113,7 @@ impl StreamThread {
     fn end_attempt(
         &self,
         session: &mut Session,
-        outcome: Option<Result<Transactions, String>>,
+        outcome: Option<Result<Transactions, InitError>>,
     ) -> Result<(), SessionError> {
         match outcome {
             Some(Ok(transactions)) if self.workshop.topology.guarantee().is_some() => {
@@ -124,9 +125,9 @@ impl StreamThread {
                 session.sender =
                     self.sender_with(&session.plan, Writer::Transactional(transactions));
             }
-            Some(Err(reason)) => {
+            Some(Err(error)) => {
                 self.carried.lock().got_no_transactions = true;
-                self.warn_without(&reason);
+                self.warn_without(&error.to_string());
             }
             None => {}
         }

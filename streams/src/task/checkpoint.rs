@@ -5,7 +5,7 @@ use super::compare::Local;
 use crate::state::TaskStores;
 use crate::store::changelog::{Row, take_finished};
 use crate::store::checkpoint::{Checkpoint, Resume};
-use crate::store::meta::StoreMeta;
+use crate::store::meta::{MetaError, StoreMeta};
 use crate::store::{RestoredRows, StoreError};
 use bytes::Bytes;
 use protocol::Uuid;
@@ -117,11 +117,22 @@ pub(super) struct Found {
     pub is_partial: bool,
 }
 
+/// The reason why local state must be rebuilt.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UnusableState {
+    #[error("its changelog topic was recreated")]
+    ChangelogRecreated,
+    #[error("its metadata cannot be read: {0}")]
+    Metadata(MetaError),
+    #[error("its stores are at different commits")]
+    DifferentCommits,
+}
+
 /// Returns the stores' metadata if it is complete and consistent, or why the state is unusable.
 pub(super) fn read_metas(
     stores: &mut TaskStores,
     changelog_ids: &[Uuid],
-) -> Result<Result<Found, String>, StoreError> {
+) -> Result<Result<Found, UnusableState>, StoreError> {
     let of_commit = |meta: StoreMeta| Checkpoint {
         resume: Resume::at(meta.changelog_next, meta.claim.unwrap_or(-1)),
         meta,
@@ -136,10 +147,10 @@ pub(super) fn read_metas(
         };
         match decoded {
             Ok(of) if of.meta.changelog_id != *id => {
-                return Ok(Err("its changelog topic was recreated".to_owned()));
+                return Ok(Err(UnusableState::ChangelogRecreated));
             }
             Ok(of) => found.stores.push(of),
-            Err(error) => return Ok(Err(format!("its metadata cannot be read: {error}"))),
+            Err(error) => return Ok(Err(UnusableState::Metadata(error))),
         }
     }
     let Some(first) = found.stores.first() else {
@@ -149,7 +160,7 @@ pub(super) fn read_metas(
     };
     let agree = found.stores.iter().all(|of| of.meta.progress == first.meta.progress);
     if found.stores.len() < changelog_ids.len() || !agree {
-        return Ok(Err("its stores are at different commits".to_owned()));
+        return Ok(Err(UnusableState::DifferentCommits));
     }
     Ok(Ok(found))
 }

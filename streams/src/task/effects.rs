@@ -80,12 +80,12 @@ impl Effects<'_> {
             Err(error) => return self.failures.push(StepFailure::new(name, error.to_string())),
         };
         let bytes = |part: &Option<Bytes>| part.as_ref().map_or(0, Bytes::len);
-        if let Err(message) = self.room.take(bytes(&key) + bytes(&value)) {
+        if let Err(error) = self.room.take(bytes(&key) + bytes(&value)) {
             // State must not be committed with only some of its results.
             let stops_app = !self.stores.specs().is_empty();
             return self
                 .failures
-                .push(StepFailure { stops_app, ..StepFailure::new(name, message) });
+                .push(StepFailure { stops_app, ..StepFailure::new(name, error.to_string()) });
         }
         let headers = self.headers(sink, record);
         let partition = partition.or_else(|| sink.partitioner?(record));

@@ -9,7 +9,7 @@ use super::effects::{Effects, JsonText, TopicFormat};
 use super::graph::Graph;
 use super::{Failure, Task, origin};
 use crate::platform::planted;
-use crate::processor::{Clock, Forwarded, HeldRecord, Room, StepFailure};
+use crate::processor::{Clock, Forwarded, HeldRecord, ProcessError, Room, StepFailure};
 use crate::raw_record::{Input, ORIGIN_HEADER, Output};
 use crate::record::{Origin, Record};
 use crate::state::Variable;
@@ -110,7 +110,7 @@ impl Effects<'_> {
         let partitions = match choose(partitioner, &sink.topic, record) {
             Ok(Some(partitions)) => partitions,
             Ok(None) => return self.write_to(name, sink, record, None),
-            Err(message) => return self.failures.push(StepFailure::new(name, message)),
+            Err(error) => return self.failures.push(StepFailure::new(name, error.to_string())),
         };
         *self.dropped += u64::from(partitions.is_empty());
         let earlier_failures = self.failures.len();
@@ -124,14 +124,18 @@ impl Effects<'_> {
 }
 
 /// Returns the chosen partitions, sorted and deduplicated.
-fn choose(own: &OwnPartitioner, topic: &Str, record: &Record) -> Result<Option<Vec<i32>>, String> {
+fn choose(
+    own: &OwnPartitioner,
+    topic: &Str,
+    record: &Record,
+) -> Result<Option<Vec<i32>>, ProcessError> {
     let count = own.partitions;
-    let chosen = (own.choose)(record, count).map_err(|error| error.to_string())?;
+    let chosen = (own.choose)(record, count)?;
     let Some(mut chosen) = chosen else { return Ok(None) };
     if let Some(wrong) = chosen.iter().find(|partition| !(0..count).contains(*partition)) {
-        return Err(format!(
+        return Err(ProcessError::Record(format!(
             "the partitioner has chosen partition {wrong}, and the topic `{topic}` has {count}"
-        ));
+        )));
     }
     chosen.sort_unstable();
     chosen.dedup();
@@ -171,7 +175,7 @@ impl Task {
         self.event_time.counts.read += u64::from(!is_internal);
         let mut next = Forwarded::new(Record::default());
         let Some(record) = &mut next.record else { return Ok(()) };
-        let refusal = source.read(input, record).err();
+        let refusal = source.read(input, record).err().map(|error| error.to_string());
         if let Some(message) = refusal.or_else(|| self.why_too_far_ahead(record.timestamp_ms)) {
             let failure = Failure { step: self.graph.name(unit), message, input: input.clone() };
             self.handle(self.handlers.deserialization, failure, failures);

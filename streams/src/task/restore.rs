@@ -64,7 +64,7 @@ impl Restoring {
         let Found { stores: found, is_partial } = match read_metas(&mut stores, &ids)? {
             Ok(found) => found,
             Err(reason) => {
-                tracing::warn!(task = %id, reason, "the local state is rebuilt from its changelog");
+                tracing::warn!(task = %id, %reason, "the local state is rebuilt from its changelog");
                 stores.engine().clear()?;
                 Found::default()
             }

@@ -1,6 +1,6 @@
 //! A source node, which deserializes inputs into records.
 
-use super::change;
+use super::change::{self, ChangeError};
 use super::effects::{JsonText, TopicFormat};
 use super::process::origin_of;
 use crate::json::LayoutReader;
@@ -8,9 +8,20 @@ use crate::raw_record::{Input, ORIGIN_HEADER};
 use crate::record::Record;
 use crate::topology::TimestampExtractor;
 use crate::watermark::WATERMARK_HEADER;
-use crate::{Serde, SerdeError, Value};
+use crate::{FormatError, ProcessError, Serde, SerdeError, Value};
 use protocol::Str;
 use std::cell::RefCell;
+
+/// The part of an input that cannot be deserialized.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SourceError {
+    #[error("its key: {0}")]
+    Key(FormatError),
+    #[error("its value: {0}")]
+    Value(ChangeError),
+    #[error("its timestamp: {0}")]
+    Timestamp(ProcessError),
+}
 
 pub(super) struct Source {
     pub unit: usize,
@@ -24,13 +35,12 @@ impl Source {
         self.format.value.serde() == Serde::Json && !self.format.changes
     }
 
-    /// Deserializes `input` into a default `record`. The error names the invalid part.
+    /// Deserializes `input` into a default `record`.
     #[inline]
-    pub(super) fn read(&self, input: &Input, record: &mut Record) -> Result<(), String> {
+    pub(super) fn read(&self, input: &Input, record: &mut Record) -> Result<(), SourceError> {
         let format = &self.format;
-        record.key = format.key.read(input.key.as_ref()).map_err(|e| format!("its key: {e}"))?;
-        (record.old, record.value) =
-            self.read_value(input).map_err(|e| format!("its value: {e}"))?;
+        record.key = format.key.read(input.key.as_ref()).map_err(SourceError::Key)?;
+        (record.old, record.value) = self.read_value(input).map_err(SourceError::Value)?;
         let is_users = |(name, _): &&(Str, _)| {
             !format.internal || (*name != ORIGIN_HEADER && *name != WATERMARK_HEADER)
         };
@@ -40,24 +50,24 @@ impl Source {
         record.timestamp_ms = input.timestamp_ms;
         if let Some(extract) = &self.timestamp {
             let extracted = extract(record, &origin_of(Some(input)));
-            record.timestamp_ms = extracted.map_err(|e| format!("its timestamp: {e}"))?;
+            record.timestamp_ms = extracted.map_err(SourceError::Timestamp)?;
         }
         Ok(())
     }
 
     /// Returns the old and new values.
     #[inline]
-    fn read_value(&self, input: &Input) -> Result<(Value, Value), String> {
+    fn read_value(&self, input: &Input) -> Result<(Value, Value), ChangeError> {
         let format = &self.format.value;
         let value = match &input.value {
             Some(bytes) if self.format.changes => {
-                return change::read(format, bytes).map_err(|e| e.to_string());
+                return change::read(format, bytes);
             }
             Some(text) if self.has_json() => {
                 let value = self.json.borrow_mut().read(text, format.decoding());
-                value.map_err(|e| SerdeError::Json(e.to_string()).to_string())?
+                value.map_err(|e| FormatError::from(SerdeError::Json(e.to_string())))?
             }
-            bytes => format.read(bytes.as_ref()).map_err(|e| e.to_string())?,
+            bytes => format.read(bytes.as_ref())?,
         };
         Ok((Value::Null, value))
     }

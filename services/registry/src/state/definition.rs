@@ -15,6 +15,18 @@ const MAX_REFERENCES: usize = 1_000;
 /// Maximum length of a reference chain.
 const MAX_REFERENCE_DEPTH: usize = 50;
 
+#[derive(Debug, thiserror::Error)]
+enum ReferenceError {
+    #[error("the reference '{name}' names version {version} of '{subject}', which does not exist")]
+    NotFound { name: String, subject: String, version: i32 },
+    #[error("the reference '{name}' is of the type {schema_type}")]
+    WrongType { name: String, schema_type: String },
+    #[error(
+        "it has more than {MAX_REFERENCES} references, or a chain of more than {MAX_REFERENCE_DEPTH}"
+    )]
+    TooMany,
+}
+
 /// The content that a schema id identifies.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -88,7 +100,8 @@ impl State {
 
     pub(crate) fn parse(&self, definition: &Definition) -> Result<Parsed, Refusal> {
         let mut imports = Imports::default();
-        self.gather(definition, 0, &mut imports).map_err(Refusal::InvalidSchema)?;
+        self.gather(definition, 0, &mut imports)
+            .map_err(|error| Refusal::InvalidSchema(error.to_string()))?;
         Parsed::new(&definition.schema_type, &definition.schema, &imports.list)
             .map_err(|error| Refusal::InvalidSchema(error.to_string()))
     }
@@ -98,17 +111,19 @@ impl State {
         definition: &'a Definition,
         depth: usize,
         imports: &mut Imports<'a>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ReferenceError> {
         for Reference { name, subject, version } in &definition.references {
-            let target = self.entry(subject, *version).ok_or_else(|| {
-                format!("the reference '{name}' names version {version} of '{subject}', which does not exist")
+            let target = self.entry(subject, *version).ok_or_else(|| ReferenceError::NotFound {
+                name: name.clone(),
+                subject: subject.clone(),
+                version: *version,
             })?;
             let (id, target) = (target.id, &target.definition);
             if target.schema_type != definition.schema_type {
-                return Err(format!(
-                    "the reference '{name}' is of the type {}",
-                    target.schema_type
-                ));
+                return Err(ReferenceError::WrongType {
+                    name: name.clone(),
+                    schema_type: target.schema_type.clone(),
+                });
             }
             // Avro finds types by their own names, and must not see a definition twice.
             let known_as = if is_avro(&target.schema_type) { "" } else { name.as_str() };
@@ -116,9 +131,7 @@ impl State {
                 continue;
             }
             if imports.seen.len() > MAX_REFERENCES || depth >= MAX_REFERENCE_DEPTH {
-                return Err(format!(
-                    "it has more than {MAX_REFERENCES} references, or a chain of more than {MAX_REFERENCE_DEPTH}"
-                ));
+                return Err(ReferenceError::TooMany);
             }
             self.gather(target, depth + 1, imports)?;
             imports.list.push(Import { name, text: &target.schema });

@@ -160,8 +160,8 @@ impl Pairs {
         while let Some(partner) = partners.next(context).transpose() {
             // An unreadable match must not discard the events already released.
             let Some(partner) = context.or_fail(partner)? else { continue };
-            if let Err(message) = context.room.take(partners.last_bytes) {
-                context.stop(message);
+            if let Err(error) = context.room.take(partners.last_bytes) {
+                context.stop(error.to_string());
                 break;
             }
             let is_new_time = last_ms.replace(partner.timestamp_ms) != Some(partner.timestamp_ms);

@@ -101,8 +101,8 @@ impl Processor for Notifier {
             let Some(to) = context.or_fail(Subscription::read(&found.value))? else { continue };
             let response = response(to, row.clone(), change.clone());
             let parts = [&response.key, &response.value].into_iter().filter_map(bytes_of);
-            if let Err(message) = context.room.take(parts.map(Bytes::len).sum()) {
-                context.stop(message);
+            if let Err(error) = context.room.take(parts.map(Bytes::len).sum()) {
+                context.stop(error.to_string());
             }
             context.forward(response);
         }

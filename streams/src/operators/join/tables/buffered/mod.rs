@@ -62,7 +62,9 @@ impl Settings {
     fn write(&self, side: Side, value: &Value) -> Cell {
         Cell::new(side.pick((&self.values.0, &self.values.1)).write(value).map_err(|error| {
             let side = side.pick(("left", "right"));
-            format!("cannot buffer the {side} row: {error}; convert or filter it before the join")
+            ProcessError::Record(format!(
+                "cannot buffer the {side} row: {error}; convert or filter it before the join"
+            ))
         }))
     }
 

@@ -17,9 +17,9 @@ pub(super) struct Cell {
 }
 
 impl Cell {
-    pub(super) fn new(written: Result<Option<Bytes>, String>) -> Cell {
+    pub(super) fn new(written: Result<Option<Bytes>, ProcessError>) -> Cell {
         let is_error = written.is_err();
-        Cell { bytes: written.unwrap_or_else(|message| Some(message.into())), is_error }
+        Cell { bytes: written.unwrap_or_else(|error| Some(error.to_string().into())), is_error }
     }
 
     pub(super) fn get(&self) -> Result<Option<&Bytes>, ProcessError> {
