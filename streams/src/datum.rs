@@ -26,21 +26,21 @@ pub trait Datum: Sized + Send + Sync + 'static {
 
 /// A key or value that is null, or of another type than the closure takes.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-#[error("{found} where {wanted} is expected")]
+#[error("{found} where {expected} is expected")]
 pub struct DatumError {
     found: String,
-    wanted: &'static str,
+    expected: &'static str,
 }
 
 impl DatumError {
     #[cold]
-    pub(crate) fn new(found: &Value, wanted: &'static str) -> DatumError {
-        DatumError { found: found.type_of().to_string(), wanted }
+    pub(crate) fn new(found: &Value, expected: &'static str) -> DatumError {
+        DatumError { found: found.type_of().to_string(), expected }
     }
 }
 
-fn error<T>(value: &Value, wanted: &'static str) -> Result<T, DatumError> {
-    Err(DatumError::new(value, wanted))
+fn error<T>(value: &Value, expected: &'static str) -> Result<T, DatumError> {
+    Err(DatumError::new(value, expected))
 }
 
 impl Datum for String {

@@ -103,8 +103,8 @@ impl Serde {
             Serde::String => Value::String(
                 Str::from_utf8(bytes.clone()).map_err(|e| SerdeError::Utf8(e.to_string()))?,
             ),
-            Serde::Long => Value::Int(i64::from_be_bytes(self.eight(bytes)?)),
-            Serde::Double => Value::Double(f64::from_be_bytes(self.eight(bytes)?)),
+            Serde::Long => Value::Int(i64::from_be_bytes(self.to_array(bytes)?)),
+            Serde::Double => Value::Double(f64::from_be_bytes(self.to_array(bytes)?)),
             Serde::Boolean => match bytes.as_ref() {
                 [0] => Value::Bool(false),
                 [1] => Value::Bool(true),
@@ -120,7 +120,7 @@ impl Serde {
         })
     }
 
-    fn eight(self, bytes: &Bytes) -> Result<[u8; 8], SerdeError> {
+    fn to_array(self, bytes: &Bytes) -> Result<[u8; 8], SerdeError> {
         bytes.as_ref().try_into().map_err(|_| SerdeError::Length {
             serde: self,
             length: bytes.len(),
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_is_kafkas_eight_bytes_big_endian() {
+    fn long_is_eight_big_endian_bytes() {
         let bytes = Serde::Long.write(&Value::Int(258)).unwrap().unwrap();
         assert_eq!(bytes.as_ref(), &[0, 0, 0, 0, 0, 0, 1, 2]);
         assert_eq!(Serde::Long.read(Some(&bytes)), Ok(Value::Int(258)));

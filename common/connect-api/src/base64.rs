@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn vectors_of_rfc_4648() {
+    fn matches_rfc_4648_vectors() {
         for (plain, text) in [
             ("", ""),
             ("f", "Zg=="),

@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn decimals_print_as_java_prints_them() {
+    fn decimal_formatting_matches_java() {
         for (bytes, scale, text) in [
             (&[0x00][..], 0, "0"),
             (&[0x00], 2, "0.00"),
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn decimals_read_back() {
+    fn decimals_round_trip() {
         for (text, scale) in [
             ("0.00", 2),
             ("12.34", 2),

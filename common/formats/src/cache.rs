@@ -46,7 +46,7 @@ impl<K, V> Cache<K, V> {
     {
         self.remove(group, |known| *known == key);
         if self.len >= self.capacity {
-            self.free_space();
+            self.evict();
         }
         self.clock += 1;
         self.len += 1;
@@ -54,7 +54,7 @@ impl<K, V> Cache<K, V> {
         self.groups.entry(group.to_owned()).or_default().insert(0, entry);
     }
 
-    fn free_space(&mut self) {
+    fn evict(&mut self) {
         let oldest = self.groups.iter().min_by_key(|(_, all)| all.last().map(|entry| entry.used));
         if let Some((group, at)) = oldest.map(|(group, all)| (group.clone(), all.len() - 1)) {
             self.remove_at(&group, at);

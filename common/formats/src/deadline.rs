@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use crate::format::FormatError;
 
-const STEPS_PER_READING: u8 = 16;
+const STEPS_PER_CLOCK_READ: u8 = 16;
 
 #[derive(Clone, Copy)]
 enum State {
     Unlimited,
     Running { end: Instant, steps: u8 },
-    Over,
+    Expired,
 }
 
 thread_local! {
@@ -20,9 +20,9 @@ thread_local! {
 }
 
 /// Restores the thread's previous state, even on panic.
-struct Former(State);
+struct StateGuard(State);
 
-impl Drop for Former {
+impl Drop for StateGuard {
     fn drop(&mut self) {
         STATE.set(self.0);
     }
@@ -30,15 +30,16 @@ impl Drop for Former {
 
 /// Runs `work` with a time limit. Returns `None` if a codec aborted because of the limit.
 pub fn within<T>(time: Duration, work: impl FnOnce() -> T) -> Option<T> {
-    let _former = Former(STATE.replace(State::Running { end: Instant::now() + time, steps: 0 }));
-    Some(work()).filter(|_| !matches!(STATE.get(), State::Over))
+    let _former =
+        StateGuard(STATE.replace(State::Running { end: Instant::now() + time, steps: 0 }));
+    Some(work()).filter(|_| !matches!(STATE.get(), State::Expired))
 }
 
 /// Checks the deadline. Call before work that is at most linear in schema and record size.
 pub(crate) fn step() -> Result<(), FormatError> {
     match STATE.get() {
         State::Unlimited => Ok(()),
-        State::Running { end, steps } if steps < STEPS_PER_READING => {
+        State::Running { end, steps } if steps < STEPS_PER_CLOCK_READ => {
             STATE.set(State::Running { end, steps: steps + 1 });
             Ok(())
         }
@@ -56,7 +57,7 @@ pub(crate) fn reserve(count: usize, each: Duration) -> Result<(), FormatError> {
             STATE.set(State::Running { end, steps: 0 });
         }
         _ => {
-            STATE.set(State::Over);
+            STATE.set(State::Expired);
             return Err(FormatError::data("the deadline has passed"));
         }
     }

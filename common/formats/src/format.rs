@@ -110,12 +110,12 @@ pub enum FormatError {
 }
 
 impl FormatError {
-    pub(crate) fn schema(why: impl ToString) -> FormatError {
-        FormatError::Schema(why.to_string())
+    pub(crate) fn schema(reason: impl ToString) -> FormatError {
+        FormatError::Schema(reason.to_string())
     }
 
-    pub(crate) fn data(why: impl ToString) -> FormatError {
-        FormatError::Data(why.to_string())
+    pub(crate) fn data(reason: impl ToString) -> FormatError {
+        FormatError::Data(reason.to_string())
     }
 
     pub(crate) fn in_field(self, name: &str) -> FormatError {

@@ -33,9 +33,9 @@ pub(crate) fn check_depth(depth: usize) -> Result<(), FormatError> {
 
 /// Counts the types that a walk through a schema has visited.
 #[derive(Debug, Default)]
-pub(crate) struct Visited(usize);
+pub(crate) struct TypeCounter(usize);
 
-impl Visited {
+impl TypeCounter {
     pub(crate) fn enter(&mut self, depth: usize) -> Result<(), FormatError> {
         self.add(1)?;
         check_depth(depth)
@@ -58,16 +58,16 @@ impl Visited {
 
 /// The remaining value budget of one record.
 #[derive(Debug)]
-pub(crate) struct Allowance {
+pub(crate) struct ValueBudget {
     dense: Cell<usize>,
     /// Counts empty fields in full.
     all: Cell<usize>,
 }
 
-impl Allowance {
-    pub(crate) fn for_bytes(length: usize) -> Allowance {
+impl ValueBudget {
+    pub(crate) fn for_bytes(length: usize) -> ValueBudget {
         let values = |per_byte| length.saturating_mul(per_byte).saturating_add(FREE_VALUES);
-        Allowance {
+        ValueBudget {
             dense: values(VALUES_PER_BYTE).into(),
             all: values(SPARSE_VALUES_PER_BYTE).min(MAX_VALUES).into(),
         }

@@ -29,11 +29,11 @@ pub(crate) fn symbols<'a>(schema: &'a Schema, parameter: &str) -> Vec<&'a str> {
 }
 
 /// The parameters that a schema's attribute `connect.parameters` holds.
-pub(crate) fn stated_parameters(
+pub(crate) fn declared_parameters(
     attributes: &Map<String, Json>,
 ) -> impl Iterator<Item = (&String, String)> {
-    let stated = attributes.get("connect.parameters").and_then(Json::as_object);
-    stated.into_iter().flatten().map(|(name, value)| (name, text_of(value)))
+    let declared = attributes.get("connect.parameters").and_then(Json::as_object);
+    declared.into_iter().flatten().map(|(name, value)| (name, text_of(value)))
 }
 
 /// A string without its quotes, and anything else as JSON.

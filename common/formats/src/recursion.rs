@@ -44,9 +44,9 @@ pub(crate) fn is_too_shallow(error: &FormatError) -> bool {
 
 /// The number of times that types may repeat on a path from the root of a plan.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Repeats(usize);
+pub(crate) struct RecursionLimit(usize);
 
-impl Repeats {
+impl RecursionLimit {
     /// Returns whether the last type of `path` must become a placeholder.
     pub(crate) fn ends<T>(self, path: &[T], same: impl Fn(&T, &T) -> bool) -> bool {
         let is_repeat = |at: usize| path[..at].iter().any(|outer| same(outer, &path[at]));
@@ -55,12 +55,12 @@ impl Repeats {
     }
 }
 
-type Build<P> = Box<dyn Fn(Repeats) -> Result<P, FormatError> + Send + Sync>;
+type Build<P> = Box<dyn Fn(RecursionLimit) -> Result<P, FormatError> + Send + Sync>;
 
 /// A read plan that grows with its records if the schema is recursive.
 pub(crate) enum Unrolled<P> {
     Fixed(P),
-    Recursive { build: Build<P>, deepest: Mutex<(Repeats, Arc<P>)> },
+    Recursive { build: Build<P>, deepest: Mutex<(RecursionLimit, Arc<P>)> },
 }
 
 impl<P> fmt::Debug for Unrolled<P> {
@@ -71,13 +71,13 @@ impl<P> fmt::Debug for Unrolled<P> {
 
 impl<P: AsRef<Schema>> Unrolled<P> {
     pub(crate) fn new(
-        build: impl Fn(Repeats) -> Result<P, FormatError> + Send + Sync + 'static,
+        build: impl Fn(RecursionLimit) -> Result<P, FormatError> + Send + Sync + 'static,
     ) -> Result<Self, FormatError> {
-        let plan = build(Repeats(0))?;
+        let plan = build(RecursionLimit(0))?;
         if !is_unrolled(plan.as_ref()) {
             return Ok(Unrolled::Fixed(plan));
         }
-        let deepest = Mutex::new((Repeats(0), Arc::new(plan)));
+        let deepest = Mutex::new((RecursionLimit(0), Arc::new(plan)));
         Ok(Unrolled::Recursive { build: Box::new(build), deepest })
     }
 

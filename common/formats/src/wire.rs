@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn both_versions_are_read() {
+    fn reads_both_versions() {
         assert_eq!(value(&[], b"\0\0\0\x01\x02ab"), Ok(("258".into(), "ab".into())));
         let guid = "30313233-3435-3637-3839-616263646566";
         assert_eq!(value(&[], b"\x010123456789abcdefxy"), Ok((guid.into(), "xy".into())));

@@ -2,7 +2,7 @@
 
 /// An error response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum ApiError {
     #[error("Subject '{0}' not found.")]
     NoSubject(String),
     #[error("Version {0} not found.")]
@@ -65,7 +65,7 @@ pub(crate) enum Refusal {
     Http(u16, String),
 }
 
-impl Refusal {
+impl ApiError {
     pub(crate) fn code(&self) -> u16 {
         match self {
             Self::NoSubject(_) => 40401,

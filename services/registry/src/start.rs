@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::RegistryConfig;
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::rest::{self, TopicAccess};
 use crate::state::State;
 use crate::store::Store;
@@ -65,7 +65,7 @@ impl Registry {
     /// single compacted partition.
     pub async fn start(config: RegistryConfig) -> Result<RegistryHandle, StartError> {
         let level = rest::keyword(&config.compatibility).ok_or_else(|| {
-            StartError::Config(Refusal::InvalidLevel(config.compatibility.clone()).to_string())
+            StartError::Config(ApiError::InvalidLevel(config.compatibility.clone()).to_string())
         })?;
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("schema-registry");
         client_config.validate().map_err(|error| StartError::Config(error.to_string()))?;

@@ -14,10 +14,10 @@ use streams::{Codec, Fetch, Format, FormatError, Purpose, Serde, Type, Value};
 
 use crate::Language;
 use crate::from_connect::decode;
-use crate::writing::Writing;
+use crate::writer::SchemaWriter;
 
 /// Negative cache lifetime. An unknown id may be assigned later.
-const REFUSAL_LIFETIME: Duration = Duration::from_secs(1);
+const REJECTION_TTL: Duration = Duration::from_secs(1);
 /// A codec is for one topic, so its cache has one group.
 const GROUP: &str = "";
 
@@ -42,7 +42,7 @@ enum DecodeError {
 
 /// Cached registry response for an id.
 #[derive(Clone, Debug)]
-struct Answer {
+struct CachedDecoder {
     decoder: Result<Arc<dyn Decoder>, DecodeError>,
     expires: Option<Instant>,
 }
@@ -51,10 +51,10 @@ struct Answer {
 pub(crate) struct RegistryCodec {
     language: Language,
     client: RegistryClient,
-    answers: Mutex<Cache<SchemaId, Answer>>,
+    decoders: Mutex<Cache<SchemaId, CachedDecoder>>,
     subject: Option<Subject>,
     /// The writer and its schema id.
-    writing: OnceLock<(i32, Writing)>,
+    writer: OnceLock<(i32, SchemaWriter)>,
 }
 
 impl RegistryCodec {
@@ -64,27 +64,27 @@ impl RegistryCodec {
         subject: Option<Subject>,
         cache_size: usize,
     ) -> RegistryCodec {
-        let answers = Mutex::new(Cache::new(cache_size));
-        RegistryCodec { language, client, answers, subject, writing: OnceLock::new() }
+        let decoders = Mutex::new(Cache::new(cache_size));
+        RegistryCodec { language, client, decoders, subject, writer: OnceLock::new() }
     }
 
-    fn answer(&self, id: SchemaId) -> Option<Answer> {
-        self.answers.lock().get(GROUP, |known| *known == id).map(|(_, answer)| answer.clone())
+    fn cached_decoder(&self, id: SchemaId) -> Option<CachedDecoder> {
+        self.decoders.lock().get(GROUP, |known| *known == id).map(|(_, cached)| cached.clone())
     }
 
     async fn fetch_schema(&self, id: SchemaId) -> Result<(), String> {
-        let answer = match self.client.schema(id).await {
+        let cached = match self.client.schema(id).await {
             Ok(schema) => {
                 let decoder = self.language.format().decoder(&schema.definition, None);
-                Answer { decoder: decoder.map(Arc::from).map_err(Into::into), expires: None }
+                CachedDecoder { decoder: decoder.map(Arc::from).map_err(Into::into), expires: None }
             }
             Err(error) if error.is_retriable() => return Err(error.to_string()),
-            Err(error) => Answer {
+            Err(error) => CachedDecoder {
                 decoder: Err(error.into()),
-                expires: Some(Instant::now() + REFUSAL_LIFETIME),
+                expires: Some(Instant::now() + REJECTION_TTL),
             },
         };
-        self.answers.lock().insert(GROUP, id, answer);
+        self.decoders.lock().insert(GROUP, id, cached);
         Ok(())
     }
 
@@ -96,11 +96,11 @@ impl RegistryCodec {
             None => self.client.latest(name).await.map(|(id, latest)| (id, latest.definition)),
         };
         let what = if schema.is_some() { "registering the schema" } else { "the latest schema" };
-        let failed = |why: String| format!("{what} of the subject `{name}`: {why}");
+        let failed = |reason: String| format!("{what} of the subject `{name}`: {reason}");
         let (id, definition) = found.map_err(|error| failed(error.to_string()))?;
-        let writing =
-            Writing::new(self.language, &definition).map_err(|error| failed(error.to_string()))?;
-        self.writing.get_or_init(|| (id, writing));
+        let writer = SchemaWriter::new(self.language, &definition)
+            .map_err(|error| failed(error.to_string()))?;
+        self.writer.get_or_init(|| (id, writer));
         Ok(())
     }
 }
@@ -135,14 +135,15 @@ impl Codec for RegistryCodec {
             Purpose::Reading(_) if self.language == Language::JsonSchema => None,
             Purpose::Reading(bytes) => {
                 let (id, _) = split(bytes).ok()?;
-                let is_valid = |answer: Answer| answer.expires.is_none_or(|at| Instant::now() < at);
-                if self.answer(id).is_some_and(is_valid) {
+                let is_valid =
+                    |cached: CachedDecoder| cached.expires.is_none_or(|at| Instant::now() < at);
+                if self.cached_decoder(id).is_some_and(is_valid) {
                     return None;
                 }
                 Some(Box::pin(self.fetch_schema(id)))
             }
             Purpose::Writing => {
-                let subject = self.subject.as_ref().filter(|_| self.writing.get().is_none())?;
+                let subject = self.subject.as_ref().filter(|_| self.writer.get().is_none())?;
                 Some(Box::pin(self.fetch_subject(subject)))
             }
         }
@@ -159,9 +160,9 @@ impl Codec for RegistryCodec {
         if self.language == Language::JsonSchema {
             return Ok(Serde::Json.read(Some(&payload))?);
         }
-        let decoder = self.answer(id).map_or(Err(DecodeError::NotFetched), |it| it.decoder);
+        let decoder = self.cached_decoder(id).map_or(Err(DecodeError::NotFetched), |it| it.decoder);
         let value = decoder.and_then(|decoder| Ok(decode(&*decoder, &payload)?));
-        value.map_err(|why| FormatError::Codec(format!("schema {id}: {why}")))
+        value.map_err(|reason| FormatError::Codec(format!("schema {id}: {reason}")))
     }
 
     fn read_exact(&self, bytes: &Bytes) -> Result<Value, FormatError> {
@@ -173,12 +174,13 @@ impl Codec for RegistryCodec {
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
-        let Some((id, writing)) = self.writing.get() else {
-            let why = if self.subject.is_some() { NOT_FETCHED } else { "this format only reads" };
-            return Err(FormatError::Codec(why.to_owned()));
+        let Some((id, writer)) = self.writer.get() else {
+            let reason =
+                if self.subject.is_some() { NOT_FETCHED } else { "this format only reads" };
+            return Err(FormatError::Codec(reason.to_owned()));
         };
         let mut out = wire::prefix(*id).to_vec();
-        writing.write(value, &mut out)?;
+        writer.write(value, &mut out)?;
         Ok(out.into())
     }
 }

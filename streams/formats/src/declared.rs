@@ -5,7 +5,7 @@ use connect_formats::format::Definition;
 use streams::app::{SchemaFormats, SchemaUse};
 use streams::{Codec, Format, FormatError, Serde, Type, Value};
 
-use crate::writing::Writing;
+use crate::writer::SchemaWriter;
 use crate::{Language, SchemaRegistry};
 
 /// Registry formats for [`streams::app::compile_app_with`] and [`streams::app::test_app_with`].
@@ -17,17 +17,18 @@ impl SchemaFormats for AppFormats {
         SchemaRegistry::new(url).map(drop).map_err(|error| error.to_string())
     }
 
-    fn format(&self, wanted: &SchemaUse<'_>) -> Result<Format, String> {
-        let name = wanted.language.name();
+    fn format(&self, usage: &SchemaUse<'_>) -> Result<Format, String> {
+        let name = usage.language.name();
         let language = Language::ALL.into_iter().find(|language| language.name() == name);
         let language = language.ok_or_else(|| format!("{name} has no schemas"))?;
-        let Some(url) = wanted.url else {
-            let writing = wanted.schema.map(|text| Writing::new(language, &Definition::new(text)));
-            let writing = writing.transpose().map_err(|error| error.to_string())?;
-            return Ok(Format::new(InTests { language, writing }));
+        let Some(url) = usage.url else {
+            let writer =
+                usage.schema.map(|text| SchemaWriter::new(language, &Definition::new(text)));
+            let writer = writer.transpose().map_err(|error| error.to_string())?;
+            return Ok(Format::new(TestCodec { language, writer }));
         };
-        let format = SchemaRegistry::new(url).and_then(|registry| match wanted.subject {
-            Some(subject) => registry.writer(language, subject, wanted.schema),
+        let format = SchemaRegistry::new(url).and_then(|registry| match usage.subject {
+            Some(subject) => registry.writer(language, subject, usage.schema),
             None => registry.reader(language),
         });
         format.map_err(|error| error.to_string())
@@ -36,12 +37,12 @@ impl SchemaFormats for AppFormats {
 
 /// Stand-in format for app tests. Stores JSON, validated against the schema if the app has one.
 #[derive(Debug)]
-struct InTests {
+struct TestCodec {
     language: Language,
-    writing: Option<Writing>,
+    writer: Option<SchemaWriter>,
 }
 
-impl Codec for InTests {
+impl Codec for TestCodec {
     fn name(&self) -> String {
         self.language.name().to_owned()
     }
@@ -60,7 +61,7 @@ impl Codec for InTests {
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
-        let read = self.writing.as_ref().map(|writing| writing.as_read(value)).transpose()?;
+        let read = self.writer.as_ref().map(|writer| writer.as_read(value)).transpose()?;
         Ok(Serde::Json.write(read.as_ref().unwrap_or(value))?.unwrap_or_default())
     }
 }

@@ -20,7 +20,7 @@ mod language;
 mod registry;
 mod scalars;
 mod to_connect;
-mod writing;
+mod writer;
 
 pub use connect_formats::registry::RegistryError;
 pub use declared::AppFormats;

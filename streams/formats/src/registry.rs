@@ -8,7 +8,7 @@ use streams::Format;
 
 use crate::Language;
 use crate::codec::{RegistryCodec, Subject};
-use crate::writing::Writing;
+use crate::writer::SchemaWriter;
 
 /// One attempt per instance. The worker reports the failure and retries.
 const TIMEOUT: Patience = Patience {
@@ -73,7 +73,7 @@ impl SchemaRegistry {
     ) -> Result<Format, RegistryError> {
         let schema = schema.map(Definition::new);
         if let Some(schema) = &schema {
-            Writing::new(language, schema)
+            SchemaWriter::new(language, schema)
                 .map_err(|error| RegistryError::Unusable(error.to_string()))?;
         }
         self.format(language, Some(Subject { name: subject.to_owned(), schema }))

@@ -17,8 +17,8 @@ pub(crate) fn to_connect(value: &Value, schema: &Schema) -> Converted {
     Converter { bytes: 0 }.any(value, schema)
 }
 
-fn unfit(why: impl ToString) -> FormatError {
-    FormatError::Data(why.to_string())
+fn mismatch(reason: impl ToString) -> FormatError {
+    FormatError::Data(reason.to_string())
 }
 
 fn in_field(name: &str, error: FormatError) -> FormatError {
@@ -38,13 +38,13 @@ impl Converter {
                 _ => 0,
             };
         if self.bytes > MAX_BYTES {
-            return Err(unfit(format!("the value exceeds {MAX_BYTES} bytes")));
+            return Err(mismatch(format!("the value exceeds {MAX_BYTES} bytes")));
         }
         match (value, schema.type_(), schema.key_schema(), schema.value_schema()) {
             (Value::Null, ..) if schema.is_optional() || schema.default_value().is_some() => {
                 Ok(Data::Null)
             }
-            (Value::Null, ..) => Err(unfit("it is null or missing, and has no default")),
+            (Value::Null, ..) => Err(mismatch("it is null or missing, and has no default")),
             (Value::List(elements), Type::Array, _, Some(items)) => {
                 let elements = elements.iter().map(|element| self.any(element, items));
                 elements.collect::<Converted<_>>().map(Data::Array)
@@ -54,7 +54,7 @@ impl Converter {
                 map.iter().map(pair).collect::<Converted<_>>().map(Data::Map)
             }
             (Value::Map(map), Type::Struct, ..) => self.record(map, schema),
-            _ => scalar(value, schema).map_err(unfit),
+            _ => scalar(value, schema).map_err(mismatch),
         }
     }
 
@@ -63,7 +63,7 @@ impl Converter {
         if matches!(schema.type_(), Type::String | Type::Bytes) {
             return self.any(&Value::String(key.clone()), schema);
         }
-        let not_json = |_| unfit(format!("a key of the map is not a valid {}", schema.type_()));
+        let not_json = |_| mismatch(format!("a key of the map is not a valid {}", schema.type_()));
         self.any(&Serde::Json.read(Some(&key.clone().into_bytes())).map_err(not_json)?, schema)
     }
 
@@ -74,10 +74,12 @@ impl Converter {
         };
         let given = || map.iter().filter(|(_, value)| !value.is_null()).map(|(name, _)| name);
         if let Some(name) = given().find(|name| !schema.fields().iter().any(|f| has(f, name))) {
-            return Err(in_field(name, unfit("the schema has no such field")));
+            return Err(in_field(name, mismatch("the schema has no such field")));
         }
         if avro::is_union(schema) && given().count() != 1 {
-            return Err(unfit("a union is a map with one entry, whose key is the name of a type"));
+            return Err(mismatch(
+                "a union is a map with one entry, whose key is the name of a type",
+            ));
         }
         self.fields(map, schema)
     }
@@ -93,8 +95,8 @@ impl Converter {
                     (None, _) => Data::Null,
                     (Some(_), None) => self.fields(map, &field.schema)?,
                     (Some(one), Some(other)) => {
-                        let why = format!("\"{}\" of the same oneof is set too", other.name);
-                        return Err(in_field(&one.name, unfit(why)));
+                        let reason = format!("\"{}\" of the same oneof is set too", other.name);
+                        return Err(in_field(&one.name, mismatch(reason)));
                     }
                 }
             } else {
@@ -103,6 +105,6 @@ impl Converter {
             };
             values.push(data);
         }
-        Struct::new(schema.clone(), values).map(Data::Struct).map_err(unfit)
+        Struct::new(schema.clone(), values).map(Data::Struct).map_err(mismatch)
     }
 }

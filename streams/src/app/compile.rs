@@ -56,7 +56,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
         return Err(compiler.diagnostics);
     }
     for (sides, warning) in compiler.cycle_warnings {
-        compiler.warnings.extend(compiler.graph.has_cycle_above(sides).then_some(warning));
+        compiler.warnings.extend(compiler.graph.has_upstream_cycle(sides).then_some(warning));
     }
     let mut topology = compiler.graph.build().map_err(|error| vec![error.into()])?;
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();

@@ -33,7 +33,12 @@ impl Compiler<'_> {
 }
 
 /// Removes the headers and empty rows of `source`. See [`Csv::for_lines_of_file`].
-pub(super) fn only_rows(graph: &mut GraphBuilder, name: &str, source: NodeId, csv: Csv) -> NodeId {
+pub(super) fn skip_non_rows(
+    graph: &mut GraphBuilder,
+    name: &str,
+    source: NodeId,
+    csv: Csv,
+) -> NodeId {
     let supplier = supply(move |context, record| {
         match record.value.as_text().map(|line| csv.check_skipped(line)) {
             None => context.forward(record),
@@ -48,7 +53,7 @@ pub(super) fn only_rows(graph: &mut GraphBuilder, name: &str, source: NodeId, cs
 #[cfg(test)]
 mod tests {
     use crate::app::{compile_app, test_app};
-    use crate::operators::testing::{passes, spec};
+    use crate::operators::testing::{assert_passes, spec};
 
     const APP: &str = r#"
 sources:
@@ -76,7 +81,7 @@ tests:
 
     #[test]
     fn reads_spreadsheet_exports_and_writes_rows() {
-        passes(APP);
+        assert_passes(APP);
     }
 
     #[test]
@@ -88,7 +93,7 @@ tests:
     #[test]
     fn tables_store_rows() {
         for global in [false, true] {
-            passes(&format!(
+            assert_passes(&format!(
                 "
 sources: [{{name: in, topic: in, value: csv}}]
 tables: [{{name: t, topic: t, value: csv, csv: {{columns: [a, b]}}, global: {global}}}]

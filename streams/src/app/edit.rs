@@ -52,7 +52,7 @@ impl fmt::Display for StateChange {
             Fate::Kept => f.write_str("kept"),
             Fate::New => f.write_str("new"),
             Fate::Dropped => f.write_str("dropped"),
-            Fate::Incompatible(why) => write!(f, "incompatible: {why}"),
+            Fate::Incompatible(reason) => write!(f, "incompatible: {reason}"),
         }
     }
 }
@@ -186,15 +186,15 @@ mod tests {
             )))
             .unwrap()
         };
-        let (ints, longs, anew) =
+        let (ints, longs, rekeyed) =
             (with("int", ""), with("long", ""), "{name: k, selectKey: {key: key}},");
         assert_eq!(
-            changes(&ints, &with("int", anew))[0],
+            changes(&ints, &with("int", rekeyed))[0],
             "store `c` is incompatible: its key was long (partitioned as int) and is long"
         );
         assert!(changes(&longs, &ints)[0].contains("incompatible"));
         assert_eq!(changes(&ints, &ints), ["store `c` is kept"]);
-        assert_eq!(changes(&longs, &with("long", anew))[0], "store `c` is kept");
+        assert_eq!(changes(&longs, &with("long", rekeyed))[0], "store `c` is kept");
     }
 
     #[test]

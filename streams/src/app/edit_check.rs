@@ -16,15 +16,19 @@ pub fn check_edit(
     spec: &AppSpec,
 ) -> Result<Vec<String>, Vec<Diagnostic>> {
     let changes = state_changes(running, edited);
-    let refusals: Vec<_> = changes.iter().filter_map(|change| refusal(spec, change)).collect();
-    if refusals.is_empty() { Ok(changes.iter().filter_map(note).collect()) } else { Err(refusals) }
+    let rejections: Vec<_> = changes.iter().filter_map(|change| rejection(spec, change)).collect();
+    if rejections.is_empty() {
+        Ok(changes.iter().filter_map(note).collect())
+    } else {
+        Err(rejections)
+    }
 }
 
-fn refusal(edited: &AppSpec, change: &StateChange) -> Option<Diagnostic> {
-    let StateChange { kind, name, fate: Fate::Incompatible(why) } = change else { return None };
+fn rejection(edited: &AppSpec, change: &StateChange) -> Option<Diagnostic> {
+    let StateChange { kind, name, fate: Fate::Incompatible(reason) } = change else { return None };
     let (path, step) = owner(edited, name).unwrap_or(("pipelines".to_owned(), name));
     let message = format!(
-        "after this edit `{step}` could not read the {kind} `{name}`: {why}; undo the edit, give `{step}` another name to begin with \
+        "after this edit `{step}` could not read the {kind} `{name}`: {reason}; undo the edit, give `{step}` another name to begin with \
          empty state, or reset the app"
     );
     Some(Diagnostic::new(path, message))
@@ -97,8 +101,8 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
             app(right, &format!("{{name: j, filter: {{where: 'true'}}}}, {{name: j-2, {join}}}"))
         };
         assert_eq!(check(&join("string", "1m"), &join("string", "5m")), Ok(Vec::new()));
-        let refused = check(&join("string", "1m"), &join("long", "1m")).unwrap_err();
-        let text = refused[0].to_string();
+        let errors = check(&join("string", "1m"), &join("long", "1m")).unwrap_err();
+        let text = errors[0].to_string();
         assert!(text.starts_with("pipelines[0].steps[1]: after this edit `j-2` could"), "{text}");
         assert!(text.contains("its value was string and is long; undo the edit"), "{text}");
     }

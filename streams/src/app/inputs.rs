@@ -24,7 +24,7 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
         let input =
             Input { path, name, topic: &source.topic, formats, is_csv: csv.is_some(), timestamp };
         let node = input.read(compiler, name).map(|node| match csv {
-            Some(csv) => csv::only_rows(&mut compiler.graph, name, node, csv),
+            Some(csv) => csv::skip_non_rows(&mut compiler.graph, name, node, csv),
             None => node,
         });
         let flow = node.map(|node| Flow::new(node, shape, input.types()));
@@ -38,13 +38,13 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
         let input =
             Input { path, name, topic: &table.topic, formats, is_csv: csv.is_some(), timestamp };
         if table.global == Some(true) {
-            input.read_globally(compiler, table);
+            input.read_global_table(compiler, table);
             continue;
         }
         let (key, value) = input.stored_formats();
         let store = StoreDefinition::new(name, store_kind(compiler, table, i), key, value);
         let flow = input.read(compiler, &format!("{name}-source")).map(|source| {
-            let node = compiler.graph.keep_topic_in(store, source);
+            let node = compiler.graph.materialize_source(store, source);
             Flow::new(node, Shape::Table, input.types())
         });
         compiler.flows.insert(name.to_owned(), flow);
@@ -107,7 +107,7 @@ impl Input<'_> {
         (Serde::for_type(&key.type_of()).into(), value)
     }
 
-    fn read_globally(&self, compiler: &mut Compiler<'_>, table: &Table) {
+    fn read_global_table(&self, compiler: &mut Compiler<'_>, table: &Table) {
         let given =
             [("versioned", table.versioned.is_some()), ("timestamp", self.timestamp.is_some())];
         for (field, _) in given.into_iter().filter(|(_, is_given)| *is_given) {
@@ -138,7 +138,7 @@ impl Input<'_> {
     /// Whether the name and the topic can be used.
     fn declare(&self, compiler: &mut Compiler<'_>) -> bool {
         let (topic, topic_path) = (self.topic, format!("{}.topic", self.path));
-        let mut fits = compiler.take_name(self.name, &self.path);
+        let mut fits = compiler.reserve_name(self.name, &self.path);
         fits &= compiler.check_topic(topic, &topic_path);
         if let Some((first, _)) = compiler.spec.input_topics().find(|(_, read)| *read == topic)
             && first != topic_path

@@ -12,7 +12,7 @@ pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
     let mut all_compiled = true;
     for (i, pipeline) in pipelines.iter().enumerate() {
         let path = format!("pipelines[{i}]");
-        compiler.take_name(&pipeline.name, &path);
+        compiler.reserve_name(&pipeline.name, &path);
         let result = compile_steps(compiler, pipeline, &path);
         all_compiled &= result.is_some();
         if let Some(to) = &pipeline.to {

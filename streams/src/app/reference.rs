@@ -35,7 +35,7 @@ impl<T: Operator + Described> TypeVisitor<T> for Page {
                 &format!("| `{}`{required} | {} |\n", field.path, field.about.replace('|', "\\|"));
         }
         self.0 += &format!("\n```yaml\n{}\n```\n", T::EXAMPLE.trim());
-        for (introduction, example) in T::FURTHER_EXAMPLES {
+        for (introduction, example) in T::EXTRA_EXAMPLES {
             self.0 += &format!("\n{introduction}:\n\n```yaml\n{}\n```\n", example.trim());
         }
     }
@@ -57,7 +57,7 @@ fn functions() -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn every_operation_and_field_is_explained() {
+    fn every_operation_and_field_is_documented() {
         let page = super::reference_page();
         assert!(page.contains("\n## filter\n\nKeeps the records"), "{page}");
         assert!(page.contains("| `where` (required) | CEL expression"), "{page}");

@@ -28,7 +28,7 @@ pub(super) fn compile(
         return;
     };
     let path = format!("{path}.to");
-    let mistakes = compiler.diagnostics.len();
+    let error_count = compiler.diagnostics.len();
     let topics: Vec<&str> = to.topics().map(|(_, topic)| topic).collect();
     let keys = keys(compiler, flow, to, &topics, &path);
     let values = Part { what: "value", given: to.value, schema: to.value_schema.as_deref() };
@@ -64,7 +64,7 @@ pub(super) fn compile(
         }
     }
     let choose = to.route.as_ref().and_then(|route| choice(compiler, &route.by, flow, &path));
-    if compiler.diagnostics.len() > mistakes {
+    if compiler.diagnostics.len() > error_count {
         return;
     }
     let name = format!("{pipeline}-to");
@@ -174,19 +174,20 @@ impl Part<'_> {
                 format!("only avro, protobuf and jsonSchema have schemas: write one as `{what}`");
             compiler.report(format!("{path}Schema"), message);
         }
-        let wanted = format.type_of();
+        let expected = format.type_of();
         // A source with such keys has been reported already.
         if format.serde() == Serde::Json && ty.has_bytes() && compiler.diagnostics.is_empty() {
             let message = format!(
                 "the {what} is {ty} here, and JSON has no bytes: convert them with string(…) or base64.encode(…)"
             );
             compiler.report(path, message);
-        } else if !ty.fits(&wanted) {
-            let hint = convert(what, &ty.into(), &(&wanted).into()).map_or(String::new(), |hint| {
-                format!(", or make it a {format} with {hint} in a step")
-            });
+        } else if !ty.fits(&expected) {
+            let hint = convert(what, &ty.into(), &(&expected).into())
+                .map_or(String::new(), |hint| {
+                    format!(", or make it a {format} with {hint} in a step")
+                });
             let message = format!(
-                "the {what} is {ty} here and {format} needs {wanted}: declare it as {own}{hint}"
+                "the {what} is {ty} here and {format} needs {expected}: declare it as {own}{hint}"
             );
             compiler.report(path, message);
         }

@@ -12,7 +12,7 @@ pub(super) fn compile(
     step: &Step,
     path: &str,
 ) -> Option<(Flow, Ending)> {
-    let named = compiler.take_name(&step.name, path);
+    let named = compiler.reserve_name(&step.name, path);
     let operation = step.operation.name();
     let path = format!("{path}.{operation}");
     let mut reads = Fields::none();

@@ -33,7 +33,7 @@ fn example(path: &str) -> AppSpec {
 }
 
 #[test]
-fn the_examples_pass_their_own_tests() {
+fn examples_pass_embedded_tests() {
     for path in ["wordcount/app.yaml", "users-per-region/app.yaml"] {
         let report = run_tests(&example(path));
         assert!(report.passed() && !report.tests.is_empty(), "{path}:\n{report}");
@@ -41,7 +41,7 @@ fn the_examples_pass_their_own_tests() {
 }
 
 #[test]
-fn word_count_counts_the_tutorials_words() {
+fn word_count_matches_tutorial() {
     let mut word_count = example("wordcount/app.yaml");
     let lines = [
         "Hello Kafka Streams",

@@ -149,7 +149,7 @@ fn run(
 }
 
 fn describe(Failure { step, message, input }: &Failure) -> String {
-    let (number, value) = (input.offset + 1, shown(input.value.as_ref()));
+    let (number, value) = (input.offset + 1, display_invalid(input.value.as_ref()));
     format!("{}, record {number} ({value}), step {step}: {message}", input.topic)
 }
 
@@ -188,14 +188,20 @@ fn compare(
 ) {
     for (i, found) in written.iter_mut().enumerate() {
         // A timestamp is compared and shown only where one is expected.
-        found.timestamp_ms =
-            expected.get(i).and_then(|wanted| wanted.timestamp_ms).and(found.timestamp_ms);
+        found.timestamp_ms = expected
+            .get(i)
+            .and_then(|expected_record| expected_record.timestamp_ms)
+            .and(found.timestamp_ms);
     }
     for i in 0..expected.len().max(written.len()) {
         let message = match (expected.get(i), written.get(i)) {
-            (Some(wanted), Some(found)) if same(wanted, found) => continue,
-            (Some(wanted), Some(found)) => format!("expected {wanted}, got {found}"),
-            (Some(wanted), None) => format!("expected {wanted}, but nothing more was written"),
+            (Some(expected_record), Some(found)) if same(expected_record, found) => continue,
+            (Some(expected_record), Some(found)) => {
+                format!("expected {expected_record}, got {found}")
+            }
+            (Some(expected_record), None) => {
+                format!("expected {expected_record}, but nothing more was written")
+            }
             (None, Some(found)) => format!("got {found}, which was not expected"),
             (None, None) => continue,
         };
@@ -208,10 +214,10 @@ fn same(a: &TestRecord, b: &TestRecord) -> bool {
 }
 
 /// Formats a truncated invalid value for a message.
-fn shown(value: Option<&bytes::Bytes>) -> String {
-    const MAX_SHOWN: usize = 40;
+fn display_invalid(value: Option<&bytes::Bytes>) -> String {
+    const MAX_DISPLAYED_BYTES: usize = 40;
     let Some(value) = value else { return "null".to_owned() };
-    let short = value.get(..MAX_SHOWN).unwrap_or(value);
-    let dots = if value.len() > MAX_SHOWN { "…" } else { "" };
+    let short = value.get(..MAX_DISPLAYED_BYTES).unwrap_or(value);
+    let dots = if value.len() > MAX_DISPLAYED_BYTES { "…" } else { "" };
     format!("{}{dots}", String::from_utf8_lossy(short))
 }

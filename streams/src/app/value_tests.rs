@@ -3,7 +3,7 @@
 use super::{check_app, compile_app, test_app};
 use crate::TestDriver;
 use crate::compiler::formats::NO_SCHEMA_FORMATS;
-use crate::operators::testing::{passes, pipe, refused, spec, written};
+use crate::operators::testing::{assert_passes, assert_rejected, pipe, spec, written};
 use std::collections::BTreeMap;
 
 /// Returns an app that reads JSON from `in`, which is in `inputs`: `sources` or `tables`.
@@ -113,7 +113,7 @@ fn ambiguous_sink_keeps_the_format_of_the_initial_value() {
 
 #[test]
 fn rejects_bytes_in_json_output() {
-    refused("events", "[{name: m, mapValues: {value: headers}}]", "JSON has no bytes");
+    assert_rejected("events", "[{name: m, mapValues: {value: headers}}]", "JSON has no bytes");
 }
 
 #[test]
@@ -177,8 +177,8 @@ fn test_fails_unless_errors_are_as_expected() {
         )
     };
     let replaced = "{from: in, key: k, value: {}}, {from: in, key: k, value: {a: 0}}";
-    passes(&with("sources", "{from: in, value: {}, expectError: no field}"));
-    passes(&with("tables", replaced));
+    assert_passes(&with("sources", "{from: in, value: {}, expectError: no field}"));
+    assert_passes(&with("tables", replaced));
     for (inputs, records, message) in [
         ("sources", replaced, "there is no field `a`; if this is intended"),
         ("tables", "{from: in, key: k, value: {}}", "there is no field `a`"),

@@ -46,16 +46,16 @@ impl Budget {
 
     /// Releases memory charged since [`Budget::used`] returned `before`.
     #[inline]
-    pub(super) fn give_back(&self, before: usize) {
+    pub(super) fn refund(&self, before: usize) {
         self.bytes.set(before);
     }
 
     /// Charges for `value`, computed from values allocated since `before`. A new string retains
     /// none of them.
     #[inline]
-    pub(super) fn made(&self, before: usize, value: &Value) -> Result<()> {
+    pub(super) fn charge_result(&self, before: usize, value: &Value) -> Result<()> {
         if matches!(value, Value::String(_) | Value::Bytes(_)) {
-            self.give_back(before);
+            self.refund(before);
         }
         self.take(own_bytes(value))
     }

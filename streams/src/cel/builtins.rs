@@ -20,7 +20,7 @@ use std::sync::Arc;
 pub(super) type Args<'a, 'b> = &'a [&'b Value];
 
 #[cold]
-pub(super) fn wrong(function: &str, value: &Value) -> EvalError {
+pub(super) fn type_error(function: &str, value: &Value) -> EvalError {
     EvalError::new(format!("{function} does not take {}", Type::of(value)))
 }
 
@@ -32,7 +32,7 @@ pub(super) fn arg<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Value> {
 #[inline]
 pub(super) fn text<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Str> {
     let value = arg(args, i)?;
-    value.as_text().ok_or_else(|| wrong("this function wants a string and", value))
+    value.as_text().ok_or_else(|| type_error("this function wants a string and", value))
 }
 
 /// Returns bytes, or the UTF-8 of a string.
@@ -47,7 +47,7 @@ pub(super) fn octets<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Bytes> {
 pub(super) fn list<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a [Value]> {
     match arg(args, i)? {
         Value::List(elements) => Ok(elements),
-        other => Err(wrong("this function wants a list and", other)),
+        other => Err(type_error("this function wants a list and", other)),
     }
 }
 
@@ -55,7 +55,7 @@ pub(super) fn list<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a [Value]> {
 pub(super) fn int(args: Args<'_, '_>, i: usize) -> Result<i64> {
     match arg(args, i)? {
         Value::Int(value) => Ok(*value),
-        other => Err(wrong("this function wants an int and", other)),
+        other => Err(type_error("this function wants an int and", other)),
     }
 }
 
@@ -77,7 +77,7 @@ pub(super) fn size(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
         Value::Bytes(bytes) => bytes.len(),
         Value::List(elements) => elements.len(),
         Value::Map(map) => map.len(),
-        other => return Err(wrong("size()", other)),
+        other => return Err(type_error("size()", other)),
     };
     Ok(Value::Int(i64::try_from(size).unwrap_or(i64::MAX)))
 }
@@ -190,11 +190,13 @@ pub(super) fn index_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value>
 }
 
 pub(super) fn join(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let Value::List(elements) = arg(args, 0)? else { return Err(wrong("join()", arg(args, 0)?)) };
+    let Value::List(elements) = arg(args, 0)? else {
+        return Err(type_error("join()", arg(args, 0)?));
+    };
     let separator = if args.len() > 1 { text(args, 1)?.clone() } else { Str::EMPTY };
     let mut out = String::new();
     for (i, element) in elements.iter().enumerate() {
-        let element = element.as_text().ok_or_else(|| wrong("join()", element))?;
+        let element = element.as_text().ok_or_else(|| type_error("join()", element))?;
         bounded(out.len() + element.len() + separator.len())?;
         if i > 0 {
             out.push_str(&separator);
@@ -232,7 +234,9 @@ fn to_json_text(value: &Value) -> Result<String> {
 /// `'%s has %d, %.2f'.format([a, b, c])`.
 pub(super) fn format(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let template = text(args, 0)?;
-    let Value::List(values) = arg(args, 1)? else { return Err(wrong("format()", arg(args, 1)?)) };
+    let Value::List(values) = arg(args, 1)? else {
+        return Err(type_error("format()", arg(args, 1)?));
+    };
     let mut values = values.iter();
     let mut out = String::new();
     let mut rest = template.as_str();
@@ -264,20 +268,20 @@ fn format_verb<'t>(
         (Some('d'), _) => match &*next()?.canonical() {
             Value::Int(value) => write_to(out, format_args!("{value}")),
             Value::String(digits) if digits.kind() == TextKind::Number => out.push_str(digits),
-            other => return Err(wrong("%d", other)),
+            other => return Err(type_error("%d", other)),
         },
         (Some('x'), _) => match next()? {
             Value::Int(value) => write_to(out, format_args!("{value:x}")),
-            other => return Err(wrong("%x", other)),
+            other => return Err(type_error("%x", other)),
         },
         (Some('f'), precision) => {
             let (value, places) = (next()?, precision.unwrap_or(6));
             if value.is_decimal() {
                 let rounded = Decimal::of(value)
                     .and_then(|exact| exact.round(places as i64, RoundingMode::HalfUp));
-                write_to(out, format_args!("{}", rounded.ok_or_else(|| wrong("%f", value))?));
+                write_to(out, format_args!("{}", rounded.ok_or_else(|| type_error("%f", value))?));
             } else {
-                let double = value.to_f64().ok_or_else(|| wrong("%f", value))?;
+                let double = value.to_f64().ok_or_else(|| type_error("%f", value))?;
                 write_to(out, format_args!("{double:.places$}"));
             }
         }
@@ -372,7 +376,7 @@ pub(super) fn to_bytes(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value>
         Value::String(text) if text.kind() == TextKind::Text => {
             Ok(Value::Bytes(text.as_bytes().clone()))
         }
-        other => Err(wrong("bytes()", other)),
+        other => Err(type_error("bytes()", other)),
     }
 }
 
@@ -397,12 +401,12 @@ pub(super) fn merge(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
             merged.extend(b.iter().map(|(k, v)| (k.clone(), v.clone())));
             Ok(Value::Map(Arc::new(merged)))
         }
-        (Value::Map(_), other) | (other, _) => Err(wrong("merge()", other)),
+        (Value::Map(_), other) | (other, _) => Err(type_error("merge()", other)),
     }
 }
 
 pub(super) fn omit(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let Value::Map(map) = arg(args, 0)? else { return Err(wrong("omit()", arg(args, 0)?)) };
+    let Value::Map(map) = arg(args, 0)? else { return Err(type_error("omit()", arg(args, 0)?)) };
     let mut rest: Map = (**map).clone();
     rest.remove(text(args, 1)?.as_str());
     Ok(Value::Map(Arc::new(rest)))

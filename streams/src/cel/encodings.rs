@@ -1,6 +1,6 @@
 //! Base64, CSV and hash functions.
 
-use super::builtins::{Args, bounded, list, octets, text, wrong};
+use super::builtins::{Args, bounded, list, octets, text, type_error};
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
 use crate::Value;
@@ -27,7 +27,7 @@ pub(super) fn base64_decode(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<V
 
 pub(super) fn dialect(separator: Option<&Value>) -> Result<Dialect> {
     let separator =
-        separator.map(|value| value.as_text().ok_or_else(|| wrong("a separator", value)));
+        separator.map(|value| value.as_text().ok_or_else(|| type_error("a separator", value)));
     Dialect::new(separator.transpose()?.map(|text| text.as_str())).map_err(invalid)
 }
 

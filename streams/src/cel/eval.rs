@@ -19,7 +19,7 @@ type Locals<'a> = Option<&'a Frame<'a>>;
 
 pub(super) struct Evaluation<'a> {
     pub bindings: &'a Bindings<'a>,
-    pub further: &'a [&'a Value],
+    pub extra: &'a [&'a Value],
     pub budget: &'a Budget,
 }
 
@@ -66,7 +66,7 @@ impl Evaluation<'_> {
             Op::Var(Var::Key) => Some(self.bindings.key),
             Op::Var(Var::Value) => Some(self.bindings.value),
             Op::Var(Var::Agg) => Some(self.bindings.agg),
-            Op::Var(Var::Further(i)) => self.further.get(*i).copied(),
+            Op::Var(Var::Extra(i)) => self.extra.get(*i).copied(),
             Op::Local(depth) => local(*depth, frame),
             Op::Field(inner, name) => self.find_field(inner, name, frame),
             Op::Index(sides) | Op::OptionalIndex(sides) => self.find_element(sides, frame),
@@ -93,7 +93,7 @@ impl Evaluation<'_> {
         let before = self.budget.used();
         let value = self.apply(op, frame);
         if !value.as_ref().is_ok_and(budget::holds_memory) {
-            self.budget.give_back(before);
+            self.budget.refund(before);
         }
         value
     }
@@ -119,7 +119,7 @@ impl Evaluation<'_> {
                         return op::int_arithmetic(*which, *a, *b);
                     }
                     let value = op::arithmetic(*which, a, b)?;
-                    self.budget.made(before, &value).map(|()| value)
+                    self.budget.charge_result(before, &value).map(|()| value)
                 })
             }
             Op::If(parts) => {
@@ -152,7 +152,7 @@ impl Evaluation<'_> {
             }
             Op::TimesAsText(inner) => {
                 let value = self.owned(inner, frame)?;
-                Ok(value.replaced(&times::outside).unwrap_or(value))
+                Ok(value.replaced(&times::to_external).unwrap_or(value))
             }
             Op::Loop { kind, parts } => self.run_loop(*kind, parts, frame),
         }
@@ -167,7 +167,7 @@ impl Evaluation<'_> {
         let bindings = self.bindings;
         let windowed = || Window::split_key(bindings.key);
         Ok(match var {
-            Var::Key | Var::Value | Var::Agg | Var::Further(_) => {
+            Var::Key | Var::Value | Var::Agg | Var::Extra(_) => {
                 self.find(&Op::Var(var), None).cloned().unwrap_or_default()
             }
             Var::KeyInWindow => windowed().map_or(Value::Null, |(key, _)| key.clone()),
@@ -203,7 +203,7 @@ impl Evaluation<'_> {
                 other => Err(EvalError::new(format!("{} is not true or false", Type::of(other)))),
             }),
         };
-        self.budget.give_back(before);
+        self.budget.refund(before);
         truth
     }
 

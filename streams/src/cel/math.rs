@@ -1,6 +1,6 @@
 //! Decimal arithmetic and the `math` functions.
 
-use super::builtins::{Args, arg, int, list, wrong};
+use super::builtins::{Args, arg, int, list, type_error};
 use super::op::{Arithmetic, EvalError, Result, mismatch, negate, order};
 use super::pattern::Pattern;
 use crate::Value;
@@ -81,7 +81,7 @@ pub(super) fn round(args: Args<'_, '_>, mode: RoundingMode) -> Result<Value> {
 
 fn double(args: Args<'_, '_>, i: usize) -> Result<f64> {
     let value = arg(args, i)?;
-    value.to_f64().ok_or_else(|| wrong("this function wants a number and", value))
+    value.to_f64().ok_or_else(|| type_error("this function wants a number and", value))
 }
 
 pub(super) fn unary<T: Into<Value>>(args: Args<'_, '_>, f: fn(f64) -> T) -> Result<Value> {
@@ -118,10 +118,10 @@ pub(super) fn greatest(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value>
 }
 
 /// Picks from two arguments or one list. The first of equal values wins.
-fn extreme<'a>(args: Args<'a, '_>, wanted: Ordering) -> Result<Value> {
+fn extreme<'a>(args: Args<'a, '_>, expected: Ordering) -> Result<Value> {
     let pick = |best: &'a Value, next: &'a Value| -> Result<&'a Value> {
         let order = order(next, best).ok_or_else(|| mismatch("<", best, next))?;
-        Ok(if order == wanted { next } else { best })
+        Ok(if order == expected { next } else { best })
     };
     if let [a, b] = args {
         return pick(a, b).cloned();

@@ -78,7 +78,7 @@ impl Expression {
     /// Compiles `source` with the variables of `scope`. Errors have a 1-based line and column, and
     /// suggest a fix.
     pub fn compile(source: &str, scope: &Scope) -> Result<Expression, Problem> {
-        let check::Root { mut op, ty, has_decimals } = parse::on_big_stack(|| {
+        let check::Root { mut op, ty, has_decimals } = parse::with_large_stack(|| {
             let parsed = parse::parse(source)?;
             check::check(&parsed, scope)
         })?;
@@ -113,15 +113,11 @@ impl Expression {
         self.eval_with(bindings, &[])
     }
 
-    /// Evaluates with `further` bound to the [`Scope::with_variable`] variables, in order. Missing
+    /// Evaluates with `extra` bound to the [`Scope::with_variable`] variables, in order. Missing
     /// values are null.
     #[inline]
-    pub fn eval_with(
-        &self,
-        bindings: &Bindings<'_>,
-        further: &[&Value],
-    ) -> Result<Value, EvalError> {
-        self.eval_within(bindings, further, &mut Budget::default())
+    pub fn eval_with(&self, bindings: &Bindings<'_>, extra: &[&Value]) -> Result<Value, EvalError> {
+        self.eval_within(bindings, extra, &mut Budget::default())
     }
 
     /// Like [`Expression::eval_with`], with one budget for evaluations whose results are kept
@@ -129,15 +125,15 @@ impl Expression {
     pub(crate) fn eval_within(
         &self,
         bindings: &Bindings<'_>,
-        further: &[&Value],
+        extra: &[&Value],
         budget: &mut Budget,
     ) -> Result<Value, EvalError> {
-        Evaluation { bindings, further, budget }.owned(&self.root, None)
+        Evaluation { bindings, extra, budget }.owned(&self.root, None)
     }
 
     /// Evaluates a condition. A non-boolean result, which can only come from JSON, is an error.
     pub fn holds(&self, bindings: &Bindings<'_>) -> Result<bool, EvalError> {
-        let evaluation = Evaluation { bindings, further: &[], budget: &Budget::default() };
+        let evaluation = Evaluation { bindings, extra: &[], budget: &Budget::default() };
         if matches!(*self.root, Op::Equal { .. } | Op::Compare(..) | Op::And(_) | Op::Or(_)) {
             return evaluation.truth(&self.root, None);
         }

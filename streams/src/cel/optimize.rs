@@ -43,15 +43,15 @@ fn folded(op: &Op) -> Option<Value> {
     }
 }
 
-/// Returns the fields of `var` on which the `wanted` part of the result of `op`, or its error, depends.
-pub(super) fn fields_read(op: &mut Op, var: Var, wanted: Fields) -> Fields {
+/// Returns the fields of `var` on which the `projection` part of the result of `op`, or its error, depends.
+pub(super) fn fields_read(op: &mut Op, var: Var, projection: Fields) -> Fields {
     match op {
-        Op::Var(found) if *found == var => return wanted,
-        Op::Field(inner, name) => return fields_read(inner, var, Fields::one(name, wanted)),
+        Op::Var(found) if *found == var => return projection,
+        Op::Field(inner, name) => return fields_read(inner, var, Fields::one(name, projection)),
         Op::Has(inner, name) => return fields_read(inner, var, Fields::one(name, Fields::none())),
         Op::Index(sides) | Op::OptionalIndex(sides) => {
             if let Some(name) = constant(&sides.1).and_then(Value::as_text) {
-                return fields_read(&mut sides.0, var, Fields::one(name, wanted));
+                return fields_read(&mut sides.0, var, Fields::one(name, projection));
             }
         }
         Op::Equal { sides, .. } if constant(&sides.1).is_some_and(Value::is_null) => {

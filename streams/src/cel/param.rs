@@ -124,7 +124,7 @@ impl Param {
     }
 
     /// Returns the target type for a suggested conversion, if any.
-    pub(super) fn wanted(self, first: &Type) -> Option<Type> {
+    pub(super) fn expected(self, first: &Type) -> Option<Type> {
         match self {
             Param::String | Param::TextOrBytes => Some(Type::String),
             Param::Int | Param::Number => Some(Type::Int),

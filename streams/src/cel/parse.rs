@@ -16,11 +16,11 @@ pub(super) struct Parsed {
 }
 
 /// Runs `compile` on a dedicated thread with a stack that the parser cannot exhaust.
-pub(super) fn on_big_stack<T: Send>(
+pub(super) fn with_large_stack<T: Send>(
     compile: impl FnOnce() -> Result<T, Problem> + Send,
 ) -> Result<T, Problem> {
-    let failed = |why: &str| Problem {
-        message: format!("the expression could not be compiled: {why}"),
+    let failed = |reason: &str| Problem {
+        message: format!("the expression could not be compiled: {reason}"),
         line: 1,
         column: 1,
     };
@@ -55,7 +55,7 @@ pub(super) fn parse(source: &str) -> Result<Parsed, Problem> {
             let (line, column) = first.map_or((1, 1), |e| e.pos);
             let message = first.map_or("syntax error", |e| e.msg.as_str());
             Err(Problem {
-                message: readable(message),
+                message: simplify_message(message),
                 line: u32::try_from(line).unwrap_or(1).max(1),
                 column: u32::try_from(column).unwrap_or(1).max(1),
             })
@@ -64,7 +64,7 @@ pub(super) fn parse(source: &str) -> Result<Parsed, Problem> {
 }
 
 /// The parser's message without its list of internal token names.
-fn readable(message: &str) -> String {
+fn simplify_message(message: &str) -> String {
     let short = message.split(" expecting ").next().unwrap_or(message).trim();
     let short = short.strip_prefix("Syntax error: ").unwrap_or(short);
     format!("syntax error: {short}; see cel.dev for the syntax of expressions")

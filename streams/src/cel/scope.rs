@@ -33,7 +33,7 @@ pub(crate) enum Var {
     KeyInWindow,
     Window,
     /// One of [`Scope::with_variable`], by its position.
-    Further(usize),
+    Extra(usize),
 }
 
 /// Names and types of the variables in scope.
@@ -46,7 +46,7 @@ pub struct Scope {
     row: bool,
     has_value: bool,
     windowed: bool,
-    further: Vec<(&'static str, Type)>,
+    extra: Vec<(&'static str, Type)>,
 }
 
 impl Scope {
@@ -61,7 +61,7 @@ impl Scope {
             row: true,
             has_value: true,
             windowed: false,
-            further: Vec::new(),
+            extra: Vec::new(),
         }
     }
 
@@ -76,7 +76,7 @@ impl Scope {
             row: true,
             has_value: true,
             windowed: false,
-            further: Vec::new(),
+            extra: Vec::new(),
         }
     }
 
@@ -108,13 +108,13 @@ impl Scope {
     /// order of these calls.
     #[must_use]
     pub fn with_variable(mut self, name: &'static str, ty: Type) -> Scope {
-        self.further.push((name, ty));
+        self.extra.push((name, ty));
         self
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<(Var, Type)> {
-        if let Some((i, (_, ty))) = self.further.iter().enumerate().find(|(_, of)| of.0 == name) {
-            return Some((Var::Further(i), ty.clone()));
+        if let Some((i, (_, ty))) = self.extra.iter().enumerate().find(|(_, of)| of.0 == name) {
+            return Some((Var::Extra(i), ty.clone()));
         }
         Some(match name {
             "key" | "value" if !self.row => return None,
@@ -137,8 +137,8 @@ impl Scope {
     pub(crate) fn names(&self) -> Vec<&'static str> {
         ["key", "value", "window", "agg", "timestamp", "headers", "topic", "partition", "offset"]
             .into_iter()
-            .filter(|name| !matches!(self.find(name), None | Some((Var::Further(_), _))))
-            .chain(self.further.iter().map(|(name, _)| *name))
+            .filter(|name| !matches!(self.find(name), None | Some((Var::Extra(_), _))))
+            .chain(self.extra.iter().map(|(name, _)| *name))
             .collect()
     }
 }

@@ -2,15 +2,15 @@
 
 use cel::common::ast::{CallExpr, EntryExpr, Expr, LiteralValue};
 
-const MAX_SHOWN_CHARS: usize = 60;
+const MAX_DISPLAYED_CHARS: usize = 60;
 
 /// Formats `expr` as truncated source text.
 pub(super) fn show(expr: &Expr) -> String {
     let text = full(expr);
-    if text.chars().count() <= MAX_SHOWN_CHARS {
+    if text.chars().count() <= MAX_DISPLAYED_CHARS {
         return text;
     }
-    text.chars().take(MAX_SHOWN_CHARS - 1).chain(['…']).collect()
+    text.chars().take(MAX_DISPLAYED_CHARS - 1).chain(['…']).collect()
 }
 
 fn full(expr: &Expr) -> String {

@@ -426,7 +426,7 @@ fn documented_time_examples_evaluate() {
 }
 
 #[test]
-fn the_reference_lists_every_function() {
+fn reference_lists_every_function() {
     let page = reference();
     for function in FUNCTIONS {
         assert!(page.contains(&format!("`{}`", function.usage)), "{}", function.usage);

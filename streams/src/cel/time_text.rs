@@ -1,6 +1,6 @@
 //! Parses and formats times as people and databases write them.
 
-use super::builtins::{Args, arg, bounded, text, wrong};
+use super::builtins::{Args, arg, bounded, text, type_error};
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
 use super::times::{Time, to_zone};
@@ -84,7 +84,7 @@ pub(super) fn format_time(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Val
     const MAX_DIRECTIVE_BYTES: usize = 255;
     let (value, pattern) = (arg(args, 0)?, text(args, 1)?);
     let Some(Time::Timestamp(time)) = Time::of(value) else {
-        return Err(wrong("formatTime()", value));
+        return Err(type_error("formatTime()", value));
     };
     bounded(pattern.len() * MAX_DIRECTIVE_BYTES)?;
     let formatted =

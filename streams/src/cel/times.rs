@@ -1,6 +1,6 @@
 //! Timestamp and duration operations. Both are represented as tagged strings.
 
-use super::builtins::{Args, arg, int, wrong};
+use super::builtins::{Args, arg, int, type_error};
 use super::duration::Duration;
 use super::op::{Arithmetic, EvalError, Result, mismatch};
 use super::pattern::Pattern;
@@ -85,7 +85,7 @@ pub(super) fn to_millis(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value
     match Time::of(arg(args, 0)?) {
         Some(Time::Timestamp(time)) => Ok(Value::Int(time.millis())),
         Some(Time::Duration(duration)) => Ok(Value::Int(duration.nanos() / 1_000_000)),
-        None => Err(wrong("toMillis()", arg(args, 0)?)),
+        None => Err(type_error("toMillis()", arg(args, 0)?)),
     }
 }
 
@@ -130,14 +130,14 @@ pub(super) fn part(args: Args<'_, '_>, part: Part) -> Result<Value> {
     Ok(Value::Int(match Time::of(value) {
         Some(Time::Timestamp(time)) => part_of(time, zone.as_ref(), part)?,
         Some(Time::Duration(duration)) => match part {
-            _ if zone.is_some() => return Err(wrong("a time zone", value)),
+            _ if zone.is_some() => return Err(type_error("a time zone", value)),
             Part::Hours => duration.seconds() / 3600,
             Part::Minutes => duration.seconds() / 60,
             Part::Seconds => duration.seconds(),
             Part::Milliseconds => duration.nanos() / 1_000_000 % 1000,
-            _ => return Err(wrong("a part of a date", value)),
+            _ => return Err(type_error("a part of a date", value)),
         },
-        None => return Err(wrong("a part of a time", value)),
+        None => return Err(type_error("a part of a time", value)),
     }))
 }
 
@@ -185,8 +185,8 @@ pub(super) fn result(which: Arithmetic, a: &Type, b: &Type) -> Option<Type> {
 }
 
 pub(super) fn arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
-    let wrong = || mismatch(which.symbol(), a, b);
-    let (Some(left), Some(right)) = (Time::of(a), Time::of(b)) else { return Err(wrong()) };
+    let type_error = || mismatch(which.symbol(), a, b);
+    let (Some(left), Some(right)) = (Time::of(a), Time::of(b)) else { return Err(type_error()) };
     let sum = |a: i64, b: i64| a.checked_add(b).map(Duration::from_nanos).map(Time::Duration);
     let found = match (which, left, right) {
         (Arithmetic::Add, Time::Timestamp(time), Time::Duration(duration))
@@ -202,14 +202,14 @@ pub(super) fn arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Valu
             (Time::Duration(a), Some(b)) => sum(a.nanos(), b),
             (_, None) => None,
         },
-        _ => return Err(wrong()),
+        _ => return Err(type_error()),
     };
     let out_of_range = || EvalError::new(format!("{a} {} {b} is out of range", which.symbol()));
     found.map(Time::value).ok_or_else(out_of_range)
 }
 
 /// Converts a time to a plain string for use outside expressions.
-pub(super) fn outside(value: &Value) -> Option<Value> {
+pub(super) fn to_external(value: &Value) -> Option<Value> {
     match value {
         Value::String(text) if matches!(text.kind(), TextKind::Timestamp | TextKind::Duration) => {
             Some(Value::String(text.clone().with_kind(TextKind::Text)))

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn seconds_are_whole_before_1970_too() {
+    fn seconds_are_floored_before_1970() {
         for (text, seconds) in [
             ("1969-12-31T23:59:59.5Z", -1),
             ("1969-12-31T23:59:59Z", -1),

@@ -18,7 +18,7 @@ fn parse(text: &str) -> Option<Duration> {
     days.checked_add(rest).filter(|sum| i64::try_from(sum.as_millis()).is_ok())
 }
 
-fn no_duration(text: &str) -> String {
+fn invalid_duration(text: &str) -> String {
     format!(
         "`{text}` is not a duration in whole milliseconds: write it like 500ms, 30s, 5m, 1h30m or 7d"
     )
@@ -27,7 +27,7 @@ fn no_duration(text: &str) -> String {
 impl Compiler<'_> {
     pub(crate) fn duration(&mut self, text: &str, path: String) -> Option<Duration> {
         parse(text).or_else(|| {
-            self.report(path, no_duration(text));
+            self.report(path, invalid_duration(text));
             None
         })
     }
@@ -36,7 +36,7 @@ impl Compiler<'_> {
 impl StepCompiler<'_, '_> {
     /// Parses a duration whose milliseconds fit in an `i64`.
     pub(crate) fn duration(&mut self, text: &str, field: &str) -> Option<Duration> {
-        parse(text).or_else(|| self.refuse(field, no_duration(text)))
+        parse(text).or_else(|| self.reject(field, invalid_duration(text)))
     }
 }
 

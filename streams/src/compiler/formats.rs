@@ -10,7 +10,7 @@ pub trait SchemaFormats {
     fn check_url(&self, url: &str) -> Result<(), String>;
 
     /// Validates the schema and creates a format without contacting the registry.
-    fn format(&self, wanted: &SchemaUse<'_>) -> Result<Format, String>;
+    fn format(&self, usage: &SchemaUse<'_>) -> Result<Format, String>;
 }
 
 /// The keys or values of one topic, in a format that uses a registry.
@@ -39,7 +39,7 @@ impl SchemaFormats for NoSchemaFormats {
         Ok(())
     }
 
-    fn format(&self, _wanted: &SchemaUse<'_>) -> Result<Format, String> {
+    fn format(&self, _usage: &SchemaUse<'_>) -> Result<Format, String> {
         Err(self.0.to_owned())
     }
 }
@@ -86,14 +86,14 @@ impl Compiler<'_> {
         }
         let (spec, Schemas { formats, for_tests }) = (self.spec, self.schemas);
         let url = spec.schema_registry.as_ref().map(|registry| registry.url.as_str());
-        let wanted = SchemaUse {
+        let usage = SchemaUse {
             language: ty,
             // An invalid URL is reported at its own field.
             url: url.filter(|url| !for_tests && formats.check_url(url).is_ok()),
             subject: written.map(|written| written.subject),
             schema: written.and_then(|written| written.schema),
         };
-        let message = match (formats.format(&wanted), url) {
+        let message = match (formats.format(&usage), url) {
             (Ok(format), Some(_)) => return format,
             (Ok(_), None) => format!(
                 "{} needs a schema registry: add `schemaRegistry: {{url: …}}` to the app",

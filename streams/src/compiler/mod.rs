@@ -84,7 +84,7 @@ impl<'a> Compiler<'a> {
     }
 
     /// Reserves a name for the item at `path`. Names identify state, so they are unique in the app.
-    pub(crate) fn take_name(&mut self, name: &str, path: &str) -> bool {
+    pub(crate) fn reserve_name(&mut self, name: &str, path: &str) -> bool {
         if let Err(error) = check_name(name) {
             self.report(format!("{path}.name"), error.to_string());
             return false;

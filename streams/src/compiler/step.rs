@@ -15,7 +15,7 @@ pub(crate) trait Operator {
     const EXAMPLE: &'static str;
 
     /// Additional examples, as (introduction, spec) pairs.
-    const FURTHER_EXAMPLES: &'static [(&'static str, &'static str)] = &[];
+    const EXTRA_EXAMPLES: &'static [(&'static str, &'static str)] = &[];
 
     const ENDING: Ending = Ending::Never;
 
@@ -97,7 +97,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
             // A table's updates bypass the cache, which could delay them past a buffered join.
             graph.derive_view(rows, flow.node, row);
         }
-        let node = graph.keep_table(
+        let node = graph.materialize(
             name,
             rows,
             (Serde::for_type(&flow.key), Serde::for_type(&flow.value)),
@@ -106,11 +106,11 @@ impl<'a, 's> StepCompiler<'a, 's> {
     }
 
     /// Rejects `materialized` on a stream.
-    pub(crate) fn not_materialized(&mut self, materialized: bool) -> Option<()> {
+    pub(crate) fn reject_materialized(&mut self, materialized: bool) -> Option<()> {
         if !materialized {
             return Some(());
         }
-        self.refuse(
+        self.reject(
             "materialized",
             "a stream has no rows to keep: remove materialized, or add a step {toTable: {}}",
         )
@@ -127,7 +127,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
     }
 
     /// Reports an error. `message` should state the problem and the fix.
-    pub(crate) fn refuse<T>(&mut self, field: &str, message: impl Into<String>) -> Option<T> {
+    pub(crate) fn reject<T>(&mut self, field: &str, message: impl Into<String>) -> Option<T> {
         self.compiler.report(self.path(field), message);
         None
     }
@@ -151,7 +151,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
     /// Defines a named flow for later pipelines. `name` comes from the `name` key of `field`.
     /// `flow` is `None` if it failed to compile.
     pub(crate) fn define(&mut self, name: &str, field: &str, flow: Option<Flow>) -> Option<()> {
-        let named = self.compiler.take_name(name, &self.path(field));
+        let named = self.compiler.reserve_name(name, &self.path(field));
         self.compiler.flows.entry(name.to_owned()).or_insert(flow);
         named.then_some(())
     }
@@ -176,7 +176,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
         let expression = self.expression(source, field, scope)?;
         match expression.type_of() {
             Type::Bool | Type::Dyn => Some(expressions::predicate(expression)),
-            other => self.refuse(
+            other => self.reject(
                 field,
                 format!(
                     "`{source}` is {other} and a condition is needed: compare it with something"
@@ -200,7 +200,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
         }
         let hint = convert(source, &found.into(), &ty.into())
             .map_or(String::new(), |hint| format!(": use {hint}"));
-        self.refuse(field, format!("`{source}` is {found} and {what} is {ty}{hint}"))
+        self.reject(field, format!("`{source}` is {found} and {what} is {ty}{hint}"))
     }
 
     /// Requires a stream. Returns whether its key has changed since the source topic.
@@ -213,7 +213,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
             }
         };
         let (operation, what) = (self.operation, flow.shape.describe());
-        self.refuse("", format!("{operation} needs a stream, and this is {what}: {hint}"))
+        self.reject("", format!("{operation} needs a stream, and this is {what}: {hint}"))
     }
 
     /// Needs a stream or a table.
@@ -223,7 +223,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
             "a grouping is followed by count, aggregate or reduce: put {} before the grouping or after them",
             self.operation
         );
-        self.refuse("", message)
+        self.reject("", message)
     }
 
     pub(crate) fn groups(&mut self, flow: &Flow) -> Option<Arc<dyn Groups>> {
@@ -235,6 +235,6 @@ impl<'a, 's> StepCompiler<'a, 's> {
             self.operation,
             flow.shape.describe()
         );
-        self.refuse("", message)
+        self.reject("", message)
     }
 }

@@ -108,7 +108,7 @@ impl StreamsBuilder {
         if let Some(extractor) = timestamps {
             self.graph.lock().set_timestamp_extractor(source, extractor);
         }
-        let node = self.graph.lock().keep_topic_in(store, source);
+        let node = self.graph.lock().materialize_source(store, source);
         KTable::stored(&self.graph, node, name)
     }
 

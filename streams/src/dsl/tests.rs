@@ -59,7 +59,7 @@ fn oversized_results_fail_only_their_record() {
 }
 
 #[test]
-fn word_count_of_the_tutorial() {
+fn word_count_matches_tutorial() {
     let mut driver = drive(word_count());
     for line in [
         "Hello Kafka Streams",
@@ -138,7 +138,7 @@ fn users_per_region_follows_moves() {
 }
 
 #[test]
-fn an_aggregate_of_a_table_adds_and_subtracts() {
+fn aggregate_of_table_adds_and_subtracts() {
     let builder = StreamsBuilder::new();
     builder
         .table::<String, i64>("scores", "score-table")
@@ -249,7 +249,7 @@ fn migrates_legacy_long_integer_rows() {
 
 /// Simulates a worker of an earlier release that still writes rounded keys.
 #[test]
-fn no_record_is_lost_while_a_key_comes_in_both_forms() {
+fn keeps_records_when_key_has_legacy_and_exact_forms() {
     let builder = StreamsBuilder::new();
     let stream = builder.stream::<Value, String>("in");
     stream.group_by_key("direct").count("counts").to_stream().to("out");
@@ -345,7 +345,7 @@ fn stateless_steps_produce_expected_output() {
 }
 
 #[test]
-fn a_stream_becomes_a_table() {
+fn converts_stream_to_table() {
     let builder = StreamsBuilder::new();
     builder
         .stream::<String, String>("in")
@@ -395,7 +395,7 @@ fn custom_processor_accesses_its_stores() {
 }
 
 #[test]
-fn a_broken_record_is_reported_and_the_next_one_processed() {
+fn reports_invalid_record_and_continues() {
     let mut driver = drive(word_count());
     driver.pipe_bytes("lines", None, Some(vec![0xff, 0xfe].into()), 5).unwrap();
     pipe(&mut driver, "lines", Value::Null, Value::Null);

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deletion_of_a_row_can_keep_its_timestamp() {
+    fn tombstone_can_keep_its_timestamp() {
         let (builder, text) = (StreamsBuilder::new(), String::format);
         let time_of = |_: String, value: Option<String>, written_ms: i64| {
             value.map_or(written_ms, |value| value.parse().unwrap())

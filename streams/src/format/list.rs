@@ -11,8 +11,8 @@ use crate::{Type, Value};
 use bytes::{Buf, BufMut, Bytes};
 use std::collections::BTreeSet;
 
-const ONE_SIZE: u8 = 0;
-const WITH_LENGTHS: u8 = 1;
+const FIXED_SIZE: u8 = 0;
+const VARIABLE_SIZE: u8 = 1;
 const NULL_LENGTH: i32 = -1;
 /// Maximum serialized size. It exceeds any topic's limit, but lists of shared strings can reach it.
 const MAX_BYTES: usize = 128 * 1024 * 1024;
@@ -59,8 +59,8 @@ struct List {
 impl List {
     fn elements(&self, mut input: Bytes) -> Result<Vec<Value>, ListError> {
         let (element_bytes, mut nulls) = match (input.try_get_u8(), self.element_bytes) {
-            (Ok(WITH_LENGTHS), _) => (None, BTreeSet::new()),
-            (Ok(ONE_SIZE), Some(bytes)) => {
+            (Ok(VARIABLE_SIZE), _) => (None, BTreeSet::new()),
+            (Ok(FIXED_SIZE), Some(bytes)) => {
                 let indexes = (0..take_count(&mut input)?).map(|_| take_count(&mut input));
                 (Some(bytes), indexes.collect::<Result<_, _>>()?)
             }
@@ -97,7 +97,7 @@ impl Codec for List {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        let unreadable = |why| FormatError::Codec(format!("not a {}: {why}", self.name()));
+        let unreadable = |reason| FormatError::Codec(format!("not a {}: {reason}", self.name()));
         self.elements(bytes.clone()).map(Value::list).map_err(unreadable)
     }
 
@@ -107,7 +107,7 @@ impl Codec for List {
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
         let Value::List(elements) = value else { return Err(FormatError::wrong_type(value, self)) };
-        let mut out = vec![if self.element_bytes.is_some() { ONE_SIZE } else { WITH_LENGTHS }];
+        let mut out = vec![if self.element_bytes.is_some() { FIXED_SIZE } else { VARIABLE_SIZE }];
         if self.element_bytes.is_some() {
             let nulls = || elements.iter().enumerate().filter(|(_, element)| element.is_null());
             put_count(&mut out, nulls().count())?;

@@ -136,8 +136,8 @@ impl Format {
     }
 
     /// Selects the fields that a source builds. [`Format::read`] always builds all of them.
-    pub(crate) fn select(&mut self, wanted: Fields) {
-        self.1.wanted = wanted;
+    pub(crate) fn select(&mut self, projection: Fields) {
+        self.1.projection = projection;
     }
 
     /// The format that a `StreamsApp` calls `name`, unless it uses a registry.
@@ -173,7 +173,7 @@ impl Format {
 
     /// Returns whether co-partitioning with `other` requires a repartition. Never true for windowed
     /// keys, whose windows do not affect partitioning in user topics.
-    pub(crate) fn partitions_unlike(&self, other: &Format) -> bool {
+    pub(crate) fn partitions_differently(&self, other: &Format) -> bool {
         self != other && self.window_bytes() == 0 && other.window_bytes() == 0
     }
 

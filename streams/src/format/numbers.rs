@@ -29,7 +29,7 @@ enum Number {
 }
 
 impl Number {
-    fn exactly<const N: usize>(self, bytes: &[u8]) -> Result<[u8; N], FormatError> {
+    fn to_array<const N: usize>(self, bytes: &[u8]) -> Result<[u8; N], FormatError> {
         let (length, name) = (bytes.len(), self.name());
         let wrong =
             |_| FormatError::Codec(format!("{length} bytes are not a valid {name}: it has {N}"));
@@ -60,9 +60,9 @@ impl Codec for Number {
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
         Ok(match self {
-            Number::Int => Value::Int(i32::from_be_bytes(self.exactly(bytes)?).into()),
-            Number::Short => Value::Int(i16::from_be_bytes(self.exactly(bytes)?).into()),
-            Number::Float => Value::Double(f32::from_be_bytes(self.exactly(bytes)?).into()),
+            Number::Int => Value::Int(i32::from_be_bytes(self.to_array(bytes)?).into()),
+            Number::Short => Value::Int(i16::from_be_bytes(self.to_array(bytes)?).into()),
+            Number::Float => Value::Double(f32::from_be_bytes(self.to_array(bytes)?).into()),
         })
     }
 

@@ -31,7 +31,7 @@ fn bytes_match_kafka_serializers() {
 }
 
 #[test]
-fn a_uuid_is_in_lower_case() {
+fn uuid_is_lowercased() {
     let upper = "123E4567-E89B-12D3-A456-426614174000";
     let lower = upper.to_lowercase();
     assert_eq!(format("uuid").write(&upper.into()).unwrap().unwrap(), lower);

@@ -31,17 +31,17 @@ impl Codec for Uuid {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        let text = Str::from_utf8(in_lower_case(bytes.clone())?);
+        let text = Str::from_utf8(to_lowercase(bytes.clone())?);
         text.map(Value::String).map_err(|error| FormatError::Codec(error.to_string()))
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
         let text = value.as_text().ok_or_else(|| FormatError::wrong_type(value, self))?;
-        in_lower_case(text.clone().into_bytes())
+        to_lowercase(text.clone().into_bytes())
     }
 }
 
-fn in_lower_case(text: Bytes) -> Result<Bytes, FormatError> {
+fn to_lowercase(text: Bytes) -> Result<Bytes, FormatError> {
     let fits = |(at, byte): (usize, &u8)| match at {
         8 | 13 | 18 | 23 => *byte == b'-',
         _ => byte.is_ascii_hexdigit(),

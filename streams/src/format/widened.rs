@@ -26,7 +26,7 @@ struct Widened {
 
 impl Widened {
     /// Returns `None` if the narrow format rejects or alters the key.
-    fn exactly(&self, key: &Value, wide: &Bytes) -> Option<Bytes> {
+    fn encode_losslessly(&self, key: &Value, wide: &Bytes) -> Option<Bytes> {
         let bytes = self.narrow.write(key).ok()??;
         let read = self.narrow.read(Some(&bytes)).ok()?;
         (self.wide.write(&read).ok()?? == *wide).then_some(bytes)
@@ -48,7 +48,7 @@ impl Codec for Widened {
 
     fn write(&self, key: &Value) -> Result<Bytes, FormatError> {
         let wide = self.wide.write(key)?.ok_or_else(|| FormatError::wrong_type(key, self))?;
-        Ok(self.exactly(key, &wide).unwrap_or(wide))
+        Ok(self.encode_losslessly(key, &wide).unwrap_or(wide))
     }
 }
 

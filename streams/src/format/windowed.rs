@@ -97,7 +97,7 @@ mod tests {
     use crate::Serde;
 
     #[test]
-    fn windowed_keys_have_kafkas_bytes() {
+    fn windowed_keys_match_kafka_encoding() {
         let key = Window { start_ms: 5, end_ms: 15 }.with_key(Value::text("k"));
         let time = Format::time_windowed(Serde::String.into(), 10);
         let session = Format::session_windowed(Serde::String.into());

@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_as_release_0_1_read_them() {
+    fn number_parsing_matches_release_0_1() {
         for (text, expected) in [
             ("-2.5", Some(-2.5)),
             ("1E+3", Some(1000.0)),

@@ -26,7 +26,7 @@ pub(crate) enum Numbers {
 pub(crate) struct Decoding {
     pub numbers: Numbers,
     /// Other fields are validated, but omitted from the value.
-    pub wanted: Fields,
+    pub projection: Fields,
 }
 
 /// Rejects the scalars that JSON cannot represent, without serializing `value`.

@@ -49,7 +49,7 @@ impl LayoutReader {
     ) -> Result<Value, serde_json::Error> {
         let scanner = Scanner::new(text, decoding.numbers);
         let reader = Reader { scanner, layouts: &mut self.layouts, reuses_maps: true };
-        reader.document(&decoding.wanted).map_or_else(|| describe_error(text), Ok)
+        reader.document(&decoding.projection).map_or_else(|| describe_error(text), Ok)
     }
 
     /// Drops the last values, which keep the buffer of their record in memory.
@@ -67,21 +67,21 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     #[inline]
-    fn document(mut self, wanted: &Fields) -> Option<Value> {
+    fn document(mut self, projection: &Fields) -> Option<Value> {
         let value = match self.scanner.tokens.peek_token()? {
-            b'{' => Value::Map(self.map(wanted, 1)?),
-            _ => self.value(wanted, 0)?,
+            b'{' => Value::Map(self.map(projection, 1)?),
+            _ => self.value(projection, 0)?,
         };
         self.scanner.tokens.peek_token().is_none().then_some(value)
     }
 
-    fn value(&mut self, wanted: &Fields, depth: u32) -> Option<Value> {
+    fn value(&mut self, projection: &Fields, depth: u32) -> Option<Value> {
         let mut value = Value::Null;
-        self.value_into(&mut value, wanted, depth).map(|()| value)
+        self.value_into(&mut value, projection, depth).map(|()| value)
     }
 
     #[inline(always)]
-    fn value_into(&mut self, slot: &mut Value, wanted: &Fields, depth: u32) -> Option<()> {
+    fn value_into(&mut self, slot: &mut Value, projection: &Fields, depth: u32) -> Option<()> {
         match self.scanner.tokens.peek_token()? {
             b'"' => *slot = Value::String(self.scanner.string()?),
             b'1'..=b'9' => match (self.scanner.tokens.short_integer(), slot) {
@@ -93,7 +93,7 @@ impl Reader<'_> {
             b'{' => {
                 // Release the previous record's map, so that it can be reused.
                 *slot = Value::Null;
-                *slot = Value::Map(self.map(wanted, depth + 1)?);
+                *slot = Value::Map(self.map(projection, depth + 1)?);
             }
             b'[' => *slot = self.list(depth + 1)?,
             _ => *slot = self.scanner.literal()?,
@@ -109,12 +109,13 @@ impl Reader<'_> {
         Some(Value::list(elements))
     }
 
-    fn map(&mut self, wanted: &Fields, depth: u32) -> Option<Arc<Map>> {
-        let (start, place) = (self.scanner, Layouts::place(self.scanner.tokens.rest, depth));
+    fn map(&mut self, projection: &Fields, depth: u32) -> Option<Arc<Map>> {
+        let (start, slot_index) =
+            (self.scanner, Layouts::slot_index(self.scanner.tokens.rest, depth));
         let mut matched = Matched::Part(Map::new());
-        if let Some(mut layout) = self.layouts.take(place, wanted) {
+        if let Some(mut layout) = self.layouts.take(slot_index, projection) {
             let read = layout.read(self, depth);
-            self.layouts.put_back(place, layout, matches!(read, Some(Matched::Whole(_))));
+            self.layouts.put_back(slot_index, layout, matches!(read, Some(Matched::Whole(_))));
             matched = read?;
         }
         let mut map = match matched {
@@ -126,12 +127,12 @@ impl Reader<'_> {
             .has_element(self.scanner.tokens.since(start.tokens.rest).is_empty(), b'}')?
         {
             let name = self.scanner.name()?;
-            match wanted.within(&name) {
+            match projection.within(&name) {
                 Some(inner) => _ = map.insert(name, self.value(inner, depth)?),
                 None => self.scanner.skip_value(depth)?,
             }
         }
-        self.layouts.record_miss(place, start, wanted);
+        self.layouts.record_miss(slot_index, start, projection);
         Some(Arc::new(map))
     }
 }

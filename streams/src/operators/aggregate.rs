@@ -104,10 +104,10 @@ pub(super) fn initial(step: &mut StepCompiler<'_, '_>, source: &str) -> Option<(
     let init = step.expression(source, "init", &Scope::none())?;
     let ty = init.type_of().clone();
     if ty == Type::Null {
-        return step.refuse("init", "an aggregate begins with a value, for instance 0, '' or {}");
+        return step.reject("init", "an aggregate begins with a value, for instance 0, '' or {}");
     }
     expressions::constant(&init)
-        .map_or_else(|error| step.refuse("init", error.to_string()), |init| Some((init, ty)))
+        .map_or_else(|error| step.reject("init", error.to_string()), |init| Some((init, ty)))
 }
 
 /// Compiles `merge`. Returns `Some(None)` if it is not needed.
@@ -128,9 +128,9 @@ pub(super) fn merger(
                 "a record can join two sessions: add {}.merge, for instance agg + value",
                 step.operation()
             );
-            step.refuse("", message)
+            step.reject("", message)
         }
-        (false, Some(_)) => step.refuse("merge", "only sessions are merged: remove merge"),
+        (false, Some(_)) => step.reject("merge", "only sessions are merged: remove merge"),
         (false, None) => Some(None),
     }
 }
@@ -187,9 +187,9 @@ pub(super) fn subtraction(
                 "rows of a table leave their group when they change: add {}.subtract, for instance agg - value",
                 step.operation()
             );
-            step.refuse("", message)
+            step.reject("", message)
         }
-        (false, Some(_)) => step.refuse(
+        (false, Some(_)) => step.reject(
             "subtract",
             "records of a stream never leave their group: remove subtract, or group a table",
         ),
@@ -199,7 +199,7 @@ pub(super) fn subtraction(
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn expressions_must_fit_the_aggregate_and_the_groups() {
@@ -233,7 +233,7 @@ mod tests {
             let steps = format!(
                 "[{{name: g, groupBy: {{key: key}}}}, {{name: a, aggregate: {{{fields}}}}}]"
             );
-            refused(from, &steps, message);
+            assert_rejected(from, &steps, message);
         }
     }
 }

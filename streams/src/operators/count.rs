@@ -73,11 +73,11 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn requires_grouped_input() {
         let message = "pipelines[0].steps[0].count: count needs groups, and this is a stream: put a step with groupBy or groupByKey before it";
-        refused("events", "[{name: c, count: {}}]", message);
+        assert_rejected("events", "[{name: c, count: {}}]", message);
     }
 }

@@ -92,7 +92,7 @@ impl Deadlines {
         time_ms: i64,
         urgent: Option<&Bytes>,
     ) -> Result<Vec<Queued>, ProcessError> {
-        let observed = *self.observed.get_or_insert_with(|| context.own_variable("observed"));
+        let observed = *self.observed.get_or_insert_with(|| context.node_variable("observed"));
         let now_ms = context.raise(observed, time_ms);
         let (mut front, mut due) = (self.queue.front(), Vec::new());
         while let Some(entry) = front.take(context, now_ms)? {
@@ -120,7 +120,7 @@ impl Deadlines {
 /// Compiles the time from a record to its deadline, in milliseconds.
 pub(super) fn period(step: &mut StepCompiler<'_, '_>, text: &str, field: &str) -> Option<i64> {
     match millis(step.duration(text, field)?) {
-        0 => step.refuse(field, "the duration must be at least 1ms"),
+        0 => step.reject(field, "the duration must be at least 1ms"),
         period_ms => Some(period_ms),
     }
 }

@@ -35,7 +35,7 @@ impl Deduplicator {
 
 impl Processor for Deduplicator {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
-        context.stores.go_by_time = true;
+        context.stores.expire_by_stream_time = true;
         Ok(())
     }
 

@@ -94,7 +94,7 @@ pub(super) fn keep(
         let supplier = filter_table(holds.clone(), step.graph().is_versioned(flow.node));
         return Some(step.derived_table(supplier, kept_row(holds), flow, materialized));
     }
-    step.not_materialized(materialized)?;
+    step.reject_materialized(materialized)?;
     Some(step.stateless(filter_stream(holds), flow))
 }
 
@@ -102,7 +102,7 @@ pub(super) fn keep(
 mod tests {
     use crate::StreamsBuilder;
     use crate::app::compile_app;
-    use crate::operators::testing::{pipe, refused, run, spec, written};
+    use crate::operators::testing::{assert_rejected, pipe, run, spec, written};
     use crate::{TestDriver, Value};
 
     #[test]
@@ -124,11 +124,11 @@ pipelines:
         assert_eq!(driver.rows("short", 9).unwrap(), [(Value::text("b"), Value::text("y"))]);
         assert_eq!(driver.rows("upper", 9).unwrap(), [(Value::text("b"), Value::text("Y"))]);
         let steps = "[{name: f, filter: {where: 'true', materialized: true}}]";
-        refused("events", steps, "filter.materialized: a stream has no rows to keep");
+        assert_rejected("events", steps, "filter.materialized: a stream has no rows to keep");
     }
 
     #[test]
-    fn a_table_deletes_only_rows_that_had_passed() {
+    fn table_emits_tombstones_only_for_previously_matching_rows() {
         let builder = StreamsBuilder::new();
         builder.table::<String, String>("in", "t").filter(|_, v| v == "yes").to_stream().to("out");
         let input =
@@ -139,11 +139,15 @@ pipelines:
     #[test]
     fn requires_condition_and_ungrouped_input() {
         let steps = "[{name: f, filter: {where: value}}]";
-        refused("events", steps, "filter.where: `value` is string and a condition is needed");
+        assert_rejected(
+            "events",
+            steps,
+            "filter.where: `value` is string and a condition is needed",
+        );
         let steps = "[{name: f, filter: {where: offset > 1}}]";
-        refused("rows", steps, "there is no variable `offset` here, there are key, value");
+        assert_rejected("rows", steps, "there is no variable `offset` here, there are key, value");
         let steps = "[{name: g, groupByKey: {}}, {name: f, filter: {where: 'true'}}]";
-        refused(
+        assert_rejected(
             "events",
             steps,
             "filter: a grouping is followed by count, aggregate or reduce: put filter before",

@@ -80,7 +80,7 @@ mod tests {
     use crate::operators::testing::{run, spec};
 
     #[test]
-    fn every_result_has_the_time_of_its_record() {
+    fn results_inherit_record_timestamp() {
         let builder = StreamsBuilder::new();
         let letters = |key: String, word: String| {
             word.chars().map(|letter| (letter.to_string(), key.clone())).collect::<Vec<_>>()
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn the_results_of_one_record_share_one_limit() {
+    fn results_of_one_record_share_one_limit() {
         let words = vec!["w".repeat(1000); 1000].join(" ");
         let report = test_app(&spec(&format!(
             "

@@ -74,7 +74,7 @@ pub(super) fn list(
             let message = format!(
                 "`{source}` is {other} and {operation} needs a list: use [{source}], or {single}"
             );
-            return step.refuse(field, message);
+            return step.reject(field, message);
         }
     };
     Some((expressions::values(expression), element))
@@ -82,11 +82,11 @@ pub(super) fn list(
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn requires_list() {
         let message = "`value` is string and flatMapValues needs a list: use [value], or mapValues";
-        refused("events", "[{name: f, flatMapValues: {value: value}}]", message);
+        assert_rejected("events", "[{name: f, flatMapValues: {value: value}}]", message);
     }
 }

@@ -40,10 +40,10 @@ tests:
 mod tests {
     use crate::StreamsBuilder;
     use crate::app::compile_app;
-    use crate::operators::testing::{refused, run, spec};
+    use crate::operators::testing::{assert_rejected, run, spec};
 
     #[test]
-    fn every_event_is_seen() {
+    fn visits_every_record() {
         let (sender, seen) = std::sync::mpsc::channel();
         let builder = StreamsBuilder::new();
         builder
@@ -59,7 +59,7 @@ mod tests {
     #[test]
     fn is_terminal() {
         let steps = "[{name: f, foreach: {message: value}}]";
-        refused(
+        assert_rejected(
             "events",
             steps,
             "pipelines[0].steps[0]: foreach ends a pipeline: remove what follows it",

@@ -96,7 +96,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         key_of: impl Fn(K, V) -> Option<G> + Send + Sync + 'static,
         f: impl Fn(K, V, Option<W>) -> R + Send + Sync + 'static,
     ) -> KStream<K, R> {
-        self.graph.lock().keep_null_keys_above(self.node);
+        self.graph.lock().allow_null_keys_upstream(self.node);
         self.look_up_global(table, key_of, move |key, value, row| Some(f(key, value, row)))
     }
 
@@ -107,8 +107,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         f: impl Fn(K, V, Option<W>) -> Option<R> + Send + Sync + 'static,
     ) -> KStream<K, R> {
         let key_of: ValueFn = Arc::new(move |record, _| {
-            let wanted = key_of(K::from_value(&record.key)?, V::from_value(&record.value)?);
-            Ok(wanted.map_or(Value::Null, G::into_value))
+            let foreign_key = key_of(K::from_value(&record.key)?, V::from_value(&record.value)?);
+            Ok(foreign_key.map_or(Value::Null, G::into_value))
         });
         let supplier = table.rows.clone().joined(key_of, move |record, row| {
             let row = Option::<W>::from_value(row)?;
@@ -128,7 +128,7 @@ mod tests {
     use bytes::Bytes;
 
     #[test]
-    fn events_find_the_latest_rows_of_any_key() {
+    fn looks_up_latest_row_for_any_key() {
         let builder = StreamsBuilder::new();
         let names = builder.global_table::<String, String>("products", "names");
         let orders = builder.stream::<Option<String>, String>("orders");

@@ -137,7 +137,7 @@ tests:
         let key = key?;
         if *key.type_of() == Type::Null {
             let message = "the key is always null: records without a key belong to no group";
-            return step.refuse("key", message);
+            return step.reject("key", message);
         }
         let types =
             (key.type_of().clone(), value.as_ref().map_or(&flow.value, |v| v.type_of()).clone());

@@ -35,7 +35,7 @@ tests:
         step.ungrouped(&flow)?;
         if flow.is_table() {
             let message = "a table has one row per key, there is nothing to group: use groupBy with another key";
-            return step.refuse("", message);
+            return step.reject("", message);
         }
         let node = step.partitioned(&flow)?;
         Some(Flow { node, shape: Shape::Grouped(Arc::new(StreamGroups)), ..flow })
@@ -44,16 +44,16 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn requires_stream_and_aggregation() {
         let steps = "[{name: g, groupByKey: {}}]";
-        refused(
+        assert_rejected(
             "rows",
             steps,
             "groupByKey: a table has one row per key, there is nothing to group",
         );
-        refused("events", steps, "pipelines[0].steps: the pipeline ends with a grouping");
+        assert_rejected("events", steps, "pipelines[0].steps: the pipeline ends with a grouping");
     }
 }

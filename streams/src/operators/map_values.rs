@@ -103,7 +103,7 @@ tests:
                 self.materialized,
             ));
         }
-        step.not_materialized(self.materialized)?;
+        step.reject_materialized(self.materialized)?;
         Some(step.stateless(map_stream(f), Flow { value, ..flow }))
     }
 }
@@ -114,7 +114,7 @@ mod tests {
     use crate::operators::testing::run;
 
     #[test]
-    fn a_stream_maps_nulls_and_a_table_does_not() {
+    fn stream_maps_nulls_and_table_does_not() {
         let both = |k: String, v: Option<String>| k + v.as_deref().unwrap_or("?");
         let builder = StreamsBuilder::new();
         builder.stream("in").map_values_with_key(both).to("out");

@@ -35,7 +35,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
     /// [`KStream::to_table`] with a history, as in [`StreamsBuilder::versioned_table`].
     pub fn to_versioned_table(&self, name: &str, history: Duration) -> KTable<K, V> {
         let parent = self.partitioned(name);
-        let node = self.graph.lock().keep_table_in(versioned::<K, V>(name, history), parent);
+        let node = self.graph.lock().materialize_in(versioned::<K, V>(name, history), parent);
         KTable::stored(&self.graph, node, name)
     }
 }
@@ -45,12 +45,12 @@ impl<K: Datum, V: Datum> KTable<K, V> {
     /// is not versioned.
     pub fn materialize(&self, name: &str) -> KTable<K, V> {
         let store = StoreDefinition::key_value(name, K::format(), V::format());
-        KTable::stored(&self.graph, self.graph.lock().keep_table_in(store, self.node), name)
+        KTable::stored(&self.graph, self.graph.lock().materialize_in(store, self.node), name)
     }
 
     /// [`KTable::materialize`] with a history, as in [`StreamsBuilder::versioned_table`].
     pub fn materialize_versioned(&self, name: &str, history: Duration) -> KTable<K, V> {
         let store = versioned::<K, V>(name, history);
-        KTable::stored(&self.graph, self.graph.lock().keep_table_in(store, self.node), name)
+        KTable::stored(&self.graph, self.graph.lock().materialize_in(store, self.node), name)
     }
 }

@@ -1,7 +1,7 @@
 //! `merge`: the records of several streams as one.
 
 use crate::compiler::{Flow, Operator, Shape, StepCompiler};
-use crate::processor::pass_on;
+use crate::processor::pass_through;
 use crate::{Datum, KStream};
 use app_spec::operations::Merge;
 
@@ -11,12 +11,12 @@ impl<K: Datum, V: Datum> KStream<K, V> {
     pub fn merge(&self, other: &KStream<K, V>) -> KStream<K, V> {
         let mut graph = self.graph.lock();
         let (name, types) = (graph.generated_name("merge"), graph.types_of(self.node));
-        let node = graph.processor_of(&name, &[self.node, other.node], pass_on(), &[], types);
+        let node = graph.processor_of(&name, &[self.node, other.node], pass_through(), &[], types);
         let [own, others] = [self, other].map(|of| graph.partition_key(of.node, K::format()));
         KStream::at(
             &self.graph,
             node,
-            self.key_changed || other.key_changed || own.partitions_unlike(&others),
+            self.key_changed || other.key_changed || own.partitions_differently(&others),
         )
     }
 }
@@ -51,17 +51,17 @@ tests:
             let Shape::Stream { key_changed: other_changed } = other.shape else {
                 let what = other.shape.describe();
                 return step
-                    .refuse(&field, format!("`{name}` is {what}, and only streams are merged"));
+                    .reject(&field, format!("`{name}` is {what}, and only streams are merged"));
             };
             if other.key_in_window != flow.key_in_window {
-                return step.refuse(&field, format!("only one of `{name}` and this stream has such windowed keys: select other keys"));
+                return step.reject(&field, format!("only one of `{name}` and this stream has such windowed keys: select other keys"));
             }
             let Some(both) = types.0.join(&other.key).zip(types.1.join(&other.value)) else {
                 let message = format!(
                     "`{name}` has {} keys and {} values, and this stream {} and {}: convert them in a step",
                     other.key, other.value, types.0, types.1
                 );
-                return step.refuse(&field, message);
+                return step.reject(&field, message);
             };
             // Equal keys of different types or formats serialize, and thus partition, differently.
             key_changed |= other_changed || other.key != flow.key;
@@ -70,7 +70,7 @@ tests:
             parents.push(other.node);
         }
         let name = step.name();
-        let node = step.graph().processor_of(name, &parents, pass_on(), &[], types.clone());
+        let node = step.graph().processor_of(name, &parents, pass_through(), &[], types.clone());
         let shape = Shape::Stream { key_changed };
         Some(if types.0 == flow.key {
             Flow { node, shape, value: types.1, ..flow }
@@ -82,7 +82,7 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::{pipe, refused, written};
+    use crate::operators::testing::{assert_rejected, pipe, written};
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
@@ -99,10 +99,14 @@ mod tests {
 
     #[test]
     fn requires_streams_of_matching_types() {
-        refused("events", "[{name: m, merge: {with: [rows]}}]", "merge.with[0]: `rows` is a table");
-        refused("events", "[{name: m, merge: {with: [order]}}]", "did you mean `orders`?");
+        assert_rejected(
+            "events",
+            "[{name: m, merge: {with: [rows]}}]",
+            "merge.with[0]: `rows` is a table",
+        );
+        assert_rejected("events", "[{name: m, merge: {with: [order]}}]", "did you mean `orders`?");
         let steps = "[{name: s, toStream: {}}, {name: m, merge: {with: [events]}}]";
-        refused(
+        assert_rejected(
             "rows",
             steps,
             "`events` has string keys and string values, and this stream string and int",

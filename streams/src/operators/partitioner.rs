@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_goes_once_to_each_partition_that_is_chosen_and_exists() {
+    fn sends_record_once_to_each_valid_chosen_partition() {
         let builder = StreamsBuilder::new();
         let stream = builder.stream::<String, String>("in");
         stream.to("plain");

@@ -56,7 +56,7 @@ mod tests {
     use crate::operators::testing::run;
 
     #[test]
-    fn a_record_is_one_line() {
+    fn prints_one_line_per_record() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let builder = StreamsBuilder::new();
         builder.stream::<String, String>("in").print_to("seen", file.reopen().unwrap());

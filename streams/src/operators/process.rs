@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_processor_is_closed_once_when_its_task_ends() {
+    fn processor_is_closed_once_when_its_task_ends() {
         let (builder, closes) = (StreamsBuilder::new(), Arc::new(AtomicUsize::new(0)));
         let shared = closes.clone();
         let supplier =
@@ -104,7 +104,7 @@ mod tests {
 
     /// Equivalent to Kafka's materialized `KTable.transformValues`.
     #[test]
-    fn the_rows_of_a_table_are_transformed_with_a_store() {
+    fn transforms_table_rows_with_store() {
         let with_previous = supply(|context, record| {
             let previous = context.get(0, &record.key)?.map(|(value, _)| value);
             context.put(0, &record.key, &record.value, record.timestamp_ms)?;

@@ -106,10 +106,10 @@ fn checking_first_value(update: Expression, add: AggregateFn) -> AggregateFn {
 #[cfg(test)]
 mod tests {
     use crate::StreamsBuilder;
-    use crate::operators::testing::{refused, run};
+    use crate::operators::testing::{assert_rejected, run};
 
     #[test]
-    fn a_stream_begins_with_its_first_value_and_drops_nulls() {
+    fn stream_starts_from_first_value_and_drops_nulls() {
         let builder = StreamsBuilder::new();
         let groups = builder.stream::<String, String>("in").group_by_key("g");
         groups.reduce("r", |a, b| a + &b).to_stream().to("out");
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_subtracts_before_it_adds() {
+    fn table_subtracts_before_it_adds() {
         let builder = StreamsBuilder::new();
         builder
             .table::<String, String>("in", "t")
@@ -131,8 +131,12 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_has_nothing_to_subtract() {
+    fn rejects_subtractor_on_stream() {
         let steps = "[{name: g, groupByKey: {}}, {name: r, reduce: {add: agg, subtract: agg}}]";
-        refused("events", steps, "reduce.subtract: records of a stream never leave their group");
+        assert_rejected(
+            "events",
+            steps,
+            "reduce.subtract: records of a stream never leave their group",
+        );
     }
 }

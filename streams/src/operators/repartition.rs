@@ -50,7 +50,7 @@ tests:
         step.stream(&flow)?;
         let partitions = self.partitions.and_then(|count| NonZeroU16::new(count.try_into().ok()?));
         if partitions.is_none() && self.partitions.is_some() {
-            return step.refuse("partitions", format!("it must be between 1 and {}", u16::MAX));
+            return step.reject("partitions", format!("it must be between 1 and {}", u16::MAX));
         }
         let name = step.name();
         let source = step.graph().repartition_stream(name, flow.node);
@@ -62,7 +62,7 @@ tests:
 #[cfg(test)]
 mod tests {
     use crate::datum::DatumError;
-    use crate::operators::testing::{pipe, refused, written};
+    use crate::operators::testing::{assert_rejected, pipe, written};
     use crate::{Datum, Format, Serde, StreamsBuilder, TestDriver, Value, Window};
 
     /// A key that is written with a window.
@@ -111,6 +111,6 @@ mod tests {
     #[test]
     fn rejects_zero_partitions() {
         let steps = "[{name: r, repartition: {partitions: 0}}]";
-        refused("events", steps, "repartition.partitions: it must be between 1 and");
+        assert_rejected("events", steps, "repartition.partitions: it must be between 1 and");
     }
 }

@@ -49,12 +49,12 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn requires_stream() {
         let message =
             "selectKey needs a stream, and this is a table: put a step {toStream: {}} before it";
-        refused("rows", "[{name: s, selectKey: {key: value}}]", message);
+        assert_rejected("rows", "[{name: s, selectKey: {key: value}}]", message);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::filter::predicate;
 use crate::compiler::{Ending, Flow, Operator, StepCompiler};
-use crate::processor::{Predicate, Supplier, pass_on, supply};
+use crate::processor::{Predicate, Supplier, pass_through, supply};
 use crate::{Datum, KStream};
 use app_spec::operations::Split;
 use parking_lot::Mutex;
@@ -64,7 +64,7 @@ impl<K: Datum, V: Datum> BranchedKStream<K, V> {
     fn add(&self, holds: Predicate) -> KStream<K, V> {
         let name = self.split.graph.lock().generated_name("branch");
         self.branches.lock().push((name, holds));
-        self.split.with_same_keys("branch", pass_on())
+        self.split.with_same_keys("branch", pass_through())
     }
 }
 
@@ -109,7 +109,7 @@ tests:
         branches.push((rest.clone(), always()));
         let flow = step.stateless(split(branches), flow);
         let child = |step: &mut StepCompiler<'_, '_>, name: &str| {
-            let node = step.graph().processor(name, flow.node, pass_on(), &[], flow.types());
+            let node = step.graph().processor(name, flow.node, pass_through(), &[], flow.types());
             Flow { node, ..flow.clone() }
         };
         for (i, branch) in self.branches.iter().enumerate() {
@@ -122,7 +122,7 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::{passes, pipe, refused, written};
+    use crate::operators::testing::{assert_passes, assert_rejected, pipe, written};
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn may_end_a_pipeline() {
-        passes("
+        assert_passes("
 sources: [{name: in, topic: in}]
 pipelines:
 - {name: p, from: in, steps: [{name: s, split: {branches: [{name: short, where: size(value) < 2}]}}]}
@@ -159,7 +159,7 @@ tests: [{name: t, input: [{from: in, value: ab}, {from: in, value: a}], expect: 
     #[test]
     fn branch_names_must_be_unique() {
         let steps = "[{name: s, split: {branches: [{name: rows, where: 'true'}]}}]";
-        refused(
+        assert_rejected(
             "events",
             steps,
             "split.branches[0].name: the name `rows` is used at tables[0] already",

@@ -12,7 +12,7 @@ pub(crate) fn spec(yaml: &str) -> AppSpec {
 
 /// Asserts that the app has tests, and passes them.
 #[track_caller]
-pub(crate) fn passes(yaml: &str) {
+pub(crate) fn assert_passes(yaml: &str) {
     let report = test_app(&spec(yaml));
     assert!(report.passed() && !report.tests.is_empty(), "{yaml}\n{report}");
 }
@@ -20,7 +20,7 @@ pub(crate) fn passes(yaml: &str) {
 /// Asserts that the YAML list `steps` has exactly one error, which contains `message`. `from` is
 /// `events` (string stream), `orders` (JSON stream) or `rows` (table of longs).
 #[track_caller]
-pub(crate) fn refused(from: &str, steps: &str, message: &str) {
+pub(crate) fn assert_rejected(from: &str, steps: &str, message: &str) {
     let yaml = format!(
         "
 sources: [{{name: events, topic: events}}, {{name: orders, topic: orders, value: json}}]
@@ -84,8 +84,8 @@ impl<T: Operator> TypeVisitor<T> for Examples {
         let example = spec(T::EXAMPLE);
         let mut steps = example.pipelines.iter().flat_map(|pipeline| &pipeline.steps);
         assert!(steps.any(|step| step.operation.name() == name), "the example does not use {name}");
-        passes(T::EXAMPLE);
-        T::FURTHER_EXAMPLES.iter().for_each(|(_, example)| passes(example));
+        assert_passes(T::EXAMPLE);
+        T::EXTRA_EXAMPLES.iter().for_each(|(_, example)| assert_passes(example));
     }
 }
 

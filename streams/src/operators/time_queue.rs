@@ -138,21 +138,21 @@ impl Front<'_> {
         if let Some(key) = self.late.take_if(|key| time_of(key) <= due_ms)
             && let Some(row) = self.queue.row(context, key.clone())?
         {
-            return Ok(Some(self.note_taken(key, row)));
+            return Ok(Some(self.record_taken(key, row)));
         }
         while !self.is_exhausted()
             && let Some(key) = self.next.clone()
             && time_of(&key) <= due_ms
         {
             match self.ahead.take() {
-                Some(row) => return Ok(Some(self.note_taken(key, row))),
+                Some(row) => return Ok(Some(self.record_taken(key, row))),
                 None => self.read_ahead(context, key)?,
             }
         }
         Ok(None)
     }
 
-    fn note_taken(&mut self, key: Bytes, (value, timestamp_ms): (Bytes, i64)) -> Queued {
+    fn record_taken(&mut self, key: Bytes, (value, timestamp_ms): (Bytes, i64)) -> Queued {
         self.bytes += key.len() + value.len() + ROW_OVERHEAD_BYTES;
         let (time_ms, id) = (time_of(&key), key.slice(size_of::<i64>().min(key.len())..));
         self.taken.push((key, timestamp_ms));

@@ -87,7 +87,7 @@ impl KeyTimers {
 
 impl Processor for KeyTimers {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
-        context.stores.go_by_time = true;
+        context.stores.expire_by_stream_time = true;
         Ok(())
     }
 

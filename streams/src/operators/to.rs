@@ -80,7 +80,7 @@ mod tests {
     use bytes::Bytes;
 
     #[test]
-    fn a_topic_is_chosen_among_the_declared_ones() {
+    fn routes_only_to_declared_topics() {
         let builder = StreamsBuilder::new();
         builder.stream::<String, String>("in").to_one_of(&["a", "b"], |key, _| key.clone());
         let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();

@@ -55,7 +55,7 @@ tests:
             let what = flow.shape.describe();
             let message =
                 format!("toStream makes a stream of a table, and this is {what}: remove the step");
-            return step.refuse("", message);
+            return step.reject("", message);
         }
         let Some(key) = &self.key else {
             let events = Flow { shape: Shape::Stream { key_changed: false }, ..flow };
@@ -81,11 +81,11 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::{pipe, refused, run, spec, written};
+    use crate::operators::testing::{assert_rejected, pipe, run, spec, written};
     use crate::{StreamsBuilder, TestDriver};
 
     #[test]
-    fn a_deletion_gets_a_new_key_too() {
+    fn rekeys_tombstones() {
         let (input, expected) = (["k=a@1", "k=-@2"], ["k!=a@1", "k!=-@2"]);
         let builder = StreamsBuilder::new();
         builder.table::<String, String>("in", "t").to_stream_with_key(|key, _| key + "!").to("out");
@@ -103,6 +103,6 @@ pipelines: [{name: p, from: in, steps: [{name: s, toStream: {key: key + '!'}}], 
     #[test]
     fn requires_table() {
         let message = "toStream makes a stream of a table, and this is a stream: remove the step";
-        refused("events", "[{name: t, toStream: {}}]", message);
+        assert_rejected("events", "[{name: t, toStream: {}}]", message);
     }
 }

@@ -8,7 +8,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
     /// Converts the stream to a table in the store `name`. A null value deletes the row.
     pub fn to_table(&self, name: &str) -> KTable<K, V> {
         let node = self.partitioned(name);
-        let node = self.graph.lock().keep_table(name, node, (K::format(), V::format()));
+        let node = self.graph.lock().materialize(name, node, (K::format(), V::format()));
         KTable::stored(&self.graph, node, name)
     }
 }
@@ -39,11 +39,11 @@ tests:
             let what = flow.shape.describe();
             let message =
                 format!("toTable makes a table of a stream, and this is {what}: remove the step");
-            return step.refuse("", message);
+            return step.reject("", message);
         }
         let (name, partitioned) = (step.name(), step.partitioned(&flow)?);
         let serdes = (Serde::for_type(&flow.key), Serde::for_type(&flow.value));
-        let node = step.graph().keep_table(name, partitioned, serdes);
+        let node = step.graph().materialize(name, partitioned, serdes);
         Some(Flow { node, shape: Shape::Table, ..flow })
     }
 }

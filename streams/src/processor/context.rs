@@ -1,7 +1,7 @@
 //! The processor context: forwarding, store access and timers.
 
 use super::{
-    Clock, Forwarded, MAX_TIMERS, ProcessError, Resume, Room, StepFailure, Timer, Timers,
+    Clock, Forwarded, MAX_TIMERS, ProcessError, ResultBudget, Resume, StepFailure, Timer, Timers,
     next_after,
 };
 use crate::record::{Origin, Record};
@@ -29,7 +29,7 @@ pub struct Context<'a> {
     pub(crate) failures: &'a mut Vec<StepFailure>,
     /// Result budget used before this call. A processor whose output grows with its store charges
     /// it while forwarding.
-    pub(crate) room: Room,
+    pub(crate) result_budget: ResultBudget,
     pub(crate) resume: &'a mut Option<Resume>,
 }
 
@@ -119,7 +119,7 @@ impl Context<'_> {
     }
 
     /// Returns a variable private to this node.
-    pub(crate) fn own_variable(&mut self, name: &str) -> Variable {
+    pub(crate) fn node_variable(&mut self, name: &str) -> Variable {
         self.variable(&format!("{}/{name}", self.name))
     }
 

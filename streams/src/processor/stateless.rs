@@ -84,6 +84,6 @@ pub(crate) fn with_value(record: &Record, value: &Value) -> Record {
 pub(crate) type PairFn =
     Arc<dyn Fn(&Record, &Origin) -> Result<(Value, Value), ProcessError> + Send + Sync>;
 
-pub(crate) fn pass_on() -> Supplier {
+pub(crate) fn pass_through() -> Supplier {
     in_place(|_, _| Ok(true))
 }

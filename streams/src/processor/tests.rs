@@ -89,7 +89,7 @@ impl Processor for Earlier {
 }
 
 #[test]
-fn a_window_store_returns_duplicates_of_one_key_until_they_expire() {
+fn window_store_returns_duplicates_of_one_key_until_they_expire() {
     let mut driver = driver(Earlier);
     for (key, ms) in [("k", 20), ("k\0", 5), ("k", 20), ("k", 7), ("other", 107), ("k", 6)] {
         pipe(&mut driver, key, ms);
@@ -100,7 +100,7 @@ fn a_window_store_returns_duplicates_of_one_key_until_they_expire() {
 }
 
 #[test]
-fn expired_rows_leave_the_store() {
+fn removes_expired_rows() {
     let mut driver = driver(Earlier);
     (0..2_000).for_each(|i| pipe(&mut driver, &format!("key {}", i * 7919 % 2_000), i * 10));
     let rows = driver.rows("windows", usize::MAX).unwrap().len();

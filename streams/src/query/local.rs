@@ -108,14 +108,15 @@ impl LocalStores {
         deadline: Instant,
     ) -> Result<Page, QueryError> {
         let current = || self.stores.lock().get(id).cloned();
-        let refusal = |why: &str| QueryError::Unavailable(format!("the store `{}` {why}", id.0));
-        let store = current().ok_or_else(|| refusal("is being restored, or has moved"))?;
+        let invalid =
+            |reason: &str| QueryError::Unavailable(format!("the store `{}` {reason}", id.0));
+        let store = current().ok_or_else(|| invalid("is being restored, or has moved"))?;
         let page = read::read(&store, lookup, deadline);
         // Check after reading, since a concurrent restoration may have cleared the store.
         if !current().is_some_and(|current| Arc::ptr_eq(&current, &store))
             || !store.member.as_ref().is_none_or(Consumer::is_member)
         {
-            return Err(refusal("may have moved to another worker"));
+            return Err(invalid("may have moved to another worker"));
         }
         page
     }

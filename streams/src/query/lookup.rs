@@ -68,9 +68,9 @@ impl<K> Selection<K> {
             }
         };
         let (name, kind) = (&store.name, kind_name(store.kind));
-        let refusal =
+        let invalid =
             || QueryError::Invalid(format!("`{name}` is a {kind} store: query {queries}"));
-        fits.then_some(()).ok_or_else(refusal)
+        fits.then_some(()).ok_or_else(invalid)
     }
 }
 

@@ -27,13 +27,13 @@ pub(super) fn client_id(application_id: &str, address: &str) -> String {
 /// The group's assignment at one time.
 #[derive(Debug)]
 pub(super) struct Assignment {
-    asked: Instant,
+    requested_at: Instant,
     /// `None` for a worker without a listener.
     addresses: BTreeMap<TopicPartition, Option<Arc<str>>>,
 }
 
 impl Assignment {
-    fn of(group: GroupDescription, asked: Instant) -> Assignment {
+    fn of(group: GroupDescription, requested_at: Instant) -> Assignment {
         let mut addresses = BTreeMap::new();
         for member in group.members {
             let address = member.client_id.strip_prefix(&client_id(&group.group_id, ""));
@@ -41,17 +41,17 @@ impl Assignment {
             let partitions = partitions(member.assignment).unwrap_or_default();
             addresses.extend(partitions.into_iter().map(|id| (id, address.clone())));
         }
-        Assignment { asked, addresses }
+        Assignment { requested_at, addresses }
     }
 
     pub(super) fn address_of(&self, input: &TopicPartition) -> Result<Arc<str>, QueryError> {
-        let why = match self.addresses.get(input) {
+        let reason = match self.addresses.get(input) {
             Some(Some(address)) => return Ok(address.clone()),
             Some(None) => "is at a worker that does not listen for queries",
             None => "has no worker at the moment",
         };
         let (topic, partition) = (&input.topic, input.partition);
-        Err(QueryError::Unavailable(format!("partition {partition} of `{topic}` {why}")))
+        Err(QueryError::Unavailable(format!("partition {partition} of `{topic}` {reason}")))
     }
 }
 
@@ -82,16 +82,16 @@ impl Owners {
     /// Returns the assignment, fetched after `since` if that is set.
     pub(super) async fn get(&self, since: Option<Instant>) -> Result<Arc<Assignment>, QueryError> {
         let mut known = self.known.lock().await;
-        if let Some(known) = known.as_ref().filter(|known| known.asked.elapsed() < MAX_AGE) {
-            if since.is_none_or(|since| known.asked > since) {
+        if let Some(known) = known.as_ref().filter(|known| known.requested_at.elapsed() < MAX_AGE) {
+            if since.is_none_or(|since| known.requested_at > since) {
                 return Ok(known.clone());
             }
-            tokio::time::sleep_until((known.asked + MIN_INTERVAL).into()).await;
+            tokio::time::sleep_until((known.requested_at + MIN_INTERVAL).into()).await;
         }
-        let asked = Instant::now();
+        let requested_at = Instant::now();
         let group = self.admin.describe_group(&self.group).await.map_err(|error| {
             QueryError::Unavailable(format!("the app's workers are not known: {error}"))
         })?;
-        Ok(known.insert(Arc::new(Assignment::of(group, asked))).clone())
+        Ok(known.insert(Arc::new(Assignment::of(group, requested_at))).clone())
     }
 }

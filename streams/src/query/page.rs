@@ -35,8 +35,8 @@ impl FromStr for Cursor {
             let window = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
             Some(Cursor { key: Blob::parse(parts.next()?)?, window, partition })
         };
-        let refusal = || QueryError::Invalid(format!("`{text}` is not the `next` of a response"));
-        parse().ok_or_else(refusal)
+        let invalid = || QueryError::Invalid(format!("`{text}` is not the `next` of a response"));
+        parse().ok_or_else(invalid)
     }
 }
 
@@ -97,7 +97,7 @@ mod tests {
     use std::ops::Bound::Unbounded;
 
     #[test]
-    fn pages_of_several_partitions_have_every_row_once_and_in_order() {
+    fn pagination_across_partitions_returns_each_row_once_in_order() {
         let large = Bytes::from(vec![0; MAX_BYTES / 2]);
         for seed in 0..200 {
             let mut random = fastrand::Rng::with_seed(seed);

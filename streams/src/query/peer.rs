@@ -37,7 +37,7 @@ impl From<Result<Page, QueryError>> for PeerResponse {
     fn from(read: Result<Page, QueryError>) -> PeerResponse {
         match read {
             Ok(page) => PeerResponse::Page(page),
-            Err(QueryError::Unreadable(why)) => PeerResponse::Unreadable(why),
+            Err(QueryError::Unreadable(reason)) => PeerResponse::Unreadable(reason),
             // Includes unknown stores, since topologies differ during an upgrade.
             Err(error) => PeerResponse::Refused(error.to_string()),
         }
@@ -68,13 +68,13 @@ impl Peers {
         address: &str,
         request: &PeerRequest,
     ) -> Result<Page, QueryError> {
-        let why = match self.post(address, request).await {
+        let reason = match self.post(address, request).await {
             Ok(PeerResponse::Page(page)) => return Ok(page),
-            Ok(PeerResponse::Unreadable(why)) => return Err(QueryError::Unreadable(why)),
-            Ok(PeerResponse::Refused(why)) => format!("rejected the query: {why}"),
+            Ok(PeerResponse::Unreadable(reason)) => return Err(QueryError::Unreadable(reason)),
+            Ok(PeerResponse::Refused(reason)) => format!("rejected the query: {reason}"),
             Err(error) => format!("does not answer: {error}"),
         };
-        Err(QueryError::Unavailable(format!("the worker at {address} {why}")))
+        Err(QueryError::Unavailable(format!("the worker at {address} {reason}")))
     }
 
     async fn post(&self, address: &str, request: &PeerRequest) -> Result<PeerResponse, PeerError> {

@@ -64,7 +64,7 @@ fn find(stores: &mut TaskStores, partition: i32, lookup: &Lookup) -> Result<Page
             (key, VersionedStore::new(stores, STORE)?.get_as_of(&value(key), *time_ms)?)
         }
         Selection::Range(low, high) => {
-            let rows = Rows::new(STORE, rest_of_range(lookup, low, high));
+            let rows = Rows::new(STORE, remaining_range(lookup, low, high));
             return page_of(rows, stores, partition, lookup);
         }
         Selection::Windows(key, starts_ms) => {
@@ -95,7 +95,7 @@ fn find(stores: &mut TaskStores, partition: i32, lookup: &Lookup) -> Result<Page
 
 /// Returns the range starting at the cursor's key, inclusive since another partition may have that
 /// key.
-fn rest_of_range(lookup: &Lookup, low: &Bound<Blob>, high: &Bound<Blob>) -> KeyRange {
+fn remaining_range(lookup: &Lookup, low: &Bound<Blob>, high: &Bound<Blob>) -> KeyRange {
     let mut range = KeyRange::new((low.clone().map(|key| key.0), high.clone().map(|key| key.0)));
     range.descending = lookup.descending;
     if let Some(after) = lookup.after.as_ref().filter(|after| range.contains(&after.key.0)) {

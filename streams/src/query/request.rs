@@ -77,16 +77,16 @@ impl<K: Datum> Query<K> {
             return Err(QueryError::Invalid(message));
         }
         selection.check(store)?;
-        let refused = |why: String| {
+        let invalid = |reason: String| {
             QueryError::Invalid(format!(
-                "this is not a valid key of the store `{}`: {why}",
+                "this is not a valid key of the store `{}`: {reason}",
                 store.name
             ))
         };
         let selection = selection.try_map(|key| match store.key.write(&key.into_value()) {
             Ok(Some(bytes)) => Ok(Blob(bytes)),
-            Ok(None) => Err(refused("it is null".to_owned())),
-            Err(error) => Err(refused(error.to_string())),
+            Ok(None) => Err(invalid("it is null".to_owned())),
+            Err(error) => Err(invalid(error.to_string())),
         })?;
         Ok(Lookup { selection, descending, limit, after })
     }

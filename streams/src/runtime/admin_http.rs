@@ -1,7 +1,7 @@
 //! Probes, `/metrics`, `/status` and `/topology`. They are unauthenticated and show no record data.
 
-use super::board::StatusBoard;
 use super::metrics;
+use super::shared_status::SharedStatus;
 use super::status::{StandbysStatus, WorkerState, WorkerStatus};
 use super::steps::TopologyReport;
 use crate::platform::now_ms;
@@ -25,16 +25,16 @@ const LIMITS: Limits = Limits { connections: 64, request_timeout: Duration::from
 #[derive(Debug)]
 struct Admin {
     topology: TopologyReport,
-    board: StatusBoard,
+    shared_status: SharedStatus,
 }
 
 pub(super) async fn serve(
     listener: TcpListener,
     topology: TopologyReport,
-    board: StatusBoard,
+    shared_status: SharedStatus,
     stop: CancellationToken,
 ) {
-    let router = routes().with_state(Arc::new(Admin { topology, board }));
+    let router = routes().with_state(Arc::new(Admin { topology, shared_status }));
     http_server::serve(listener, router, LIMITS, stop).await;
 }
 
@@ -49,7 +49,7 @@ fn routes() -> Router<Arc<Admin>> {
 
 /// Fails only when a restart would help.
 async fn livez(State(admin): State<Arc<Admin>>) -> Response {
-    match admin.board.state() {
+    match admin.shared_status.state() {
         WorkerState::Error => (StatusCode::SERVICE_UNAVAILABLE, "failed\n").into_response(),
         _ => "ok\n".into_response(),
     }
@@ -57,7 +57,7 @@ async fn livez(State(admin): State<Arc<Admin>>) -> Response {
 
 /// Succeeds while the worker is processing.
 async fn readyz(State(admin): State<Arc<Admin>>) -> Response {
-    let status = admin.board.redacted_snapshot();
+    let status = admin.shared_status.redacted_snapshot();
     if status.state == WorkerState::Running {
         return "ok\n".into_response();
     }
@@ -67,20 +67,22 @@ async fn readyz(State(admin): State<Arc<Admin>>) -> Response {
 }
 
 async fn render(State(admin): State<Arc<Admin>>) -> Response {
-    let (application_id, board) = (&admin.topology.application_id, &admin.board);
-    let mut text = metrics::render(application_id, &board.snapshot(), board.unreadable());
-    metrics::add_late(&mut text, application_id, board.record_counts().late);
-    metrics::add_standbys(&mut text, application_id, &board.standbys());
+    let (application_id, shared_status) = (&admin.topology.application_id, &admin.shared_status);
+    let mut text =
+        metrics::render(application_id, &shared_status.snapshot(), shared_status.unreadable());
+    metrics::add_late(&mut text, application_id, shared_status.record_counts().late);
+    metrics::add_standbys(&mut text, application_id, &shared_status.standbys());
     ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
 }
 
 async fn topology(State(admin): State<Arc<Admin>>) -> Response {
-    Json(admin.topology.clone().with_counts(&admin.board.step_counts(), now_ms())).into_response()
+    Json(admin.topology.clone().with_counts(&admin.shared_status.step_counts(), now_ms()))
+        .into_response()
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct StatusAnswer {
+struct StatusResponse {
     #[serde(flatten)]
     worker: WorkerStatus,
     #[serde(flatten)]
@@ -94,12 +96,13 @@ struct StatusAnswer {
 }
 
 async fn status(State(admin): State<Arc<Admin>>) -> Response {
-    let dead_letter_topic = admin.board.dead_letter_topic();
-    let guarantee = admin.board.guarantee().name();
-    let schema_registry_wait = admin.board.registry_wait();
-    let (worker, standbys) = (admin.board.redacted_snapshot(), admin.board.standbys());
-    let records = admin.board.record_counts();
-    Json(StatusAnswer {
+    let dead_letter_topic = admin.shared_status.dead_letter_topic();
+    let guarantee = admin.shared_status.guarantee().name();
+    let schema_registry_wait = admin.shared_status.registry_wait();
+    let (worker, standbys) =
+        (admin.shared_status.redacted_snapshot(), admin.shared_status.standbys());
+    let records = admin.shared_status.record_counts();
+    Json(StatusResponse {
         worker,
         records,
         dead_letter_topic,
@@ -129,10 +132,10 @@ mod tests {
     async fn failure_is_located_without_quoting_the_record() {
         let input = Input { topic: "cards".into(), offset: 7, ..Input::none() };
         let failure = Failure { step: "parse".into(), message: "4111 is odd".to_owned(), input };
-        let board = StatusBoard::default();
-        board.set_failed(&SessionError::Record(Box::new(failure)));
-        assert!(board.snapshot().message.unwrap().contains("4111"));
-        let admin = Arc::new(Admin { topology: TopologyReport::default(), board });
+        let shared_status = SharedStatus::default();
+        shared_status.set_failed(&SessionError::Record(Box::new(failure)));
+        assert!(shared_status.snapshot().message.unwrap().contains("4111"));
+        let admin = Arc::new(Admin { topology: TopologyReport::default(), shared_status });
         for response in [status(State(admin.clone())).await, readyz(State(admin)).await] {
             let body = axum::body::to_bytes(response.into_body(), 4096).await.unwrap();
             let text = String::from_utf8_lossy(&body);
@@ -143,14 +146,17 @@ mod tests {
 
     #[tokio::test]
     async fn status_reports_registry_wait() {
-        let board = StatusBoard::default();
-        let admin = Arc::new(Admin { topology: TopologyReport::default(), board: board.clone() });
+        let shared_status = SharedStatus::default();
+        let admin = Arc::new(Admin {
+            topology: TopologyReport::default(),
+            shared_status: shared_status.clone(),
+        });
         for reason in [Some("no such subject"), None] {
-            board.set_registry_wait(reason);
+            shared_status.set_registry_wait(reason);
             let body = status(State(admin.clone())).await.into_body();
             let body = axum::body::to_bytes(body, 4096).await.unwrap();
-            let answer: serde_json::Value = serde_json::from_slice(&body).unwrap();
-            assert_eq!(answer["schemaRegistryWait"].as_str(), reason);
+            let response: serde_json::Value = serde_json::from_slice(&body).unwrap();
+            assert_eq!(response["schemaRegistryWait"].as_str(), reason);
         }
     }
 
@@ -158,8 +164,8 @@ mod tests {
     async fn responds_when_saturated_with_partial_requests() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
-        let (board, stop) = (StatusBoard::default(), CancellationToken::new());
-        tokio::spawn(serve(listener, TopologyReport::default(), board, stop));
+        let (shared_status, stop) = (SharedStatus::default(), CancellationToken::new());
+        tokio::spawn(serve(listener, TopologyReport::default(), shared_status, stop));
         let mut half_sent = Vec::new();
         for _ in 0..=LIMITS.connections {
             let mut client = TcpStream::connect(address).await.unwrap();
@@ -169,9 +175,9 @@ mod tests {
         let mut client = TcpStream::connect(address).await.unwrap();
         let request = b"GET /livez HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
         client.write_all(request).await.unwrap();
-        let mut answer = String::new();
-        client.read_to_string(&mut answer).await.unwrap();
-        assert!(answer.ends_with("ok\n"), "{answer}");
+        let mut response = String::new();
+        client.read_to_string(&mut response).await.unwrap();
+        assert!(response.ends_with("ok\n"), "{response}");
         assert_eq!(half_sent[0].read(&mut [0]).await.unwrap_or(0), 0, "the oldest was closed");
     }
 }

@@ -1,7 +1,7 @@
 //! Background threads that run in parallel with the processing loop.
 
+use super::context::WorkerContext;
 use super::error::SessionError;
-use super::workshop::Workshop;
 use crate::platform::thread;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use tokio_util::sync::CancellationToken;
@@ -19,15 +19,15 @@ pub(super) struct Background<T> {
 impl<T: Send + 'static> Background<T> {
     /// Starts a thread. `work` receives the shared task resources with this thread's `stop` token.
     pub(super) fn start(
-        workshop: &Workshop,
+        context: &WorkerContext,
         name: &str,
-        work: impl FnOnce(&Workshop, &Outcomes<T>) -> Result<(), SessionError> + Send + 'static,
+        work: impl FnOnce(&WorkerContext, &Outcomes<T>) -> Result<(), SessionError> + Send + 'static,
     ) -> Result<Background<T>, SessionError> {
         let (stop, (sender, outcomes)) = (CancellationToken::new(), channel());
-        let workshop = Workshop { stop: stop.clone(), is_background: true, ..workshop.clone() };
+        let context = WorkerContext { stop: stop.clone(), is_background: true, ..context.clone() };
         let thread = thread::Builder::new().name(name.to_owned()).spawn(move || {
-            let _entered = workshop.runtime.enter();
-            if let Err(error) = work(&workshop, &sender) {
+            let _entered = context.runtime.enter();
+            if let Err(error) = work(&context, &sender) {
                 // The result is ignored if the thread was stopped.
                 let _ = sender.send(Err(error));
             }

@@ -7,9 +7,9 @@ use crate::platform::Instant;
 use std::time::Duration;
 
 /// Time budget for one flush, and for all flushes that delay one commit.
-const LONGEST_FLUSH: Duration = Duration::from_secs(2);
+const MAX_FLUSH_TIME: Duration = Duration::from_secs(2);
 /// The limit doubles after this long without a slow flush.
-const RECOVERY: Duration = Duration::from_secs(60);
+const RECOVERY_INTERVAL: Duration = Duration::from_secs(60);
 /// Reduces a 2 GiB cache to 2 kB.
 const MAX_HALVINGS: u32 = 20;
 
@@ -25,20 +25,22 @@ pub(super) struct CacheLimit {
 impl CacheLimit {
     /// Halves the limit until a slow flush would have fit the budget. `due` is the next commit
     /// time.
-    pub(super) fn note_flush(&mut self, took: Duration, due: Instant, now: Instant) {
+    pub(super) fn record_flush(&mut self, took: Duration, due: Instant, now: Instant) {
         let earlier = self.flushing.take().filter(|(delayed, _)| *delayed == due);
         let took = took + earlier.map_or(Duration::ZERO, |(_, earlier)| earlier);
-        if took <= LONGEST_FLUSH {
+        if took <= MAX_FLUSH_TIME {
             self.flushing = (now >= due).then_some((due, took));
             return;
         }
-        let too_long = took.as_millis() / LONGEST_FLUSH.as_millis();
+        let too_long = took.as_millis() / MAX_FLUSH_TIME.as_millis();
         self.halvings = (self.halvings + too_long.ilog2() + 1).min(MAX_HALVINGS);
         self.changed = Some(now);
     }
 
     pub(super) fn bytes(&mut self, configured: usize, now: Instant) -> usize {
-        if self.halvings > 0 && self.changed.is_some_and(|changed| now >= changed + RECOVERY) {
+        if self.halvings > 0
+            && self.changed.is_some_and(|changed| now >= changed + RECOVERY_INTERVAL)
+        {
             (self.halvings, self.changed) = (self.halvings - 1, Some(now));
         }
         configured >> self.halvings
@@ -50,13 +52,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cache_shrinks_after_a_slow_flush_and_grows_again() {
+    fn cache_shrinks_after_slow_flush_and_grows_again() {
         let (mut limit, now) = (CacheLimit::default(), Instant::now());
-        (0..5).for_each(|_| limit.note_flush(LONGEST_FLUSH, now + RECOVERY, now));
-        limit.note_flush(LONGEST_FLUSH, now, now);
+        (0..5).for_each(|_| limit.record_flush(MAX_FLUSH_TIME, now + RECOVERY_INTERVAL, now));
+        limit.record_flush(MAX_FLUSH_TIME, now, now);
         assert_eq!(limit.bytes(800, now), 800);
-        limit.note_flush(3 * LONGEST_FLUSH, now, now);
-        let sizes = [0, 0, 1, 2, 3, 4].map(|minutes| limit.bytes(800, now + minutes * RECOVERY));
+        limit.record_flush(3 * MAX_FLUSH_TIME, now, now);
+        let sizes =
+            [0, 0, 1, 2, 3, 4].map(|minutes| limit.bytes(800, now + minutes * RECOVERY_INTERVAL));
         assert_eq!(sizes, [100, 100, 200, 400, 800, 800]);
     }
 }

@@ -9,11 +9,11 @@ use client::{
     AutoOffsetReset, ConsumerConfig, ConsumerRecord, Isolation, OffsetSpec, TopicPartition,
 };
 
+use super::context::WorkerContext;
 use super::error::SessionError;
 use super::limits;
 use super::polled::Polled;
 use super::sender::Sender;
-use super::workshop::Workshop;
 use crate::platform::{Consumer, OffsetWithEpoch, now_ms, planted};
 use crate::raw_record::Output;
 use crate::store::CACHE_BYTES;
@@ -33,7 +33,7 @@ const MAX_UNWRITTEN_BYTES: u64 = 64 * 1024 * 1024;
 
 /// A task and the changelog of each of its stores.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(super) struct RestoringTask {
     pub task: Restoring,
     pub changelogs: Vec<Changelog>,
     /// The shortest tombstone retention of the changelogs.
@@ -49,11 +49,11 @@ pub(super) struct Changelog {
     pub epoch: i32,
 }
 
-impl Reading {
+impl RestoringTask {
     /// Clears local state that has lagged a changelog for longer than its tombstone retention.
     fn clear_if_outdated(&mut self) -> Result<(), SessionError> {
         planted!(OutdatedStoreKept, return Ok(()));
-        let Reading { task, changelogs, retention_ms } = self;
+        let RestoringTask { task, changelogs, retention_ms } = self;
         // Allow one offset for the state's own transaction marker. Another owner would have written
         // more.
         let is_behind =
@@ -75,13 +75,13 @@ impl Reading {
 }
 
 #[derive(Debug)]
-pub(super) struct Feed {
+pub(super) struct ChangelogConsumer {
     pub consumer: Consumer,
     /// The changelogs whose records are applied, each with the index of its task and of its store.
-    pub places: BTreeMap<TopicPartition, (usize, usize)>,
+    pub store_indexes: BTreeMap<TopicPartition, (usize, usize)>,
 }
 
-impl Workshop {
+impl WorkerContext {
     /// Writes claims and returns their offsets. Later writes by previous owners are ignored.
     pub(super) fn write_claims(
         &self,
@@ -126,8 +126,9 @@ impl Workshop {
         if changelogs.is_empty() {
             return Ok(Vec::new());
         }
-        let asked: Vec<_> = changelogs.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
-        let listed = self.wait(self.admin.list_offsets_with_epochs(&asked))?;
+        let requests: Vec<_> =
+            changelogs.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
+        let listed = self.wait(self.admin.list_offsets_with_epochs(&requests))?;
         listed.into_iter().map(|(id, listed)| Ok((id, listed?))).collect()
     }
 
@@ -138,9 +139,9 @@ impl Workshop {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let asked: Vec<_> =
+        let requests: Vec<_> =
             partitions.keys().map(|id| (id.clone(), OffsetSpec::Earliest)).collect();
-        let listed = self.wait(self.admin.list_offsets(&asked))?;
+        let listed = self.wait(self.admin.list_offsets(&requests))?;
         listed.into_iter().map(|(id, listed)| Ok((id, listed?.offset))).collect()
     }
 
@@ -172,7 +173,7 @@ impl Workshop {
 
     /// Refreshes the changelogs' leader epochs before writing. Keeps the known epochs if there is
     /// no response.
-    pub(super) fn note_epochs(&self, mut tasks: Vec<&mut Task>) -> Result<(), SessionError> {
+    pub(super) fn record_epochs(&self, mut tasks: Vec<&mut Task>) -> Result<(), SessionError> {
         let mut changelogs = BTreeMap::new();
         for (i, task) in tasks.iter().enumerate() {
             let id = task.id();
@@ -191,7 +192,7 @@ impl Workshop {
         };
         for (id, listed) in ends {
             if let Some((task, store)) = changelogs.get(&id) {
-                tasks[*task].note_changelog_epoch(*store, listed.offset, listed.leader_epoch);
+                tasks[*task].record_changelog_epoch(*store, listed.offset, listed.leader_epoch);
             }
         }
         Ok(())
@@ -199,15 +200,15 @@ impl Workshop {
 
     /// Fetches the changelog end offsets, and handles state that is ahead of them or too old to
     /// resume.
-    pub(super) fn begin_reading(
+    pub(super) fn begin_restoring(
         &self,
         tasks: Vec<Restoring>,
-    ) -> Result<Vec<Reading>, SessionError> {
+    ) -> Result<Vec<RestoringTask>, SessionError> {
         let ids = |task: &Restoring| -> Vec<TopicPartition> {
             let topics = task.specs().iter().map(|spec| spec.changelog(&self.application_id));
             topics.map(|topic| TopicPartition::new(topic, task.id().partition)).collect()
         };
-        let asked_ms = now_ms();
+        let requested_ms = now_ms();
         let all = tasks.iter().flat_map(ids).map(|id| (id, ())).collect();
         let ends: BTreeMap<_, _> = self.ends(&all)?.into_iter().collect();
         let starts = self.log_starts(&all)?;
@@ -217,10 +218,10 @@ impl Workshop {
             Changelog { id, end, epoch }
         };
         let begin = |mut task: Restoring| {
-            task.set_wall_clock(asked_ms);
+            task.set_wall_clock(requested_ms);
             let changelogs: Vec<Changelog> = ids(&task).into_iter().map(changelog).collect();
             for (store, log) in changelogs.iter().enumerate() {
-                task.note_log_start(store, starts.get(&log.id).copied().unwrap_or(0))?;
+                task.record_log_start(store, starts.get(&log.id).copied().unwrap_or(0))?;
             }
             let mut short = Vec::new();
             for (store, log) in changelogs.iter().enumerate() {
@@ -229,7 +230,7 @@ impl Workshop {
                 }
             }
             let retention_ms = retentions.shortest_ms(changelogs.iter().map(|log| &log.id));
-            let mut reading = Reading { task, changelogs, retention_ms };
+            let mut reading = RestoringTask { task, changelogs, retention_ms };
             match short.is_empty() {
                 true => reading.clear_if_outdated()?,
                 false => reading.task.compare(short)?,
@@ -239,19 +240,19 @@ impl Workshop {
         tasks.into_iter().map(begin).collect()
     }
 
-    /// A feed of the changelogs for which `is_wanted` holds, given the offset from which each is to
+    /// A feed of the changelogs for which `is_selected` holds, given the offset from which each is to
     /// be read.
-    pub(super) fn open_feed(
+    pub(super) fn open_changelog_consumer(
         &self,
-        tasks: &[Reading],
-        is_wanted: impl Fn(&Changelog, i64) -> bool,
-    ) -> Result<Option<Feed>, SessionError> {
-        let (mut places, mut starts) = (BTreeMap::new(), Vec::new());
-        for (index, Reading { task, changelogs, .. }) in tasks.iter().enumerate() {
+        tasks: &[RestoringTask],
+        is_selected: impl Fn(&Changelog, i64) -> bool,
+    ) -> Result<Option<ChangelogConsumer>, SessionError> {
+        let (mut store_indexes, mut starts) = (BTreeMap::new(), Vec::new());
+        for (index, RestoringTask { task, changelogs, .. }) in tasks.iter().enumerate() {
             for (store, log) in changelogs.iter().enumerate() {
                 let next = task.next_offset(store);
-                if is_wanted(log, next) {
-                    places.insert(log.id.clone(), (index, store));
+                if is_selected(log, next) {
+                    store_indexes.insert(log.id.clone(), (index, store));
                     // With the epoch, the consumer notices if the changelog loses records before
                     // the first one comes.
                     let epoch = if next == 0 { UNKNOWN } else { task.position(store).1 };
@@ -259,7 +260,7 @@ impl Workshop {
                 }
             }
         }
-        if places.is_empty() {
+        if store_indexes.is_empty() {
             return Ok(None);
         }
         let config = ConsumerConfig {
@@ -271,28 +272,28 @@ impl Workshop {
         };
         let consumer = Consumer::new(&self.client, config);
         consumer.limit_buffer(FETCHED_BYTES);
-        consumer.assign(places.keys().cloned().collect());
+        consumer.assign(store_indexes.keys().cloned().collect());
         starts
             .into_iter()
             .try_for_each(|(id, next, epoch)| consumer.seek_behind(id, next, epoch))?;
-        Ok(Some(Feed { consumer, places }))
+        Ok(Some(ChangelogConsumer { consumer, store_indexes }))
     }
 }
 
-impl Feed {
+impl ChangelogConsumer {
     pub(super) fn poll(
         &self,
-        workshop: &Workshop,
+        context: &WorkerContext,
         wait: Duration,
     ) -> Result<Vec<ConsumerRecord>, SessionError> {
-        Ok(workshop.wait(self.consumer.poll(wait))??)
+        Ok(context.wait(self.consumer.poll(wait))??)
     }
 
     /// Applies the records of the last poll.
     pub(super) fn apply(
         &self,
         records: Vec<ConsumerRecord>,
-        tasks: &mut [Reading],
+        tasks: &mut [RestoringTask],
     ) -> Result<(), SessionError> {
         let mut polled = Polled::new(records);
         while let Some((id, records)) = polled.next_partition() {
@@ -301,34 +302,34 @@ impl Feed {
                 let row = (record.key?, record.value, record.timestamp_ms);
                 Some((record.offset, row, header.and_then(|(_, value)| value)))
             });
-            let place = self.places.get(&id);
+            let place = self.store_indexes.get(&id);
             let place = place.and_then(|(index, store)| Some((tasks.get_mut(*index)?, *store)));
-            if let Some((Reading { task, .. }, store)) = place {
+            if let Some((RestoringTask { task, .. }, store)) = place {
                 task.apply(store, rows)?;
-                task.note_epoch(store, self.consumer.leader_epoch(&id).unwrap_or(-1));
+                task.record_epoch(store, self.consumer.leader_epoch(&id).unwrap_or(-1));
             }
         }
-        self.note_truncations(tasks);
+        self.record_truncations(tasks);
         Ok(())
     }
 
     /// Detects truncation from consumer rewinds. No record reveals it if the replacements were
     /// aborted.
-    fn note_truncations(&self, tasks: &mut [Reading]) {
-        for (id, &(index, store)) in &self.places {
-            if let Some(Reading { task, .. }) = tasks.get_mut(index)
+    fn record_truncations(&self, tasks: &mut [RestoringTask]) {
+        for (id, &(index, store)) in &self.store_indexes {
+            if let Some(RestoringTask { task, .. }) = tasks.get_mut(index)
                 && let Some(position) = self.consumer.position(id)
                 && position < task.next_offset(store)
             {
-                task.cut_back(store, position);
+                task.truncate_to(store, position);
             }
         }
     }
 }
 
 /// Flushes the task with the most buffered rows if the total exceeds the limit.
-pub(super) fn limit_memory(tasks: &mut [Reading]) -> Result<(), SessionError> {
-    let bytes = |of: &Reading| of.task.unwritten_bytes() as u64;
+pub(super) fn limit_memory(tasks: &mut [RestoringTask]) -> Result<(), SessionError> {
+    let bytes = |of: &RestoringTask| of.task.unwritten_bytes() as u64;
     let is_alone = tasks.len() == 1;
     if tasks.iter().map(bytes).sum::<u64>() > MAX_UNWRITTEN_BYTES.min(*CACHE_BYTES)
         && let Some(largest) = tasks.iter_mut().max_by_key(|of| bytes(of))

@@ -14,25 +14,25 @@ impl StreamThread {
         let committed = sent.and_then(|()| self.commit_all(session));
         // However long a commit takes, a whole interval is left for processing.
         session.last_commit = Instant::now();
-        session.unless_lost(committed)
+        session.ignore_if_partitions_lost(committed)
     }
 
     fn commit_all(&self, session: &mut Session) -> Result<(), SessionError> {
-        session.note_positions();
+        session.record_positions();
         if !session.tasks.is_dirty() && !session.sender.is_in_transaction() {
-            self.show_positions(session);
+            self.report_positions(session);
             return self.commit_offsets(session);
         }
-        let (workshop, guarantee) = (&self.workshop, session.sender.guarantee());
+        let (context, guarantee) = (&self.context, session.sender.guarantee());
         let state_guarantee = session.sender.state_guarantee();
         let mut committer =
-            Committer::new(guarantee, state_guarantee, workshop.application_id.clone());
+            Committer::new(guarantee, state_guarantee, context.application_id.clone());
         let mut written = Vec::new();
         while let Some(step) = committer.next(&mut session.tasks.tasks, &written)? {
             match step {
                 Step::FlushResults => {
                     planted!(ResultsUnflushed, continue);
-                    workshop.wait(session.sender.flush())??;
+                    context.wait(session.sender.flush())??;
                     self.handle_rejected(session)?;
                     if !session.consumer.is_member() {
                         tracing::warn!(
@@ -41,42 +41,42 @@ impl StreamThread {
                         return Ok(());
                     }
                     let tasks = session.tasks.tasks.values_mut();
-                    workshop.note_epochs(tasks.filter(|task| task.is_dirty()).collect())?;
+                    context.record_epochs(tasks.filter(|task| task.is_dirty()).collect())?;
                 }
                 Step::WriteClaims(claims) => {
-                    written = workshop.write_claims(&mut session.sender, claims)?;
+                    written = context.write_claims(&mut session.sender, claims)?;
                 }
                 Step::WriteChangelogs(records) => {
                     written =
-                        workshop.write_changelogs(&mut session.sender, records, state_guarantee)?;
+                        context.write_changelogs(&mut session.sender, records, state_guarantee)?;
                 }
                 Step::SendOffsets => self.send_offsets(session)?,
                 Step::CommitTransaction => {
-                    workshop.wait(session.sender.commit(&session.processed))??;
+                    context.wait(session.sender.commit(&session.processed))??;
                 }
                 Step::CommitOffsets => {
-                    self.note_commit(session);
+                    self.record_commit(session);
                     self.commit_offsets(session)?;
                 }
             }
         }
         if guarantee == Guarantee::ExactlyOnceV2 {
-            self.note_commit(session);
-            self.note_offsets(session);
+            self.record_commit(session);
+            self.record_offsets(session);
             session.uncommitted.clear();
         }
         Ok(())
     }
 
     /// Records that the local stores include all processed input.
-    fn note_commit(&self, session: &mut Session) {
+    fn record_commit(&self, session: &mut Session) {
         for task in session.tasks.tasks.values_mut() {
-            self.workshop.board.add_record_counts(task.take_record_counts());
-            self.workshop.board.add_step_counts(task.take_step_counts());
-            self.workshop.board.task_running(task.id(), task.counters());
+            self.context.shared_status.add_record_counts(task.take_record_counts());
+            self.context.shared_status.add_step_counts(task.take_step_counts());
+            self.context.shared_status.task_running(task.id(), task.counters());
         }
-        self.show_positions(session);
-        self.workshop.board.committed();
+        self.report_positions(session);
+        self.context.shared_status.committed();
         session.dead_letters.committed();
     }
 
@@ -99,21 +99,21 @@ impl StreamThread {
             group.set_offset_metadata(id.clone(), session.receipt(id, *next));
         }
         let offsets: Vec<_> = offsets.into_iter().collect();
-        self.workshop.wait(session.sender.send_offsets(&offsets, &group))??;
+        self.context.wait(session.sender.send_offsets(&offsets, &group))??;
         // Transactional offset commits identify topics only by name. Check afterwards that the
         // names still refer to the planned topics.
         let topics = offsets.into_iter().map(|(id, _)| id.topic);
-        let missing = self.workshop.check_topic_ids(&session.plan, topics)?;
+        let missing = self.context.check_topic_ids(&session.plan, topics)?;
         missing.map_or(Ok(()), |error| Err(ClientError::Api(error).into()))
     }
 
     /// Marks the pending offsets as committed.
-    fn note_offsets(&self, session: &mut Session) {
+    fn record_offsets(&self, session: &mut Session) {
         for id in session.uncommitted.keys() {
-            self.carried.lock().new_topics.committed(id, session.plan.topic_id(&id.topic));
+            self.cross_session.lock().new_topics.committed(id, session.plan.topic_id(&id.topic));
         }
         session.purge.committed(session.uncommitted.iter());
-        session.purge.start(&self.workshop.runtime, &self.workshop.admin);
+        session.purge.start(&self.context.runtime, &self.context.admin);
     }
 
     /// Commits the state's offsets to the group. Retries even without new input, since lag
@@ -130,7 +130,7 @@ impl StreamThread {
                 (id.clone(), session.plan.topic_id(&id.topic), *next, session.receipt(id, *next))
             })
             .collect();
-        match self.workshop.wait(session.consumer.commit_with_metadata(offsets))? {
+        match self.context.wait(session.consumer.commit_with_metadata(offsets))? {
             // The new owner commits its state's position. For a stateless task, it resends records
             // that readers deduplicate.
             Err(CommitError::Rebalanced(error)) => {
@@ -142,7 +142,7 @@ impl StreamThread {
             }
             other => {
                 other?;
-                self.note_offsets(session);
+                self.record_offsets(session);
             }
         }
         session.uncommitted.clear();

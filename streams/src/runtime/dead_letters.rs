@@ -1,8 +1,8 @@
 //! Writes failed records and rejected results to the dead-letter topic, with the reason in headers.
 //! Their offsets are committed only afterwards.
 
+use super::dead_letter_record::DeadLetter;
 use super::error::SessionError;
-use super::letter::Letter;
 use super::sender::Sender;
 use crate::platform::Admin;
 use crate::task::{Failure, MAX_LOGGED};
@@ -17,7 +17,7 @@ const DEFAULT_SUFFIX: &str = "-dead-letters";
 pub(super) struct DeadLetters {
     pub(super) topic: Str,
     /// Whether the topic exists. The default topic is created on demand.
-    is_there: bool,
+    topic_exists: bool,
     logged: usize,
     logs_causes: bool,
 }
@@ -30,7 +30,7 @@ impl DeadLetters {
             .unwrap_or_else(|| Str::from(format!("{application_id}{DEFAULT_SUFFIX}")));
         DeadLetters {
             topic,
-            is_there: named.is_some(),
+            topic_exists: named.is_some(),
             logged: 0,
             logs_causes: topology.logs_record_data,
         }
@@ -61,31 +61,33 @@ impl DeadLetters {
                 "a record cannot be processed; it goes to the dead-letter topic with the cause");
         }
         self.logged += failures.len();
-        let refused = |topic: &Str, reason: String| SessionError::DeadLetters {
+        let write_error = |topic: &Str, reason: String| SessionError::DeadLetters {
             topic: topic.to_string(),
             reason,
         };
-        if !self.is_there {
-            self.make(admin).await.map_err(|error| refused(&self.topic, error.to_string()))?;
-            self.is_there = true;
+        if !self.topic_exists {
+            self.create_topic(admin)
+                .await
+                .map_err(|error| write_error(&self.topic, error.to_string()))?;
+            self.topic_exists = true;
         }
-        let letter = |failure| Letter::new(self.topic.clone(), failure);
+        let letter = |failure| DeadLetter::new(self.topic.clone(), failure);
         let letters = failures.into_iter().map(letter).collect();
         write(sender, letters).await.map_err(|error| match error {
-            SessionError::Produce(error) => refused(&self.topic, error.to_string()),
+            SessionError::Produce(error) => write_error(&self.topic, error.to_string()),
             error => error,
         })
     }
 
-    async fn make(&self, admin: &Admin) -> Result<(), ClientError> {
+    async fn create_topic(&self, admin: &Admin) -> Result<(), ClientError> {
         let topic = self.topic.to_string();
         let described = admin.describe_topics(std::slice::from_ref(&topic)).await;
         if described?.iter().all(|topic| topic.error.is_none()) {
             return Ok(());
         }
-        let made = admin.create_topics(vec![NewTopic::new(topic)]).await?;
+        let created = admin.create_topics(vec![NewTopic::new(topic)]).await?;
         let exists = |error: &ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
-        match made.into_iter().find_map(|(_, made)| made.err()) {
+        match created.into_iter().find_map(|(_, created)| created.err()) {
             Some(error) if !exists(&error) => Err(ClientError::Api(error)),
             _ => Ok(()),
         }
@@ -93,23 +95,24 @@ impl DeadLetters {
 }
 
 /// Retries rejected dead letters in reduced forms until all are accepted.
-async fn write(sender: &mut Sender, mut letters: Vec<Letter>) -> Result<(), SessionError> {
+async fn write(sender: &mut Sender, mut letters: Vec<DeadLetter>) -> Result<(), SessionError> {
     if let Some(transactions) = sender.transactions() {
-        let next_form = |letter: Letter| {
-            let errors: Vec<_> = transactions.refusals.of_letter(letter.input()).cloned().collect();
+        let next_form = |letter: DeadLetter| {
+            let errors: Vec<_> =
+                transactions.rejections.for_dead_letter(letter.input()).cloned().collect();
             errors
                 .into_iter()
-                .try_fold(letter, |letter, error| letter.after_refusal(&error).ok_or(error))
+                .try_fold(letter, |letter, error| letter.after_rejection(&error).ok_or(error))
         };
         letters = letters.into_iter().map(next_form).collect::<Result<_, _>>()?;
     }
     while !letters.is_empty() {
         let records = letters.iter().map(|letter| (letter.record(), letter.input())).collect();
-        let refusals = sender.write_letters(records).await?;
+        let rejections = sender.send_dead_letters(records).await?;
         let mut next = Vec::new();
-        for (letter, refusal) in letters.into_iter().zip(refusals) {
-            let Some(error) = refusal else { continue };
-            next.push(letter.after_refusal(&error).ok_or(error)?);
+        for (letter, rejection) in letters.into_iter().zip(rejections) {
+            let Some(error) = rejection else { continue };
+            next.push(letter.after_rejection(&error).ok_or(error)?);
         }
         letters = next;
     }

@@ -14,14 +14,14 @@ const MAX_BYTES: usize = 64 * 1024 * 1024;
 pub(super) enum Wait {
     ForAll,
     /// The oldest, if there are too many.
-    ForRoom,
+    ForCapacity,
 }
 
 /// A failed result: the error, its retained data and its input.
 pub(super) type Failed<T> = (ProduceError, T, Input);
 
 /// Consecutive records accepted by the producer, with the index of the first.
-pub(super) type Run = (usize, Deliveries);
+pub(super) type AcceptedRun = (usize, Deliveries);
 
 /// Returns where each record was written, or the first error.
 pub(super) async fn written(sent: Vec<Deliveries>) -> Result<Vec<RecordMetadata>, ProduceError> {
@@ -34,8 +34,8 @@ pub(super) async fn written(sent: Vec<Deliveries>) -> Result<Vec<RecordMetadata>
 
 /// Results that were sent together.
 #[derive(Debug)]
-struct Part<T> {
-    runs: Vec<Run>,
+struct SentBatch<T> {
+    runs: Vec<AcceptedRun>,
     kept: Vec<T>,
     causes: Causes,
     bytes: usize,
@@ -44,7 +44,7 @@ struct Part<T> {
 /// Retains a `T` per result for error handling.
 #[derive(Debug)]
 pub(super) struct Pending<T> {
-    parts: VecDeque<Part<T>>,
+    parts: VecDeque<SentBatch<T>>,
     records: usize,
     bytes: usize,
 }
@@ -58,14 +58,14 @@ impl<T: Clone> Pending<T> {
     pub(super) fn push(
         &mut self,
         results: &mut Results,
-        runs: Vec<Run>,
+        runs: Vec<AcceptedRun>,
         keep: impl Fn(ProducerRecord) -> T,
     ) {
         let kept: Vec<T> = results.records.drain(..).map(keep).collect();
         let bytes = std::mem::take(&mut results.bytes);
         self.records += kept.len();
         self.bytes += bytes;
-        self.parts.push_back(Part { runs, kept, causes: results.causes.take(), bytes });
+        self.parts.push_back(SentBatch { runs, kept, causes: results.causes.take(), bytes });
     }
 
     /// Charges for input while any result is pending, because its cause retains a whole fetch
@@ -80,9 +80,9 @@ impl<T: Clone> Pending<T> {
     /// Removes the oldest completed results and returns the failed ones.
     pub(super) async fn take_failed(&mut self, wait: Wait) -> Vec<Failed<T>> {
         let mut failed = Vec::new();
-        while let Some(Part { runs, kept, causes, bytes }) = self.parts.front() {
+        while let Some(SentBatch { runs, kept, causes, bytes }) = self.parts.front() {
             let is_full = self.records > MAX_RECORDS || self.bytes > MAX_BYTES;
-            if wait == Wait::ForRoom && !is_full && !runs.iter().all(|(_, run)| run.is_done()) {
+            if wait == Wait::ForCapacity && !is_full && !runs.iter().all(|(_, run)| run.is_done()) {
                 break;
             }
             for (first, run) in runs {

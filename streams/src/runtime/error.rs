@@ -33,7 +33,7 @@ pub(super) enum SessionError {
         "the group has members with another protocol ({0}): stop all workers that use it, and any consumer with the app's id as its \
          group.id. This worker joins when their sessions are over"
     )]
-    OtherProtocol(ApiError),
+    ProtocolMismatch(ApiError),
     #[error("a thread that reads changelogs does not run: {0}")]
     Thread(std::io::Error),
     #[error("writing: {0}")]
@@ -42,7 +42,7 @@ pub(super) enum SessionError {
     Transaction(#[from] TransactionError),
     /// The session resumes from the last commit.
     #[error("a topic has rejected a record of the transaction")]
-    RefusedInTransaction,
+    RejectedInTransaction,
     #[error("{0}; the app stops")]
     Record(Box<Failure>),
     #[error("committing offsets: {0}")]
@@ -56,7 +56,7 @@ pub(super) enum SessionError {
          (max.message.bytes, message.timestamp.before.max.ms, message.timestamp.after.max.ms) \
          and restart"
     )]
-    StateRefused(ProduceError),
+    ChangelogRejected(ProduceError),
     #[error(
         "the dead-letter topic `{topic}` cannot be written: {reason}; the records that belong there are tried again. Create \
          the topic, or name one that is there as processing.deadLetterTopic"
@@ -80,13 +80,13 @@ pub(super) enum SessionError {
     #[error(
         "sinks give different schemas for the subject `{0}`: give all of them the same schema, or all none"
     )]
-    TwoSchemas(String),
+    ConflictingSchemas(String),
 }
 
 impl SessionError {
     /// Returns whether a new session would fail the same way.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, Self::StateRefused(_) | Self::Record(_) | Self::TwoSchemas(_))
+        matches!(self, Self::ChangelogRejected(_) | Self::Record(_) | Self::ConflictingSchemas(_))
     }
 
     /// Returns whether the producer was fenced or its transaction timed out.
@@ -96,7 +96,7 @@ impl SessionError {
 
     /// Classifies a failed changelog write.
     pub(super) fn of_changelog(error: ProduceError) -> SessionError {
-        if error.is_about_record() { Self::StateRefused(error) } else { Self::Produce(error) }
+        if error.is_about_record() { Self::ChangelogRejected(error) } else { Self::Produce(error) }
     }
 }
 

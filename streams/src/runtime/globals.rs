@@ -12,12 +12,12 @@ use client::{
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
+use super::context::WorkerContext;
 use super::error::SessionError;
 use super::limits::{self, MIN_OUTAGE_MS};
 use super::plan::Plan;
 use super::status::WorkerState;
 use super::tasks::input;
-use super::workshop::Workshop;
 use crate::platform::{Consumer, now_ms, planted};
 use crate::store::GlobalStores;
 
@@ -69,13 +69,14 @@ impl Reader {
     }
 }
 
-impl Workshop {
+impl WorkerContext {
     pub(super) fn open_globals(&self, plan: &Plan) -> Result<Globals, SessionError> {
         let tables = &self.topology.globals.tables;
         if tables.is_empty() {
             return Ok(Globals::default());
         }
-        self.board.set_state(WorkerState::Created, Some("reading global tables".to_owned()));
+        self.shared_status
+            .set_state(WorkerState::Created, Some("reading global tables".to_owned()));
         let stores = GlobalStores::open(&*self.volume.engine(&self.stop), tables, &plan.topic_ids)?;
         let mut partitions = BTreeMap::new();
         for (topic, count) in &plan.globals {
@@ -155,11 +156,11 @@ impl Workshop {
         let interval_ms = (reader.retention_ms / 4).min(MAX_CHECK_INTERVAL_MS);
         match &mut reader.check {
             Check::Idle if now_ms() - reader.check_began_ms >= interval_ms => {
-                let asked: Vec<_> =
+                let requests: Vec<_> =
                     reader.positions.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
                 let admin = self.admin.clone();
                 let ends = self.runtime.spawn(async move {
-                    let ends = admin.list_offsets(&asked).await.into_iter();
+                    let ends = admin.list_offsets(&requests).await.into_iter();
                     ends.map(|(id, end)| Some((id, end.ok()?.offset))).collect::<Option<Offsets>>()
                 });
                 reader.check = Check::Listing(ends.map(|ends| ends.ok().flatten()).boxed());

@@ -17,10 +17,10 @@ use client::{
 };
 use protocol::{ErrorCode, Str};
 
-use super::attempt::InitError;
 use super::error::SessionError;
-use super::plain::Plain;
+use super::non_transactional::NonTransactional;
 use super::plan::Plan;
+use super::producer_init::InitError;
 use super::sender::{Sender, Writer};
 use super::thread::{Session, StreamThread};
 use super::transactions::Transactions;
@@ -46,7 +46,7 @@ const MAX_WATERMARK_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// Names from release 0.1 end with an eight-digit checksum.
-fn is_of_first_release(name: &str) -> bool {
+fn is_legacy_member(name: &str) -> bool {
     name.rsplit_once('-').is_some_and(|(_, last)| last.len() == 8)
 }
 
@@ -54,30 +54,30 @@ impl StreamThread {
     /// Called on each assignment, before opening tasks. Does not block if an earlier attempt
     /// failed.
     pub(super) fn choose_guarantee(&self, session: &mut Session) -> Result<(), SessionError> {
-        if self.workshop.topology.guarantee() != Some(Guarantee::ExactlyOnceV2)
-            && !self.workshop.topology.stores().is_empty()
+        if self.context.topology.guarantee() != Some(Guarantee::ExactlyOnceV2)
+            && !self.context.topology.stores().is_empty()
             && session.sender.state_guarantee() == Guarantee::ExactlyOnceV2
         {
-            return self.show_first_release();
+            return self.warn_of_legacy_member();
         }
         if let Some(name) = self.try_transactions(session)? {
-            self.warn_without(&format!(
+            self.warn_no_transactions(&format!(
                 "`{name}` is of release 0.1, which reads aborted records as state"
             ));
         }
-        if self.carried.lock().got_no_transactions {
+        if self.cross_session.lock().transactions_unavailable {
             return Ok(());
         }
-        let outcome = self.workshop.wait(session.attempt.finish())?;
-        self.end_attempt(session, outcome)
+        let outcome = self.context.wait(session.producer_init.finish())?;
+        self.finish_producer_init(session, outcome)
     }
 
     /// Called between rounds of processing.
     pub(super) fn check_guarantee(&self, session: &mut Session) -> Result<(), SessionError> {
-        if session.attempt.is_running() {
-            let outcome = session.attempt.outcome();
-            let ended = self.end_attempt(session, outcome);
-            return session.unless_lost(ended);
+        if session.producer_init.is_running() {
+            let outcome = session.producer_init.outcome();
+            let ended = self.finish_producer_init(session, outcome);
+            return session.ignore_if_partitions_lost(ended);
         }
         if session.guarantee_checked.elapsed() >= CHECK_INTERVAL && session.consumer.is_member() {
             match self.try_transactions(session) {
@@ -96,38 +96,42 @@ impl StreamThread {
     fn try_transactions(&self, session: &mut Session) -> Result<Option<String>, SessionError> {
         session.guarantee_checked = Instant::now();
         if session.sender.state_guarantee() == Guarantee::ExactlyOnceV2
-            || self.workshop.topology.stores().is_empty()
+            || self.context.topology.stores().is_empty()
         {
             return Ok(None);
         }
-        let old = self.workshop.wait(self.member_of_first_release())??;
+        let old = self.context.wait(self.find_legacy_member())??;
         if old.is_some() {
-            session.attempt.cancel();
-        } else if !session.attempt.is_running() {
+            session.producer_init.cancel();
+        } else if !session.producer_init.is_running() {
             let config = producer_config(&session.plan);
-            session.attempt.start(self.workshop.client.clone(), config, self.transaction_config());
+            session.producer_init.start(
+                self.context.client.clone(),
+                config,
+                self.transaction_config(),
+            );
         }
         Ok(old)
     }
 
-    fn end_attempt(
+    fn finish_producer_init(
         &self,
         session: &mut Session,
         outcome: Option<Result<Transactions, InitError>>,
     ) -> Result<(), SessionError> {
         match outcome {
-            Some(Ok(transactions)) if self.workshop.topology.guarantee().is_some() => {
+            Some(Ok(transactions)) if self.context.topology.guarantee().is_some() => {
                 session.sender.set_state_transactions(transactions);
             }
             Some(Ok(transactions)) => {
                 self.commit_before_change(session, "the app has state")?;
-                self.workshop.board.set_guarantee(Guarantee::ExactlyOnceV2);
+                self.context.shared_status.set_guarantee(Guarantee::ExactlyOnceV2);
                 session.sender =
                     self.sender_with(&session.plan, Writer::Transactional(transactions));
             }
             Some(Err(error)) => {
-                self.carried.lock().got_no_transactions = true;
-                self.warn_without(&error.to_string());
+                self.cross_session.lock().transactions_unavailable = true;
+                self.warn_no_transactions(&error.to_string());
             }
             None => {}
         }
@@ -140,8 +144,8 @@ impl StreamThread {
         session: &mut Session,
         reason: &str,
     ) -> Result<(), SessionError> {
-        session.attempt.cancel();
-        self.workshop.board.set_guarantee(Guarantee::ExactlyOnceV2);
+        session.producer_init.cancel();
+        self.context.shared_status.set_guarantee(Guarantee::ExactlyOnceV2);
         self.commit_before_change(session, reason)?;
         session.sender = self.new_sender(&session.plan, session.consumer.lease())?;
         Ok(())
@@ -153,40 +157,40 @@ impl StreamThread {
         session: &mut Session,
         reason: &str,
     ) -> Result<(), SessionError> {
-        let (app, guarantee) = (&self.workshop.application_id, Guarantee::ExactlyOnceV2);
+        let (app, guarantee) = (&self.context.application_id, Guarantee::ExactlyOnceV2);
         tracing::info!(%app, %guarantee, reason, "the worker changes to transactions");
-        self.workshop.wait(session.sender.flush())??;
+        self.context.wait(session.sender.flush())??;
         self.handle_rejected(session)?;
         self.commit(session)
     }
 
-    fn warn_without(&self, reason: &str) {
-        tracing::warn!(app = %self.workshop.application_id, reason, "the worker runs without transactions for now: state can become wrong if a changelog is \
+    fn warn_no_transactions(&self, reason: &str) {
+        tracing::warn!(app = %self.context.application_id, reason, "the worker runs without transactions for now: state can become wrong if a changelog is \
          compacted after a crash");
     }
 
-    async fn members_of_first_release(&self) -> Result<Vec<String>, ClientError> {
-        let group = self.workshop.admin.describe_group(&self.workshop.application_id).await?;
+    async fn legacy_members(&self) -> Result<Vec<String>, ClientError> {
+        let group = self.context.admin.describe_group(&self.context.application_id).await?;
         let names = group.members.iter().filter_map(|member| member.instance_id.as_deref());
-        Ok(names.filter(|name| is_of_first_release(name)).map(str::to_owned).collect())
+        Ok(names.filter(|name| is_legacy_member(name)).map(str::to_owned).collect())
     }
 
-    pub(super) async fn member_of_first_release(&self) -> Result<Option<String>, ClientError> {
-        Ok(self.members_of_first_release().await?.pop())
+    pub(super) async fn find_legacy_member(&self) -> Result<Option<String>, ClientError> {
+        Ok(self.legacy_members().await?.pop())
     }
 
     /// The name under which the last worker in this state directory may still be in a classic
     /// group.
     pub(super) fn previous_name(&self) -> Result<String, SessionError> {
-        let names = self.workshop.wait(self.members_of_first_release())?.unwrap_or_default();
+        let names = self.context.wait(self.legacy_members())?.unwrap_or_default();
         let old = self.instance_id.strip_suffix(NAME_SUFFIX);
         let found = names.into_iter().find(|name| Some(name.as_str()) == old);
         Ok(found.unwrap_or_else(|| self.instance_id.clone()))
     }
 
     /// Warns if a 0.1 worker has joined while this one uses transactions.
-    pub(super) fn show_first_release(&self) -> Result<(), SessionError> {
-        let Ok(name) = self.workshop.wait(self.member_of_first_release())? else { return Ok(()) };
+    pub(super) fn warn_of_legacy_member(&self) -> Result<(), SessionError> {
+        let Ok(name) = self.context.wait(self.find_legacy_member())? else { return Ok(()) };
         let warning = name.map(|name| {
             format!(
                 "`{name}` is of release 0.1, and may read aborted changelog records as state: stop it, delete its state \
@@ -194,20 +198,20 @@ impl StreamThread {
             )
         });
         if let Some(warning) = &warning {
-            tracing::error!(app = %self.workshop.application_id, "{warning}");
+            tracing::error!(app = %self.context.application_id, "{warning}");
         }
-        self.workshop.board.set_group_warning(warning);
+        self.context.shared_status.set_group_warning(warning);
         Ok(())
     }
 
     pub(super) fn commit_interval(&self, guarantee: Guarantee) -> Duration {
         match guarantee {
-            Guarantee::AtLeastOnce if self.workshop.topology.has_watermarks() => {
+            Guarantee::AtLeastOnce if self.context.topology.has_watermarks() => {
                 self.commit_interval.min(MAX_WATERMARK_INTERVAL)
             }
             Guarantee::AtLeastOnce => self.commit_interval,
             // The interval was configured without transactions, when commits do not delay readers.
-            Guarantee::ExactlyOnceV2 if self.workshop.topology.initial_guarantee() != guarantee => {
+            Guarantee::ExactlyOnceV2 if self.context.topology.initial_guarantee() != guarantee => {
                 self.commit_interval.min(Duration::from_millis(TRANSACTIONAL_COMMIT_INTERVAL_MS))
             }
             Guarantee::ExactlyOnceV2 => self.commit_interval.min(MAX_TRANSACTION_INTERVAL),
@@ -216,7 +220,7 @@ impl StreamThread {
 
     fn transaction_timeout(&self) -> Duration {
         let first = self.commit_interval(Guarantee::ExactlyOnceV2) + TRANSACTION_GRACE;
-        let factor = 2_u32.saturating_pow(self.carried.lock().timeout_doublings);
+        let factor = 2_u32.saturating_pow(self.cross_session.lock().timeout_doublings);
         first.saturating_mul(factor).min(MAX_TRANSACTION_TIMEOUT)
     }
 
@@ -224,12 +228,12 @@ impl StreamThread {
     /// transactions may have slower steps than it allows.
     pub(super) fn raise_timeout(&self, sender: &Sender) {
         let timeout = self.transaction_timeout();
-        if self.workshop.topology.guarantee() != Some(Guarantee::ExactlyOnceV2)
+        if self.context.topology.guarantee() != Some(Guarantee::ExactlyOnceV2)
             && timeout < MAX_TRANSACTION_TIMEOUT
             && sender.state_transactions().is_some_and(|open| open.is_open_longer_than(timeout))
         {
-            self.carried.lock().timeout_doublings += 1;
-            tracing::warn!(app = %self.workshop.application_id, ?timeout,
+            self.cross_session.lock().timeout_doublings += 1;
+            tracing::warn!(app = %self.context.application_id, ?timeout,
                 "a transaction took longer than its timeout, which is doubled");
         }
     }
@@ -239,8 +243,8 @@ impl StreamThread {
         if let TransactionError::Fatal(TransactionCause::Client(error)) = error
             && error.code() == Some(ErrorCode::INVALID_TRANSACTION_TIMEOUT)
         {
-            let mut carried = self.carried.lock();
-            carried.timeout_doublings = carried.timeout_doublings.saturating_sub(1);
+            let mut cross_session = self.cross_session.lock();
+            cross_session.timeout_doublings = cross_session.timeout_doublings.saturating_sub(1);
         }
     }
 
@@ -254,16 +258,21 @@ impl StreamThread {
     /// Creates a sender for the current guarantee, ending any transaction that this worker left
     /// open.
     pub(super) fn new_sender(&self, plan: &Plan, lease: Lease) -> Result<Sender, SessionError> {
-        let client = &self.workshop.client;
-        let writer = match self.workshop.board.guarantee() {
+        let client = &self.context.client;
+        let writer = match self.context.shared_status.guarantee() {
             Guarantee::AtLeastOnce => {
-                let handler = self.workshop.topology.error_handlers().production;
-                Writer::Plain(Plain::new(client, producer_config(plan), lease, handler))
+                let handler = self.context.topology.error_handlers().production;
+                Writer::NonTransactional(NonTransactional::new(
+                    client,
+                    producer_config(plan),
+                    lease,
+                    handler,
+                ))
             }
             Guarantee::ExactlyOnceV2 => {
                 let init =
                     Transactions::init(client, producer_config(plan), self.transaction_config());
-                let made = self.workshop.wait(init)?;
+                let made = self.context.wait(init)?;
                 Writer::Transactional(made.inspect_err(|error| self.lower_timeout(error))?)
             }
         };
@@ -272,7 +281,7 @@ impl StreamThread {
 
     pub(super) fn sender_with(&self, plan: &Plan, writer: Writer) -> Sender {
         // No lease is needed, because changelog readers ignore stale writes.
-        Sender::new(writer, Producer::until_failure(&self.workshop.client, producer_config(plan)))
+        Sender::new(writer, Producer::until_failure(&self.context.client, producer_config(plan)))
     }
 }
 
@@ -300,7 +309,7 @@ pub(super) fn record(output: Output) -> ProducerRecord {
 }
 
 /// Builds the failure for an input whose result `topic` rejected.
-pub(super) fn refused(topic: &Str, of: &Input, error: &ProduceError) -> Failure {
+pub(super) fn rejected(topic: &Str, of: &Input, error: &ProduceError) -> Failure {
     let message = format!("the topic `{topic}` rejected its result: {error}");
     Failure { step: topic.clone(), message, input: of.clone() }
 }

@@ -2,7 +2,7 @@
 
 use super::limits;
 use super::partitions::Counts;
-use super::plan::{FIRST_PAUSE, Known, PlanError, note};
+use super::plan::{INITIAL_BACKOFF, KnownTopics, PlanError, record_topic};
 use crate::platform::{Admin, planted, sleep};
 use crate::topology::{InternalTopic, InternalTopicKind, Topology};
 use client::{ClientError, ConfigOp, NewTopic};
@@ -10,17 +10,20 @@ use protocol::{ErrorCode, Str, Uuid};
 use std::collections::BTreeMap;
 
 /// Adds the internal topics to `known`, which holds the user topics.
-pub(super) async fn make(
+pub(super) async fn ensure(
     admin: &Admin,
     topology: &Topology,
     application_id: &str,
-    known: &mut Known,
+    known: &mut KnownTopics,
 ) -> Result<(), PlanError> {
     describe_internal(admin, topology, application_id, known).await?;
-    let wanted =
-        internal_topics(topology, application_id, &with_chosen(topology, application_id, known)?)?;
+    let desired = internal_topics(
+        topology,
+        application_id,
+        &with_explicit_counts(topology, application_id, known)?,
+    )?;
     let max_record_bytes = topology.max_record_bytes;
-    let new = wanted.iter().filter(|topic| !known.contains_key(&topic.name));
+    let new = desired.iter().filter(|topic| !known.contains_key(&topic.name));
     let mut missing: Vec<NewTopic> = new.map(|topic| topic.create(max_record_bytes)).collect();
     let late =
         topology.late_record_topic().filter(|late| Some(*late) != topology.dead_letter_topic());
@@ -31,23 +34,23 @@ pub(super) async fn make(
     }
     let names: Vec<String> = missing.iter().map(|topic| topic.name.clone()).collect();
     create(admin, missing).await?;
-    describe_made(admin, &names, known).await?;
+    describe_created(admin, &names, known).await?;
     // Another worker may have created them with different partition counts.
     check(topology, application_id, known)?;
-    let internal: Vec<String> = wanted.iter().map(|topic| topic.name.to_string()).collect();
+    let internal: Vec<String> = desired.iter().map(|topic| topic.name.to_string()).collect();
     limits::raise(admin, &internal, max_record_bytes).await?;
     planted!(CleanupPolicyUnchecked, return Ok(()));
-    correct_configs(admin, &wanted).await
+    correct_configs(admin, &desired).await
 }
 
 /// Corrects the configs under which an existing internal topic would lose or alter records.
-async fn correct_configs(admin: &Admin, wanted: &[Wanted]) -> Result<(), PlanError> {
-    let names: Vec<String> = wanted.iter().map(|topic| topic.name.to_string()).collect();
+async fn correct_configs(admin: &Admin, desired: &[DesiredTopic]) -> Result<(), PlanError> {
+    let names: Vec<String> = desired.iter().map(|topic| topic.name.to_string()).collect();
     if names.is_empty() {
         return Ok(());
     }
     for (topic, configs) in admin.describe_topic_configs(&names).await? {
-        let own = wanted.iter().find(|own| own.name.as_str() == topic);
+        let own = desired.iter().find(|own| own.name.as_str() == topic);
         let (Some(own), Ok(configs)) = (own, configs) else { continue };
         for (key, required) in
             own.kind.configs().into_iter().filter(|(key, _)| *key != "segment.bytes")
@@ -84,24 +87,24 @@ async fn correct_configs(admin: &Admin, wanted: &[Wanted]) -> Result<(), PlanErr
 pub(super) fn check(
     topology: &Topology,
     application_id: &str,
-    known: &Known,
+    known: &KnownTopics,
 ) -> Result<(), PlanError> {
-    let all = with_chosen(topology, application_id, known)?;
-    let wanted = internal_topics(topology, application_id, &all)?;
-    wanted.iter().try_for_each(|topic| check_partitions(topic, known))
+    let all = with_explicit_counts(topology, application_id, known)?;
+    let desired = internal_topics(topology, application_id, &all)?;
+    desired.iter().try_for_each(|topic| check_partitions(topic, known))
 }
 
 /// Returns `known` plus the repartition topics that have an explicit partition count.
-fn with_chosen(
+fn with_explicit_counts(
     topology: &Topology,
     application_id: &str,
-    known: &Known,
-) -> Result<Known, PlanError> {
+    known: &KnownTopics,
+) -> Result<KnownTopics, PlanError> {
     let mut all = known.clone();
-    for (topic, wanted) in topology.chosen_partitions(application_id) {
-        let &mut (_, found) = all.entry(topic.clone()).or_insert((Uuid::default(), wanted));
-        if found != wanted {
-            return Err(PlanError::Repartition { topic: topic.to_string(), found, wanted });
+    for (topic, desired) in topology.chosen_partitions(application_id) {
+        let &mut (_, found) = all.entry(topic.clone()).or_insert((Uuid::default(), desired));
+        if found != desired {
+            return Err(PlanError::Repartition { topic: topic.to_string(), found, desired });
         }
     }
     Ok(all)
@@ -109,13 +112,13 @@ fn with_chosen(
 
 /// An internal topic and how many partitions it must have.
 #[derive(Debug)]
-struct Wanted {
+struct DesiredTopic {
     name: Str,
     kind: InternalTopicKind,
     partitions: i32,
 }
 
-impl Wanted {
+impl DesiredTopic {
     fn create(&self, max_record_bytes: usize) -> NewTopic {
         let new = NewTopic::new(self.name.to_string()).with_partitions(self.partitions);
         let configs = self.kind.configs().into_iter().map(|(key, value)| (key, value.to_owned()));
@@ -128,18 +131,18 @@ impl Wanted {
 fn internal_topics(
     topology: &Topology,
     application_id: &str,
-    known: &Known,
-) -> Result<Vec<Wanted>, PlanError> {
+    known: &KnownTopics,
+) -> Result<Vec<DesiredTopic>, PlanError> {
     let existing =
         known.iter().map(|(name, (_, partitions))| (name.clone(), *partitions)).collect();
     let counts = Counts::new(topology, application_id, existing)?;
-    let wanted = |topic: InternalTopic| {
+    let desired = |topic: InternalTopic| {
         let partitions = counts.of(&topic);
-        (topic.name.clone(), Wanted { name: topic.name, kind: topic.kind, partitions })
+        (topic.name.clone(), DesiredTopic { name: topic.name, kind: topic.kind, partitions })
     };
     // Several subtopologies may write one topic.
-    let by_name: BTreeMap<Str, Wanted> =
-        topology.internal_topics(application_id).into_iter().map(wanted).collect();
+    let by_name: BTreeMap<Str, DesiredTopic> =
+        topology.internal_topics(application_id).into_iter().map(desired).collect();
     Ok(by_name.into_values().collect())
 }
 
@@ -148,13 +151,13 @@ async fn describe_internal(
     admin: &Admin,
     topology: &Topology,
     application_id: &str,
-    known: &mut Known,
+    known: &mut KnownTopics,
 ) -> Result<(), PlanError> {
     let internal = topology.internal_topics(application_id);
     let names: Vec<String> = internal.iter().map(|topic| topic.name.to_string()).collect();
     for described in admin.describe_topics(&names).await? {
         match described.error {
-            None => note(known, &described),
+            None => record_topic(known, &described),
             Some(error) if error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {}
             Some(error) => return Err(ClientError::Api(error).into()),
         }
@@ -178,29 +181,29 @@ async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
 }
 
 /// Polls for new topics, since metadata lags the creation response.
-async fn describe_made(
+async fn describe_created(
     admin: &Admin,
     names: &[String],
-    known: &mut Known,
+    known: &mut KnownTopics,
 ) -> Result<(), PlanError> {
     /// Attempts before the session is restarted.
-    const LOOKS: u32 = 50;
-    for _ in 0..LOOKS {
+    const MAX_DESCRIBE_ATTEMPTS: u32 = 50;
+    for _ in 0..MAX_DESCRIBE_ATTEMPTS {
         let described = admin.describe_topics(names).await?;
         if described.iter().all(|topic| topic.error.is_none()) {
-            described.iter().for_each(|topic| note(known, topic));
+            described.iter().for_each(|topic| record_topic(known, topic));
             return Ok(());
         }
-        sleep(FIRST_PAUSE).await;
+        sleep(INITIAL_BACKOFF).await;
     }
-    Err(PlanError::NotThereYet(names.join(", ")))
+    Err(PlanError::NotYetCreated(names.join(", ")))
 }
 
-fn check_partitions(topic: &Wanted, known: &Known) -> Result<(), PlanError> {
+fn check_partitions(topic: &DesiredTopic, known: &KnownTopics) -> Result<(), PlanError> {
     let Some(&(_, found)) = known.get(&topic.name) else { return Ok(()) };
     if topic.kind == InternalTopicKind::Changelog && found < topic.partitions {
-        let (topic, wanted) = (topic.name.to_string(), topic.partitions);
-        return Err(PlanError::Changelog { topic, found, wanted });
+        let (topic, desired) = (topic.name.to_string(), topic.partitions);
+        return Err(PlanError::Changelog { topic, found, desired });
     }
     Ok(())
 }

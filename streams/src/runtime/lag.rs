@@ -1,6 +1,6 @@
 //! Input lag tracking.
 
-use super::board::StatusBoard;
+use super::shared_status::SharedStatus;
 use crate::platform::{Admin, sleep};
 use crate::watermark::Offsets;
 use client::{ClientError, OffsetSpec, TopicPartition};
@@ -12,27 +12,27 @@ use tokio_util::sync::CancellationToken;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Publishes the end offsets of the worker's input partitions to the status board.
-pub(super) async fn watch(admin: Admin, board: StatusBoard, stop: CancellationToken) {
+pub(super) async fn watch(admin: Admin, shared_status: SharedStatus, stop: CancellationToken) {
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
             () = sleep(INTERVAL) => {}
         }
-        let inputs = board.inputs();
+        let inputs = shared_status.inputs();
         if inputs.is_empty() {
             continue;
         }
-        let asked: Vec<_> = inputs
+        let requests: Vec<_> = inputs
             .into_iter()
             .map(|(topic, partition)| (TopicPartition::new(topic, partition), OffsetSpec::Latest))
             .collect();
         let mut ends = BTreeMap::new();
-        for (id, listed) in admin.list_offsets(&asked).await {
+        for (id, listed) in admin.list_offsets(&requests).await {
             if let Ok(listed) = listed {
                 ends.insert((id.topic.to_string(), id.partition), listed.offset);
             }
         }
-        board.set_ends(ends);
+        shared_status.set_ends(ends);
     }
 }
 
@@ -51,8 +51,8 @@ pub(super) async fn offsets(
         partitions.extend(topic.partitions.iter().map(|p| TopicPartition::new(name.clone(), p.id)));
     }
     let list = async |spec: OffsetSpec| -> Result<BTreeMap<TopicPartition, i64>, ClientError> {
-        let asked: Vec<_> = partitions.iter().map(|id| (id.clone(), spec)).collect();
-        let listed = admin.list_offsets(&asked).await;
+        let requests: Vec<_> = partitions.iter().map(|id| (id.clone(), spec)).collect();
+        let listed = admin.list_offsets(&requests).await;
         listed.into_iter().map(|(id, listed)| Ok((id, listed?.offset))).collect()
     };
     let mut committed = list(OffsetSpec::Earliest).await?;

@@ -13,11 +13,11 @@ const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 const MAX_TIMESTAMP_DIFFERENCES: [&str; 2] =
     ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
 /// Allowance in an internal topic's batch for headers, which hold commit positions.
-const SPACE_FOR_HEADERS: usize = 1024 * 1024;
+const HEADER_ALLOWANCE_BYTES: usize = 1024 * 1024;
 
 /// Returns the internal topic config that allows records of `max_record_bytes`.
 pub(super) fn internal(max_record_bytes: usize) -> (&'static str, String) {
-    (MAX_MESSAGE_BYTES, (max_record_bytes + SPACE_FOR_HEADERS).to_string())
+    (MAX_MESSAGE_BYTES, (max_record_bytes + HEADER_ALLOWANCE_BYTES).to_string())
 }
 
 /// Raises the size and timestamp limits of internal topics, which must accept anything that an
@@ -31,14 +31,14 @@ pub(super) async fn raise(
         return Ok(());
     }
     let any_time = MAX_TIMESTAMP_DIFFERENCES.map(|key| (key, i64::MAX.to_string()));
-    let wanted: Vec<_> = any_time.into_iter().chain([internal(max_record_bytes)]).collect();
+    let desired: Vec<_> = any_time.into_iter().chain([internal(max_record_bytes)]).collect();
     for (topic, configs) in admin.describe_topic_configs(internal_topics).await? {
         let Ok(configs) = configs else { continue };
-        let low = wanted.iter().filter(|(key, wanted)| {
-            limit(&configs, key).is_some_and(|limit| wanted.parse().is_ok_and(|w: u64| limit < w))
+        let low = desired.iter().filter(|(key, desired)| {
+            limit(&configs, key).is_some_and(|limit| desired.parse().is_ok_and(|w: u64| limit < w))
         });
         let changes: Vec<_> =
-            low.map(|(key, wanted)| ((*key).to_owned(), ConfigOp::Set(wanted.clone()))).collect();
+            low.map(|(key, desired)| ((*key).to_owned(), ConfigOp::Set(desired.clone()))).collect();
         if changes.is_empty() {
             continue;
         }

@@ -6,19 +6,19 @@
 //! * `polled`, `process`, `commit`: the steps of that loop.
 //! * `rebalance`, `assignment`, `group_topology`: group membership, and opening and closing
 //!   `tasks`.
-//! * `workshop`: resources that tasks share, including schemas and queries; `globals`: global
+//! * `context`: resources that tasks share, including schemas and queries; `globals`: global
 //!   tables; `positions`: start positions and the group's offsets.
 //! * `restoring`, `changelogs`, `background`: state restoration and standby tasks.
 //! * `plan`: required topics; `internal_topics`: topic creation; `partitions`: partition counts;
 //!   `partition_check`: their validation before startup.
 //! * `purge`: deletes consumed records from repartition topics.
-//! * `results`, `sender`, `plain`, `transactions`, `deliveries`: sending task output.
-//! * `refusals`, `dead_letters`, `letter`, `limits`: rejected records and size limits.
-//! * `guarantee`, `attempt`: choosing producers and switching to transactions.
+//! * `results`, `sender`, `non_transactional`, `transactions`, `deliveries`: sending task output.
+//! * `rejections`, `dead_letters`, `dead_letter_record`, `limits`: rejected records and size limits.
+//! * `guarantee`, `producer_init`: choosing producers and switching to transactions.
 //! * `volume`: local storage; `simulation`: the entry point for `sim`.
 //! * `new_topics`: input topics that were recreated.
 //! * `watermarks`: idle writers and the end of input; `retention`: results that expire on arrival.
-//! * `status`, `board`, `admin_http`: status reporting; `lag`: input lag.
+//! * `status`, `shared_status`, `admin_http`: status reporting; `lag`: input lag.
 //!
 //! The loop has a dedicated thread because state stores may block, and runs async work on the
 //! runtime that started it. Any failure ends the *session*: tasks are abandoned without a partial
@@ -26,13 +26,13 @@
 
 mod admin_http;
 mod assignment;
-mod attempt;
 mod background;
-mod board;
 mod cache_limit;
 mod changelogs;
 mod commit;
 mod config;
+mod context;
+mod dead_letter_record;
 mod dead_letters;
 mod deliveries;
 mod error;
@@ -41,24 +41,25 @@ mod group_topology;
 mod guarantee;
 mod internal_topics;
 mod lag;
-mod letter;
 mod limits;
 mod metrics;
 mod new_topics;
+mod non_transactional;
 mod partition_check;
 mod partitions;
-mod plain;
 mod plan;
 mod polled;
 mod positions;
 mod process;
+mod producer_init;
 mod purge;
 mod rebalance;
-mod refusals;
+mod rejections;
 mod restoring;
 mod results;
 mod retention;
 mod sender;
+mod shared_status;
 #[cfg(feature = "simulation")]
 pub mod simulation;
 mod status;
@@ -69,7 +70,6 @@ mod transactions;
 mod volume;
 mod watermarks;
 mod worker;
-mod workshop;
 
 pub use config::{StartError, WorkerConfig};
 pub use partition_check::PartitionsError;

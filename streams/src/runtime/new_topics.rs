@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A gap this long between sessions may let partitions move unnoticed.
-const ABSENT: Duration = Duration::from_secs(5);
+const MAX_SESSION_GAP: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 pub(super) struct NewTopics {
@@ -39,7 +39,8 @@ impl NewTopics {
 
     /// Records that the worker received an assignment.
     pub(super) fn resumed(&mut self, now: Instant) {
-        if self.absent_since.take().is_some_and(|since| now.duration_since(since) > ABSENT) {
+        if self.absent_since.take().is_some_and(|since| now.duration_since(since) > MAX_SESSION_GAP)
+        {
             self.ids.clear();
         }
     }
@@ -73,12 +74,12 @@ mod tests {
         let mut topics = NewTopics::default();
         topics.begin(&id, Uuid([1; 16]));
         topics.stopped(start);
-        topics.resumed(start + ABSENT);
-        topics.resumed(start + ABSENT * 2);
+        topics.resumed(start + MAX_SESSION_GAP);
+        topics.resumed(start + MAX_SESSION_GAP * 2);
         assert!(topics.begin(&id, Uuid([2; 16])));
-        topics.stopped(start + ABSENT * 2);
-        topics.stopped(start + ABSENT * 3);
-        topics.resumed(start + ABSENT * 4);
+        topics.stopped(start + MAX_SESSION_GAP * 2);
+        topics.stopped(start + MAX_SESSION_GAP * 3);
+        topics.resumed(start + MAX_SESSION_GAP * 4);
         assert!(!topics.begin(&id, Uuid([2; 16])));
     }
 }

@@ -1,8 +1,8 @@
 //! Session setup: waits for user topics, creates internal topics and resolves topic ids.
 
-use super::board::StatusBoard;
 use super::partitions::NotCopartitioned;
 use super::retention::OutputRetention;
+use super::shared_status::SharedStatus;
 use super::status::WorkerState;
 use super::{internal_topics, limits};
 use crate::platform::{Admin, sleep};
@@ -15,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Initial and maximum backoff while waiting for missing topics.
-pub(super) const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+pub(super) const INITIAL_BACKOFF: Duration = Duration::from_millis(100);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Cluster metadata for a session.
 #[derive(Debug, Clone)]
@@ -45,17 +45,17 @@ pub(super) enum PlanError {
     #[error(transparent)]
     Client(#[from] ClientError),
     #[error(
-        "the topic `{topic}` has {found} partitions and its step asks for {wanted}: give the step another name"
+        "the topic `{topic}` has {found} partitions and its step asks for {desired}: give the step another name"
     )]
-    Repartition { topic: String, found: i32, wanted: i32 },
+    Repartition { topic: String, found: i32, desired: i32 },
     #[error("topic `{topic}` cannot be created: {error}")]
     Create { topic: String, error: client::ApiError },
     #[error(
-        "the changelog `{topic}` has {found} partitions and the app needs {wanted}, because a \
+        "the changelog `{topic}` has {found} partitions and the app needs {desired}, because a \
          topic it reads was grown or replaced: state cannot be repartitioned; reset the app, or \
          use another applicationId"
     )]
-    Changelog { topic: String, found: i32, wanted: i32 },
+    Changelog { topic: String, found: i32, desired: i32 },
     #[error(
         "the cleanup.policy of the internal topic `{topic}` would lose records, and the worker \
          cannot change it ({error}): set cleanup.policy={required}"
@@ -64,7 +64,7 @@ pub(super) enum PlanError {
     #[error(transparent)]
     Copartition(#[from] NotCopartitioned),
     #[error("internal topic `{0}` was created but is not visible yet")]
-    NotThereYet(String),
+    NotYetCreated(String),
 }
 
 /// Waits for or creates all required topics.
@@ -72,11 +72,11 @@ pub(super) async fn prepare(
     admin: &Admin,
     topology: &Topology,
     application_id: &str,
-    board: &StatusBoard,
+    shared_status: &SharedStatus,
 ) -> Result<Plan, PlanError> {
-    let mut known = wait_for_topics(admin, topology, board).await?;
-    board.set_state(WorkerState::Created, Some("creating internal topics".to_owned()));
-    internal_topics::make(admin, topology, application_id, &mut known).await?;
+    let mut known = wait_for_topics(admin, topology, shared_status).await?;
+    shared_status.set_state(WorkerState::Created, Some("creating internal topics".to_owned()));
+    internal_topics::ensure(admin, topology, application_id, &mut known).await?;
     let written: Vec<String> = topology.sink_topics().iter().map(ToString::to_string).collect();
     let max_batch_bytes = limits::smallest_batch(admin, &written).await?;
     let retention = OutputRetention::describe(admin, &written).await?;
@@ -96,9 +96,9 @@ pub(super) async fn prepare(
 }
 
 /// Id and number of partitions, by name.
-pub(super) type Known = BTreeMap<Str, (Uuid, i32)>;
+pub(super) type KnownTopics = BTreeMap<Str, (Uuid, i32)>;
 
-pub(super) fn note(known: &mut Known, topic: &TopicDescription) {
+pub(super) fn record_topic(known: &mut KnownTopics, topic: &TopicDescription) {
     let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     known.insert(Str::copy(&topic.name), (topic.topic_id, partitions));
 }
@@ -106,14 +106,14 @@ pub(super) fn note(known: &mut Known, topic: &TopicDescription) {
 async fn wait_for_topics(
     admin: &Admin,
     topology: &Topology,
-    board: &StatusBoard,
-) -> Result<Known, PlanError> {
+    shared_status: &SharedStatus,
+) -> Result<KnownTopics, PlanError> {
     let sources = topology.source_topics();
     let mut names: Vec<String> = sources.iter().map(ToString::to_string).collect();
     names.extend(topology.sink_topics().iter().map(ToString::to_string));
     names.sort();
     names.dedup();
-    let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
+    let mut backoff = Backoff::new(INITIAL_BACKOFF, MAX_BACKOFF);
     loop {
         let described = admin.describe_topics(&names).await?;
         let missing: Vec<String> = described
@@ -130,13 +130,13 @@ async fn wait_for_topics(
             })
             .collect();
         if missing.is_empty() {
-            let mut known = Known::new();
-            described.iter().for_each(|topic| note(&mut known, topic));
+            let mut known = KnownTopics::new();
+            described.iter().for_each(|topic| record_topic(&mut known, topic));
             return Ok(known);
         }
         let (noun, pronoun) = if missing.len() == 1 { ("topic", "it") } else { ("topics", "them") };
         let message = format!("waiting for the {noun} {}: create {pronoun}", missing.join(" and "));
-        board.set_blocked(message);
+        shared_status.set_blocked(message);
         sleep(backoff.next_delay()).await;
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use client::{CommittedOffset, TopicPartition};
 use protocol::Str;
 
+use super::context::WorkerContext;
 use super::error::SessionError;
 use super::thread::{Session, StreamThread};
-use super::workshop::Workshop;
 use crate::platform::now_ms;
 use crate::task::position::{Basis, Start, StateLost};
 use crate::task::store_specs;
@@ -29,7 +29,7 @@ fn log(input: &TopicPartition, start: &Start, committed: Option<i64>) {
     }
 }
 
-impl Workshop {
+impl WorkerContext {
     /// Returns the error for lost rows of `store`, or of any of the task's stores.
     pub(super) fn state_lost(&self, task: TaskId, store: Option<&Str>) -> SessionError {
         let specs = store_specs(&self.topology, task.subtopology).into_iter();
@@ -52,9 +52,9 @@ impl StreamThread {
         for id in inputs {
             let Some(task) = session.tasks.of_input_mut(id) else { continue };
             let (topic_id, mut state) = (session.plan.topic_id(&id.topic), task.input_state(id));
-            state.is_recreated |= self.carried.lock().new_topics.begin(id, topic_id);
+            state.is_recreated |= self.cross_session.lock().new_topics.begin(id, topic_id);
             let start = state.start(committed.get(id), now_ms());
-            let start = start.map_err(|StateLost| self.workshop.state_lost(task.id(), None))?;
+            let start = start.map_err(|StateLost| self.context.state_lost(task.id(), None))?;
             task.start_at(id, start);
             let Some(start) = start else {
                 unread.insert(id.clone(), state.is_recreated);
@@ -71,28 +71,28 @@ impl StreamThread {
             session.consumer.seek_behind(id, offset, start.position.epoch)?;
             self.begin_at(session, id, offset);
         }
-        for (id, offset) in self.workshop.log_starts(&unread)? {
+        for (id, offset) in self.context.log_starts(&unread)? {
             session.consumer.seek(&id, offset)?;
             self.begin_at(session, &id, offset);
             if unread.get(&id) == Some(&true) {
                 let notice = SessionError::TopicReplaced(id.topic.clone()).to_string();
-                self.workshop.board.set_notice(notice);
+                self.context.shared_status.set_notice(notice);
                 // Overwrite any offset of the old topic before another worker gets the partition.
                 session.uncommitted.insert(id, offset);
             }
         }
         // Confirm resets before processing, or a crash would apply them a second time.
-        Ok(self.workshop.wait(session.consumer.commit_with_metadata(resets))??)
+        Ok(self.context.wait(session.consumer.commit_with_metadata(resets))??)
     }
 
     fn begin_at(&self, session: &mut Session, id: &TopicPartition, offset: i64) {
-        self.workshop.board.set_position(&id.topic, id.partition, offset);
+        self.context.shared_status.set_position(&id.topic, id.partition, offset);
         session.processed.insert(id.clone(), offset);
     }
 
-    pub(super) fn show_positions(&self, session: &Session) {
+    pub(super) fn report_positions(&self, session: &Session) {
         for (id, next) in &session.uncommitted {
-            self.workshop.board.set_position(&id.topic, id.partition, *next);
+            self.context.shared_status.set_position(&id.topic, id.partition, *next);
         }
     }
 }
@@ -105,7 +105,7 @@ impl Session {
 
     /// Records each input's processed position, never past a queued record. It includes trailing
     /// transaction markers and aborted records, so that the reported lag is accurate.
-    pub(super) fn note_positions(&mut self) {
+    pub(super) fn record_positions(&mut self) {
         for (id, processed) in &mut self.processed {
             let of_task = || self.tasks.of_input(id)?.position(&id.topic, id.partition);
             let next = self.tasks.first_queued(id).or_else(|| self.consumer.position(id));

@@ -15,7 +15,7 @@ use crate::topology::{ErrorHandler, Guarantee, TaskId};
 
 /// Why a task has stopped processing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Pause {
+enum PauseReason {
     /// The task has no records or is waiting for an input.
     Idle,
     /// Results must be sent first.
@@ -63,9 +63,9 @@ impl StreamThread {
         // A rejected result is identified by its input, which for a merged update depends on flush
         // timing.
         let merges =
-            session.sender.transactions().is_none_or(|open| !open.refusals.concern_any_input());
-        let cache_bytes = if merges { self.workshop.topology.cache_max_bytes() } else { 0 };
-        let cache_bytes = self.carried.lock().cache_limit.bytes(cache_bytes, Instant::now());
+            session.sender.transactions().is_none_or(|open| !open.rejections.affects_any_input());
+        let cache_bytes = if merges { self.context.topology.cache_max_bytes() } else { 0 };
+        let cache_bytes = self.cross_session.lock().cache_limit.bytes(cache_bytes, Instant::now());
         session.sender.count_input(session.tasks.polled_bytes());
         session.tasks.share_caches(cache_bytes);
         let mut results = Results::default();
@@ -76,15 +76,15 @@ impl StreamThread {
                 self.send(session, &mut results)?;
                 self.timed_flush(session, |session| self.send_remaining_results(session, id))?;
                 match pause {
-                    Pause::Idle => break,
-                    Pause::Send => {}
-                    Pause::Commit => {
+                    PauseReason::Idle => break,
+                    PauseReason::Send => {}
+                    PauseReason::Commit => {
                         self.commit(session)?;
-                        if self.workshop.stop.is_cancelled() || !session.consumer.is_member() {
+                        if self.context.stop.is_cancelled() || !session.consumer.is_member() {
                             return Ok(());
                         }
                     }
-                    Pause::Transactions => {
+                    PauseReason::Transactions => {
                         self.change_to_transactions(session, "a task cannot repeat its results")?;
                     }
                 }
@@ -101,14 +101,14 @@ impl StreamThread {
         session: &mut Session,
         id: TaskId,
         results: &mut Results,
-    ) -> Result<Pause, SessionError> {
+    ) -> Result<PauseReason, SessionError> {
         let Session { tasks, sender, last_commit, .. } = session;
         let Some((task, queues)) = tasks.tasks.get_mut(&id).zip(tasks.queues.get_mut(&id)) else {
-            return Ok(Pause::Idle);
+            return Ok(PauseReason::Idle);
         };
         let guarantee = sender.guarantee();
         let is_transactional = guarantee == Guarantee::ExactlyOnceV2;
-        let may_change = !is_transactional && self.workshop.topology.guarantee().is_none();
+        let may_change = !is_transactional && self.context.topology.guarantee().is_none();
         // Slow steps must not keep a transaction open until it times out.
         let due = is_transactional.then(|| *last_commit + self.commit_interval(guarantee));
         let (mut out, now_ms) = (Vec::new(), now_ms());
@@ -117,13 +117,15 @@ impl StreamThread {
         results.add(&mut out, Input::none());
         loop {
             if task.has_more_results() {
-                return Ok(Pause::Send);
+                return Ok(PauseReason::Send);
             }
             if may_change && !task.is_repeatable() {
-                return Ok(Pause::Transactions);
+                return Ok(PauseReason::Transactions);
             }
-            let Some((input, leader_epoch)) = queues.next(now_ms) else { return Ok(Pause::Idle) };
-            self.workshop.await_schemas(&input)?;
+            let Some((input, leader_epoch)) = queues.next(now_ms) else {
+                return Ok(PauseReason::Idle);
+            };
+            self.context.await_schemas(&input)?;
             task.set_leader_epoch(leader_epoch);
             task.process(&input, &mut out, &mut results.failures)?;
             check_stopped(task)?;
@@ -132,10 +134,10 @@ impl StreamThread {
             let was_rejected = sender.has_rejected(&input);
             results.add(&mut out, input);
             if was_rejected || task.wants_commit() || due.is_some_and(|due| Instant::now() >= due) {
-                return Ok(Pause::Commit);
+                return Ok(PauseReason::Commit);
             }
             if results.is_full() {
-                return Ok(Pause::Send);
+                return Ok(PauseReason::Send);
             }
         }
     }
@@ -163,7 +165,7 @@ impl StreamThread {
         if session.sender.guarantee() == Guarantee::ExactlyOnceV2 {
             let now = Instant::now();
             let due = session.last_commit + self.commit_interval(Guarantee::ExactlyOnceV2);
-            self.carried.lock().cache_limit.note_flush(now - began, due, now);
+            self.cross_session.lock().cache_limit.record_flush(now - began, due, now);
         }
         flushed
     }
@@ -195,11 +197,11 @@ impl StreamThread {
         let failures = std::mem::take(&mut results.failures);
         if !results.records.is_empty() {
             for warning in session.plan.retention.check(&results.records, now_ms()) {
-                tracing::warn!(app = %self.workshop.application_id, "{warning}");
-                self.workshop.board.set_notice(warning);
+                tracing::warn!(app = %self.context.application_id, "{warning}");
+                self.context.shared_status.set_notice(warning);
             }
             self.partition_windowed_keys(results)?;
-            self.workshop.wait(session.sender.send(results))??;
+            self.context.wait(session.sender.send(results))??;
         }
         self.write_dead_letters(session, failures)?;
         self.handle_rejected(session)
@@ -207,12 +209,12 @@ impl StreamThread {
 
     /// Handles inputs whose results were rejected since the last call.
     pub(super) fn handle_rejected(&self, session: &mut Session) -> Result<(), SessionError> {
-        let refused = session.sender.take_rejected();
-        self.handle(session, self.workshop.topology.error_handlers().production, refused)
+        let rejected = session.sender.take_rejected();
+        self.handle_failures(session, self.context.topology.error_handlers().production, rejected)
     }
 
     /// Handles failures that occurred outside a task.
-    pub(super) fn handle(
+    pub(super) fn handle_failures(
         &self,
         session: &mut Session,
         handler: ErrorHandler,
@@ -225,7 +227,7 @@ impl StreamThread {
             ErrorHandler::Skip => session.dead_letters.skip(failures),
             ErrorHandler::Stop => return Err(SessionError::Record(Box::new(first.clone()))),
         }
-        self.workshop.board.add_failed(count);
+        self.context.shared_status.add_failed(count);
         Ok(())
     }
 
@@ -238,17 +240,13 @@ impl StreamThread {
             return Ok(());
         }
         let letters = &mut session.dead_letters;
-        self.workshop.wait(letters.write(
-            &self.workshop.admin,
-            &mut session.sender,
-            failures,
-        ))??;
-        self.workshop.board.set_dead_letter_topic(&letters.topic);
+        self.context.wait(letters.write(&self.context.admin, &mut session.sender, failures))??;
+        self.context.shared_status.set_dead_letter_topic(&letters.topic);
         Ok(())
     }
 
     /// Returns the polled records, or the error if it is fatal.
-    pub(super) fn readable(
+    pub(super) fn records_or_error(
         &self,
         session: &mut Session,
         polled: Result<Vec<ConsumerRecord>, ConsumeError>,
@@ -266,9 +264,9 @@ impl StreamThread {
                     let message = format!("it cannot be read: {error}");
                     let step = Str::from_static("reading");
                     let failures = vec![Failure { step, message, input }];
-                    let handler = self.workshop.topology.error_handlers().deserialization;
-                    let handled = self.handle(session, handler, failures);
-                    session.unless_lost(handled)?;
+                    let handler = self.context.topology.error_handlers().deserialization;
+                    let handled = self.handle_failures(session, handler, failures);
+                    session.ignore_if_partitions_lost(handled)?;
                 }
                 session.consumer.seek(&partition, offset + i64::from(failed_before))?;
                 Ok(Vec::new())
@@ -286,7 +284,7 @@ impl StreamThread {
         &self,
         results: &mut Results,
     ) -> Result<(), SessionError> {
-        for (topic, window_bytes) in self.workshop.topology.windowed_outputs() {
+        for (topic, window_bytes) in self.context.topology.windowed_outputs() {
             let outputs = results.records.iter_mut();
             let mut outputs = outputs
                 .filter(|output| output.topic == *topic && output.partition.is_none())
@@ -294,7 +292,7 @@ impl StreamThread {
             if outputs.peek().is_none() {
                 continue;
             }
-            let metadata = self.workshop.wait(self.workshop.client.topic(topic))?;
+            let metadata = self.context.wait(self.context.client.topic(topic))?;
             let partitions = metadata.map_err(ProduceError::Metadata)?.partitions.len();
             let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
             for output in outputs {
@@ -318,8 +316,8 @@ mod tests {
     #[test]
     fn rejected_join_ends_session_even_after_lost_partitions() {
         let error = ApiError::new(ErrorCode::GROUP_AUTHORIZATION_FAILED);
-        let refused = GroupError::Refused { group: "app".to_owned(), error };
-        assert!(check_member(Err(refused.into())).is_err());
+        let rejected = GroupError::Refused { group: "app".to_owned(), error };
+        assert!(check_member(Err(rejected.into())).is_err());
         assert!(check_member(Ok(Vec::new())).is_ok());
     }
 }

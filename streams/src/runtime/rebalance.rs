@@ -20,13 +20,13 @@ use protocol::{ErrorCode, Str, Uuid};
 
 use super::assignment::{self, Inputs};
 use super::background::Background;
-use super::board::StatusBoard;
+use super::context::WorkerContext;
 use super::error::SessionError;
 use super::group_topology;
 use super::plan::Plan;
+use super::shared_status::SharedStatus;
 use super::status::WorkerState;
 use super::thread::{Session, StreamThread};
-use super::workshop::Workshop;
 use crate::platform::{Consumer, Instant};
 use crate::task::position::is_reset;
 use crate::task::{FinishError, Restoring, TaskParts, store_specs};
@@ -42,12 +42,12 @@ const MAX_POLL_INTERVAL_MS: u32 = 3_600_000;
 const ORDERED_FETCH_WAIT_MS: u32 = 50;
 const STANDBY_REPLICAS: &str = "streams.num.standby.replicas";
 /// Interval for polling the group after another writer is detected.
-const ASK_AGAIN: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Session {
     /// Ignores write failures caused by lost partitions. The next poll reports the loss, and
     /// nothing is committed until then.
-    pub(super) fn unless_lost(
+    pub(super) fn ignore_if_partitions_lost(
         &self,
         written: Result<(), SessionError>,
     ) -> Result<(), SessionError> {
@@ -70,9 +70,9 @@ pub(super) struct Restoration {
 }
 
 impl Restoration {
-    pub(super) fn stop(&mut self, board: &StatusBoard) {
+    pub(super) fn stop(&mut self, shared_status: &SharedStatus) {
         self.threads = None;
-        std::mem::take(&mut self.tasks).into_keys().for_each(|id| board.remove_task(id));
+        std::mem::take(&mut self.tasks).into_keys().for_each(|id| shared_status.remove_task(id));
     }
 
     fn take_restored(&self) -> Result<Vec<Restoring>, SessionError> {
@@ -103,8 +103,8 @@ impl StreamThread {
                 }
                 RebalanceEvent::Lost(_) => {
                     tracing::warn!("the group has reassigned this worker's partitions");
-                    self.carried.lock().new_topics.keep(&[]);
-                    self.give_up_tasks(session)?;
+                    self.cross_session.lock().new_topics.keep(&[]);
+                    self.revoke_tasks(session)?;
                     "joining the group again"
                 }
                 RebalanceEvent::Assigned(assigned) => {
@@ -112,17 +112,19 @@ impl StreamThread {
                     continue;
                 }
             };
-            self.workshop.board.set_state(WorkerState::Rebalancing, Some(message.to_owned()));
+            self.context
+                .shared_status
+                .set_state(WorkerState::Rebalancing, Some(message.to_owned()));
         }
         Ok(())
     }
 
     /// Aborts the transaction and resumes from the last commit.
     pub(super) fn roll_back(&self, session: &mut Session) -> Result<(), SessionError> {
-        self.give_up_tasks(session)?;
+        self.revoke_tasks(session)?;
         let assigned = session.consumer.assignment();
-        let wanted = self.tasks_of(session, &assigned)?;
-        self.open_tasks(session, wanted)
+        let desired = self.tasks_of(session, &assigned)?;
+        self.open_tasks(session, desired)
     }
 
     /// Commits and closes the tasks that `is_going` selects. If the commit fails, abandons all
@@ -133,43 +135,43 @@ impl StreamThread {
         session: &mut Session,
         is_going: impl Fn(TaskId, &[TopicPartition]) -> bool,
     ) -> Result<(), SessionError> {
-        let mut going = session.tasks.inputs();
-        going.retain(|id, inputs| is_going(*id, inputs));
+        let mut revoked = session.tasks.inputs();
+        revoked.retain(|id, inputs| is_going(*id, inputs));
         // A transaction must not time out while threads write their checkpoints and states are
         // opened.
-        if !going.is_empty() || session.sender.is_in_transaction() {
+        if !revoked.is_empty() || session.sender.is_in_transaction() {
             match self.commit(session) {
-                Ok(()) | Err(SessionError::RefusedInTransaction) => {}
+                Ok(()) | Err(SessionError::RejectedInTransaction) => {}
                 Err(error) => return Err(error),
             }
             if session.tasks.is_dirty() || session.sender.is_in_transaction() {
-                return self.give_up_tasks(session);
+                return self.revoke_tasks(session);
             }
         }
         if session.restoration.tasks.iter().any(|(id, inputs)| is_going(*id, inputs)) {
-            session.restoration.stop(&self.workshop.board);
+            session.restoration.stop(&self.context.shared_status);
         }
-        for (id, inputs) in going {
-            for store in store_specs(&self.workshop.topology, id.subtopology) {
-                self.workshop.queried.close_store(store.name, id.partition);
+        for (id, inputs) in revoked {
+            for store in store_specs(&self.context.topology, id.subtopology) {
+                self.context.queried.close_store(store.name, id.partition);
             }
             session.tasks.remove(id);
             // A new owner may soon commit later offsets.
             session.uncommitted.retain(|input, _| !inputs.contains(input));
             session.processed.retain(|input, _| !inputs.contains(input));
-            self.workshop.board.remove_task(id);
+            self.context.shared_status.remove_task(id);
         }
         Ok(())
     }
 
-    fn give_up_tasks(&self, session: &mut Session) -> Result<(), SessionError> {
-        self.workshop.queried.close_tasks();
-        session.restoration.stop(&self.workshop.board);
+    fn revoke_tasks(&self, session: &mut Session) -> Result<(), SessionError> {
+        self.context.queried.close_tasks();
+        session.restoration.stop(&self.context.shared_status);
         session.tasks.abandon();
         session.uncommitted.clear();
         session.processed.clear();
-        self.workshop.board.remove_tasks();
-        self.workshop.wait(session.sender.abort())?
+        self.context.shared_status.remove_tasks();
+        self.context.wait(session.sender.abort())?
     }
 
     fn tasks_of(
@@ -177,7 +179,7 @@ impl StreamThread {
         session: &Session,
         assigned: &[TopicPartition],
     ) -> Result<Inputs, SessionError> {
-        let (topology, application_id) = (&self.workshop.topology, &self.workshop.application_id);
+        let (topology, application_id) = (&self.context.topology, &self.context.application_id);
         assignment::tasks(topology, application_id, &session.plan.inputs, assigned)
     }
 
@@ -187,54 +189,53 @@ impl StreamThread {
         session: &mut Session,
         assigned: &[TopicPartition],
     ) -> Result<(), SessionError> {
-        self.carried.lock().new_topics.resumed(Instant::now());
-        let mut wanted = self.tasks_of(session, assigned)?;
-        self.close_tasks(session, |id, inputs| wanted.get(&id).is_none_or(|now| now != inputs))?;
-        self.carried.lock().new_topics.keep(assigned);
-        session.sender.keep_refusals_of(assigned);
+        self.cross_session.lock().new_topics.resumed(Instant::now());
+        let mut desired = self.tasks_of(session, assigned)?;
+        self.close_tasks(session, |id, inputs| desired.get(&id).is_none_or(|now| now != inputs))?;
+        self.cross_session.lock().new_topics.keep(assigned);
+        session.sender.inherit_rejections(assigned);
         if session.tasks.is_empty() {
             self.renew_sender(session)?;
         }
         self.choose_guarantee(session)?;
         let standby =
             session.consumer.standby_tasks().into_iter().filter_map(group_topology::task_id);
-        let standby = standby.filter(|id| !wanted.contains_key(id)).collect();
-        session.standbys.set(&self.workshop, &session.plan, standby)?;
-        wanted.retain(|id, _| !session.tasks.tasks.contains_key(id));
-        if !wanted.is_empty() {
+        let standby = standby.filter(|id| !desired.contains_key(id)).collect();
+        session.standbys.set(&self.context, &session.plan, standby)?;
+        desired.retain(|id, _| !session.tasks.tasks.contains_key(id));
+        if !desired.is_empty() {
             let message = Some("restoring state".to_owned());
-            self.workshop.board.set_state(WorkerState::Rebalancing, message);
+            self.context.shared_status.set_state(WorkerState::Rebalancing, message);
         }
-        self.open_tasks(session, wanted)
+        self.open_tasks(session, desired)
     }
 
     pub(super) fn is_in_streams_group(&self) -> bool {
-        self.workshop.topology.group_protocol() == GroupProtocol::Streams
+        self.context.topology.group_protocol() == GroupProtocol::Streams
     }
 
     /// A consumer that has not joined yet.
     pub(super) fn new_consumer(&self) -> Consumer {
         let mut config = ConsumerConfig {
-            group_id: Some(self.workshop.application_id.to_string()),
+            group_id: Some(self.context.application_id.to_string()),
             auto_offset_reset: AutoOffsetReset::Earliest,
             isolation: Isolation::ReadCommitted,
             max_poll_records: MAX_POLL_RECORDS,
             max_poll_interval_ms: MAX_POLL_INTERVAL_MS,
             ..ConsumerConfig::default()
         };
-        if self.workshop.topology.ordered_links().next().is_some() {
+        if self.context.topology.ordered_links().next().is_some() {
             config.fetch_max_wait_ms = ORDERED_FETCH_WAIT_MS;
         }
         if self.is_in_streams_group() {
-            return Consumer::new(&self.workshop.client, config);
+            return Consumer::new(&self.context.client, config);
         }
         // Static membership lets a restarted worker regain its partitions immediately, and one with
         // a copied state directory join.
         let (group_instance_id, session_timeout_ms) = (Some(self.name()), SESSION_TIMEOUT_MS);
         let config = ConsumerConfig { group_instance_id, session_timeout_ms, ..config };
         // A task reads the same partition of several topics, so they must be assigned together.
-        Consumer::classic(&self.workshop.client, config)
-            .with_strategy(AssignmentStrategy::OnlyRange)
+        Consumer::classic(&self.context.client, config).with_strategy(AssignmentStrategy::OnlyRange)
     }
 
     pub(super) fn join(&self, consumer: &Consumer, plan: &Plan) -> Result<(), SessionError> {
@@ -242,8 +243,8 @@ impl StreamThread {
             return Ok(consumer.subscribe(plan.inputs.keys().map(ToString::to_string).collect())?);
         }
         self.set_standby_replicas()?;
-        let (topology, application_id) = (&self.workshop.topology, &self.workshop.application_id);
-        let known = self.carried.lock().member_id.clone();
+        let (topology, application_id) = (&self.context.topology, &self.context.application_id);
+        let known = self.cross_session.lock().member_id.clone();
         let mut who = StreamsMember::new(
             known
                 .clone()
@@ -252,9 +253,9 @@ impl StreamThread {
             group_topology::describe(topology, application_id, &plan.inputs),
         );
         if known.is_none() {
-            who.previous_member_id = self.workshop.volume.replace_member_id(&who.member_id);
+            who.previous_member_id = self.context.volume.replace_member_id(&who.member_id);
             who.previous_instance_id = Some(self.previous_name()?.into());
-            self.carried.lock().member_id = Some(who.member_id.clone());
+            self.cross_session.lock().member_id = Some(who.member_id.clone());
         }
         Ok(consumer.join_streams_group(who)?)
     }
@@ -270,34 +271,34 @@ impl StreamThread {
             Err(_) => self.is_in_streams_group(),
         };
         if stays {
-            let _ = self.workshop.wait(consumer.close_without_leaving());
+            let _ = self.context.wait(consumer.close_without_leaving());
         } else {
-            self.carried.lock().member_id = None;
-            let _ = self.workshop.wait(consumer.close());
+            self.cross_session.lock().member_id = None;
+            let _ = self.context.wait(consumer.close());
         }
     }
 
     /// Leaves the streams group after a failed session that will not be retried.
     pub(super) fn leave_group(&self) {
-        let Some(member_id) = self.carried.lock().member_id.take() else { return };
-        let (admin, group) = (&self.workshop.admin, &self.workshop.application_id);
-        if let Ok(Err(error)) = self.workshop.wait(admin.remove_streams_member(group, member_id)) {
+        let Some(member_id) = self.cross_session.lock().member_id.take() else { return };
+        let (admin, group) = (&self.context.admin, &self.context.application_id);
+        if let Ok(Err(error)) = self.context.wait(admin.remove_streams_member(group, member_id)) {
             tracing::warn!(app = %group, %error, "the worker stays in its group until its session is over");
         }
     }
 
     /// The app still runs if the brokers reject the setting.
     fn set_standby_replicas(&self) -> Result<(), SessionError> {
-        let (workshop, group) = (&self.workshop, &self.workshop.application_id);
-        let Some(replicas) = workshop.topology.standby_replicas() else { return Ok(()) };
+        let (context, group) = (&self.context, &self.context.application_id);
+        let Some(replicas) = context.topology.standby_replicas() else { return Ok(()) };
         let change = (STANDBY_REPLICAS.to_owned(), ConfigOp::Set(replicas.to_string()));
-        match workshop.wait(workshop.admin.alter_group_configs(group, vec![change]))? {
+        match context.wait(context.admin.alter_group_configs(group, vec![change]))? {
             Err(error) if !error.is_retriable() => {
                 let notice = format!(
                     "the group's {STANDBY_REPLICAS} cannot be set to {replicas}, and stays as it is: {error}"
                 );
                 tracing::warn!(app = %group, notice);
-                workshop.board.set_notice(notice);
+                context.shared_status.set_notice(notice);
                 Ok(())
             }
             set => Ok(set?),
@@ -305,17 +306,18 @@ impl StreamThread {
     }
 
     /// Adds advice to a rejection caused by the group protocol.
-    pub(super) fn explain_refusal(&self, error: SessionError) -> SessionError {
-        let SessionError::Consume(ConsumeError::Group(GroupError::Refused { error: why, .. })) =
-            &error
+    pub(super) fn explain_rejection(&self, error: SessionError) -> SessionError {
+        let SessionError::Consume(ConsumeError::Group(GroupError::Refused {
+            error: reason, ..
+        })) = &error
         else {
             return error;
         };
-        match (self.is_in_streams_group(), why.code) {
-            (true, ErrorCode::UNSUPPORTED_VERSION) => SessionError::NoStreamsGroups(why.clone()),
+        match (self.is_in_streams_group(), reason.code) {
+            (true, ErrorCode::UNSUPPORTED_VERSION) => SessionError::NoStreamsGroups(reason.clone()),
             (true, ErrorCode::GROUP_ID_NOT_FOUND)
             | (false, ErrorCode::INCONSISTENT_GROUP_PROTOCOL) => {
-                SessionError::OtherProtocol(why.clone())
+                SessionError::ProtocolMismatch(reason.clone())
             }
             _ => error,
         }
@@ -324,7 +326,7 @@ impl StreamThread {
     /// Waits for the results of earlier assignments, to preserve ordering. If partitions were lost,
     /// replaces the sender.
     pub(super) fn renew_sender(&self, session: &mut Session) -> Result<(), SessionError> {
-        let flushed = self.workshop.wait(session.sender.flush())?;
+        let flushed = self.context.wait(session.sender.flush())?;
         if session.sender.has_ended() {
             session.sender = self.new_sender(&session.plan, session.consumer.lease())?;
             return Ok(());
@@ -336,51 +338,56 @@ impl StreamThread {
     /// Determines why the session ended. A foreign changelog write or failed transaction may mean
     /// that another worker has taken this member's name. A new session would take it back, so stay
     /// a member until the coordinator confirms the owner.
-    pub(super) fn unless_replaced(&self, consumer: &Consumer, error: SessionError) -> SessionError {
+    pub(super) fn classify_session_error(
+        &self,
+        consumer: &Consumer,
+        error: SessionError,
+    ) -> SessionError {
         if !matches!(
             error,
-            SessionError::Finish(FinishError::NotAlone { .. }) | SessionError::Transaction(_)
+            SessionError::Finish(FinishError::ConcurrentWriter { .. })
+                | SessionError::Transaction(_)
         ) {
             return error;
         }
-        self.workshop.board.set_state(WorkerState::PendingError, Some(error.to_string()));
+        self.context.shared_status.set_state(WorkerState::PendingError, Some(error.to_string()));
         let failed = Instant::now();
-        while !self.workshop.stop.is_cancelled() && !consumer.is_confirmed_since(failed) {
-            self.sleep(ASK_AGAIN);
-            if let Ok(Err(refused @ ConsumeError::Group(_))) =
-                self.workshop.wait(consumer.poll(Duration::ZERO))
+        while !self.context.stop.is_cancelled() && !consumer.is_confirmed_since(failed) {
+            self.sleep(RETRY_INTERVAL);
+            if let Ok(Err(rejected @ ConsumeError::Group(_))) =
+                self.context.wait(consumer.poll(Duration::ZERO))
             {
-                return refused.into();
+                return rejected.into();
             }
         }
         error
     }
 
-    /// `wanted` are all tasks that are assigned and do not run.
+    /// `desired` are all tasks that are assigned and do not run.
     pub(super) fn open_tasks(
         &self,
         session: &mut Session,
-        wanted: Inputs,
+        desired: Inputs,
     ) -> Result<(), SessionError> {
-        let workshop = &self.workshop;
-        if wanted.is_empty() {
-            self.show_running(session);
+        let context = &self.context;
+        if desired.is_empty() {
+            self.report_running(session);
             return Ok(());
         }
-        if wanted == session.restoration.tasks {
+        if desired == session.restoration.tasks {
             return Ok(());
         }
-        session.restoration.stop(&workshop.board);
+        session.restoration.stop(&context.shared_status);
         let mut states = Vec::new();
-        for (id, inputs) in &wanted {
+        for (id, inputs) in &desired {
             session.consumer.pause(inputs);
             let shown = inputs.iter().map(|input| (input.topic.to_string(), input.partition));
-            workshop.board.task_restoring(*id, shown.collect());
-            states.push(workshop.open_state(&session.plan, *id)?);
+            context.shared_status.task_restoring(*id, shown.collect());
+            states.push(context.open_state(&session.plan, *id)?);
         }
-        let restore = |workshop: &Workshop, restored: &_| workshop.restore(states, restored);
-        let threads = Some(Background::start(workshop, "restore", restore)?);
-        session.restoration = Restoration { tasks: wanted, threads };
+        let restore = |context: &WorkerContext, restored: &_| context.restore(states, restored);
+        let threads = Some(Background::start(context, "restore", restore)?);
+        session.restoration = Restoration { tasks: desired, threads };
         Ok(())
     }
 
@@ -390,54 +397,54 @@ impl StreamThread {
         if restored.is_empty() {
             return Ok(());
         }
-        self.workshop.check_task_topics(&session.plan)?;
+        self.context.check_task_topics(&session.plan)?;
         // The transaction must not time out while fetching the new tasks' offsets.
         if session.sender.is_in_transaction() {
             self.commit(session)?;
         }
-        let (workshop, is_first) = (&self.workshop, session.tasks.is_empty());
+        let (context, is_first) = (&self.context, session.tasks.is_empty());
         let ids: Vec<TaskId> = restored.iter().map(Restoring::id).collect();
         let inputs = ids.iter().filter_map(|id| session.restoration.tasks.get(id));
         let all_inputs: Vec<TopicPartition> = inputs.flatten().cloned().collect();
-        let committed = workshop.wait(session.consumer.committed_with_metadata(&all_inputs))??;
+        let committed = context.wait(session.consumer.committed_with_metadata(&all_inputs))??;
         let committed = BTreeMap::from_iter(committed);
         for state in restored {
             let inputs = session.restoration.tasks.remove(&state.id()).unwrap_or_default();
             let was_reset = inputs.iter().filter_map(|id| committed.get(id)).any(is_reset);
-            let mut task = workshop.repair(state, was_reset, &mut session.sender)?;
-            task.hides_causes = !workshop.topology.logs_record_data;
-            task.limit_timestamps(workshop.topology.max_timestamp_ahead_ms());
+            let mut task = context.repair(state, was_reset, &mut session.sender)?;
+            task.redacts_causes = !context.topology.logs_record_data;
+            task.limit_timestamps(context.topology.max_timestamp_ahead_ms());
             task.set_output_partitions(&session.plan.partitions);
             task.configure_event_time(
-                &workshop.topology,
-                &workshop.application_id,
+                &context.topology,
+                &context.application_id,
                 &session.plan.inputs,
             );
-            task.connect_globals(&workshop.topology, &session.globals.stores);
-            workshop.board.task_running(task.id(), task.counters());
-            session.tasks.insert(task, inputs, workshop.topology.max_task_idle_ms());
+            task.connect_globals(&context.topology, &session.globals.stores);
+            context.shared_status.task_running(task.id(), task.counters());
+            session.tasks.insert(task, inputs, context.topology.max_task_idle_ms());
         }
         self.set_positions(session, &all_inputs, &committed)?;
         // A seek would discard any earlier fetch, after waiting for it.
         session.consumer.resume(&all_inputs);
-        workshop.answer_from_tasks(session, &ids)?;
+        context.serve_from_tasks(session, &ids)?;
         if is_first {
             session.last_commit = Instant::now();
         }
         if session.restoration.tasks.is_empty() {
             session.restoration.threads = None;
-            self.show_running(session);
+            self.report_running(session);
         }
         Ok(())
     }
 
-    fn show_running(&self, session: &Session) {
+    fn report_running(&self, session: &Session) {
         let idle = session.tasks.is_empty().then(|| "other workers have all partitions".to_owned());
-        self.workshop.board.set_state(WorkerState::Running, idle);
+        self.context.shared_status.set_state(WorkerState::Running, idle);
     }
 }
 
-impl Workshop {
+impl WorkerContext {
     pub(super) fn open_state(&self, plan: &Plan, id: TaskId) -> Result<Restoring, SessionError> {
         let specs = store_specs(&self.topology, id.subtopology);
         let names: Vec<&str> = specs.iter().map(|spec| spec.name.as_str()).collect();

@@ -18,12 +18,12 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::background::{Background, Outcomes};
-use super::changelogs::{Feed, Reading, limit_memory};
+use super::changelogs::{ChangelogConsumer, RestoringTask, limit_memory};
+use super::context::WorkerContext;
 use super::error::SessionError;
 use super::limits::MIN_OUTAGE_MS;
 use super::plan::Plan;
 use super::sender::Sender;
-use super::workshop::Workshop;
 use crate::platform::thread::available_parallelism;
 use crate::platform::{Instant, now_ms, sleep};
 use crate::store::CACHE_BYTES;
@@ -47,17 +47,17 @@ const PASS_MS: i64 = 60_000;
 const STANDBY_POLL: Duration = Duration::from_millis(100);
 /// Bounds how much a caught-up standby rereads after a crash.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(2);
+const ERROR_BACKOFF: Duration = Duration::from_secs(2);
 
 /// Returns how long the tasks can stop reading without missing a tombstone.
-fn max_outage_ms(tasks: &[Reading]) -> i64 {
+fn max_outage_ms(tasks: &[RestoringTask]) -> i64 {
     tasks.iter().map(|of| of.retention_ms).min().unwrap_or(i64::MAX).max(MIN_OUTAGE_MS)
 }
 
 /// Batches tasks by ascending lag. Up-to-date tasks do not wait for the others.
-fn batches(mut tasks: Vec<Reading>) -> Vec<Vec<Reading>> {
-    tasks.sort_by_cached_key(Reading::lag);
-    let (mut batches, mut sum) = (Vec::<Vec<Reading>>::new(), 0);
+fn batches(mut tasks: Vec<RestoringTask>) -> Vec<Vec<RestoringTask>> {
+    tasks.sort_by_cached_key(RestoringTask::lag);
+    let (mut batches, mut sum) = (Vec::<Vec<RestoringTask>>::new(), 0);
     for task in tasks {
         let lag = task.lag();
         match batches.last_mut() {
@@ -84,7 +84,7 @@ impl Standbys {
     /// Sets the standby tasks. Removed tasks are flushed and closed before this returns.
     pub(super) fn set(
         &mut self,
-        workshop: &Workshop,
+        context: &WorkerContext,
         plan: &Plan,
         tasks: BTreeSet<TaskId>,
     ) -> Result<(), SessionError> {
@@ -92,12 +92,12 @@ impl Standbys {
             return Ok(());
         }
         self.thread = None;
-        workshop.board.set_standbys(&tasks);
+        context.shared_status.set_standbys(&tasks);
         self.tasks.clone_from(&tasks);
         if !tasks.is_empty() {
             let plan = plan.clone();
-            let follow = move |workshop: &Workshop, _: &_| workshop.follow(&plan, &tasks);
-            self.thread = Some(Background::start(workshop, "standby", follow)?);
+            let follow = move |context: &WorkerContext, _: &_| context.follow(&plan, &tasks);
+            self.thread = Some(Background::start(context, "standby", follow)?);
         }
         Ok(())
     }
@@ -109,18 +109,18 @@ impl Standbys {
     }
 }
 
-impl Workshop {
+impl WorkerContext {
     /// Sends each task to `restored` when its changelogs are read to their ends.
     pub(super) fn restore(
         &self,
         tasks: Vec<Restoring>,
         restored: &Outcomes<Restoring>,
     ) -> Result<(), SessionError> {
-        let batches = batches(self.begin_reading(tasks)?);
+        let batches = batches(self.begin_restoring(tasks)?);
         let cores = available_parallelism().map_or(1, usize::from);
-        let affordable =
+        let max_threads =
             usize::try_from(*CACHE_BYTES / CACHE_BYTES_PER_THREAD).unwrap_or(usize::MAX);
-        let threads = batches.len().min(cores).min(affordable).min(MAX_THREADS);
+        let threads = batches.len().min(cores).min(max_threads).min(MAX_THREADS);
         let batches = Mutex::new(batches.into_iter());
         let next_batch = || batches.lock().next();
         let work = || {
@@ -146,9 +146,12 @@ impl Workshop {
         })
     }
 
-    fn restore_batch(&self, mut tasks: Vec<Reading>) -> Result<Vec<Reading>, SessionError> {
+    fn restore_batch(
+        &self,
+        mut tasks: Vec<RestoringTask>,
+    ) -> Result<Vec<RestoringTask>, SessionError> {
         let outcome = self.read_to_ends(&mut tasks);
-        for Reading { task, .. } in &mut tasks {
+        for RestoringTask { task, .. } in &mut tasks {
             match outcome {
                 Err(SessionError::Stopped) => task.checkpoint()?,
                 Ok(()) if task.unwritten_bytes() > MAX_UNWRITTEN_BYTES => task.checkpoint()?,
@@ -159,21 +162,23 @@ impl Workshop {
     }
 
     /// Reads the changelogs from where the local states end to their ends.
-    pub(super) fn read_to_ends(&self, tasks: &mut [Reading]) -> Result<(), SessionError> {
-        for Reading { task, changelogs, .. } in tasks.iter_mut() {
+    pub(super) fn read_to_ends(&self, tasks: &mut [RestoringTask]) -> Result<(), SessionError> {
+        for RestoringTask { task, changelogs, .. } in tasks.iter_mut() {
             // Empty changelogs are not read, so use the current leader epoch for the next write.
             for (store, log) in changelogs.iter().enumerate().filter(|(_, log)| log.end == 0) {
                 task.reached(store, log.end, log.epoch);
             }
         }
         loop {
-            if let Some(feed) = self.open_feed(tasks, |log, next| next < log.end)? {
-                self.read_changelogs(feed, tasks)?;
+            if let Some(changelog_consumer) =
+                self.open_changelog_consumer(tasks, |log, next| next < log.end)?
+            {
+                self.read_changelogs(changelog_consumer, tasks)?;
             }
             let mut is_done = true;
-            for Reading { task, .. } in tasks.iter_mut() {
-                self.board.add_unreadable(task.take_unreadable());
-                is_done &= !task.must_read_again()?;
+            for RestoringTask { task, .. } in tasks.iter_mut() {
+                self.shared_status.add_unreadable(task.take_unreadable());
+                is_done &= !task.must_reread()?;
             }
             if is_done {
                 return Ok(());
@@ -181,10 +186,14 @@ impl Workshop {
         }
     }
 
-    fn read_changelogs(&self, mut feed: Feed, tasks: &mut [Reading]) -> Result<(), SessionError> {
+    fn read_changelogs(
+        &self,
+        mut changelog_consumer: ChangelogConsumer,
+        tasks: &mut [RestoringTask],
+    ) -> Result<(), SessionError> {
         let (mut idle_polls, mut read_ms) = (0, now_ms());
-        while !feed.places.is_empty() {
-            let records = feed.poll(self, RESTORE_POLL)?;
+        while !changelog_consumer.store_indexes.is_empty() {
+            let records = changelog_consumer.poll(self, RESTORE_POLL)?;
             if !records.is_empty() {
                 let silent_since_ms = std::mem::replace(&mut read_ms, now_ms());
                 if read_ms - silent_since_ms > max_outage_ms(tasks) {
@@ -194,17 +203,19 @@ impl Workshop {
             idle_polls = if records.is_empty() { idle_polls + 1 } else { 0 };
             if idle_polls == IDLE_POLLS {
                 idle_polls = 0;
-                self.lower_ends(&feed, tasks)?;
+                self.lower_ends(&changelog_consumer, tasks)?;
             }
-            self.board.add_restored(records.len() as u64);
-            feed.apply(records, tasks)?;
+            self.shared_status.add_restored(records.len() as u64);
+            changelog_consumer.apply(records, tasks)?;
             limit_memory(tasks)?;
-            feed.places.retain(|id, &mut (index, store)| {
-                let Some(Reading { task, changelogs, .. }) = tasks.get_mut(index) else {
+            changelog_consumer.store_indexes.retain(|id, &mut (index, store)| {
+                let Some(RestoringTask { task, changelogs, .. }) = tasks.get_mut(index) else {
                     return false;
                 };
                 // The awaited transaction's marker lies past the end offset.
-                let read = task.next_offset(store).max(feed.consumer.position(id).unwrap_or(0));
+                let read = task
+                    .next_offset(store)
+                    .max(changelog_consumer.consumer.position(id).unwrap_or(0));
                 let reached = changelogs.get(store).filter(|log| read >= log.end);
                 reached.inspect(|log| task.reached(store, read, log.epoch)).is_none()
             });
@@ -214,20 +225,26 @@ impl Workshop {
 
     /// Refreshes the end offsets when reading stalls. A truncated changelog would never reach its
     /// old end, since only the waiting task writes to it.
-    fn lower_ends(&self, feed: &Feed, tasks: &mut [Reading]) -> Result<(), SessionError> {
-        let ends = match self.ends(&feed.places) {
+    fn lower_ends(
+        &self,
+        changelog_consumer: &ChangelogConsumer,
+        tasks: &mut [RestoringTask],
+    ) -> Result<(), SessionError> {
+        let ends = match self.ends(&changelog_consumer.store_indexes) {
             Err(SessionError::Client(error)) if error.is_retriable() => return Ok(()),
             ends => ends?,
         };
         for (id, listed) in ends {
-            let Some(&(index, store)) = feed.places.get(&id) else { continue };
-            let Some(Reading { task, changelogs, .. }) = tasks.get_mut(index) else { continue };
+            let Some(&(index, store)) = changelog_consumer.store_indexes.get(&id) else { continue };
+            let Some(RestoringTask { task, changelogs, .. }) = tasks.get_mut(index) else {
+                continue;
+            };
             let Some(log) = changelogs.get_mut(store).filter(|log| listed.offset < log.end) else {
                 continue;
             };
             (log.end, log.epoch) = (listed.offset, listed.leader_epoch);
             if task.position(store).0 > log.end {
-                task.cut_back(store, log.end);
+                task.truncate_to(store, log.end);
             }
         }
         Ok(())
@@ -286,8 +303,8 @@ impl Workshop {
                 ) => return Err(error),
                 Err(error) => {
                     tracing::warn!(%error, "the standby tasks resume from their checkpoints");
-                    ids.iter().for_each(|id| self.board.set_standby_lag(*id, None));
-                    self.wait(sleep(PAUSE_AFTER_ERROR))?;
+                    ids.iter().for_each(|id| self.shared_status.set_standby_lag(*id, None));
+                    self.wait(sleep(ERROR_BACKOFF))?;
                 }
             }
         }
@@ -296,20 +313,20 @@ impl Workshop {
     fn follow_once(&self, plan: &Plan, ids: &BTreeSet<TaskId>) -> Result<(), SessionError> {
         let opened = ids.iter().map(|id| self.open_state(plan, *id)).collect::<Result<_, _>>()?;
         self.check_task_topics(plan)?;
-        let mut tasks = self.begin_reading(opened)?;
+        let mut tasks = self.begin_restoring(opened)?;
         for of in tasks.iter_mut().filter(|of| !of.task.follows_changelogs()) {
             self.read_to_ends(std::slice::from_mut(of))?;
         }
         // Such state is ahead of its changelogs and may be the only copy.
         tasks.retain(|of| of.task.follows_changelogs());
         let until_ms = now_ms().saturating_add(PASS_MS.min(max_outage_ms(&tasks) / 4));
-        let outcome = match self.open_feed(&tasks, |_, _| true)? {
-            Some(feed) => self.read_on(&feed, &mut tasks, until_ms),
+        let outcome = match self.open_changelog_consumer(&tasks, |_, _| true)? {
+            Some(changelog_consumer) => self.read_pass(&changelog_consumer, &mut tasks, until_ms),
             None => self.wait(sleep(Duration::from_millis(PASS_MS.unsigned_abs()))),
         };
-        for Reading { task, .. } in &mut tasks {
-            self.board.add_unreadable(task.take_unreadable());
-            if task.is_cut() {
+        for RestoringTask { task, .. } in &mut tasks {
+            self.shared_status.add_unreadable(task.take_unreadable());
+            if task.is_truncated() {
                 tracing::warn!(task = %task.id(), "a changelog has lost records: the standby copy is rebuilt");
                 task.clear_local()?;
             } else if !matches!(outcome, Err(SessionError::Store(_))) {
@@ -320,35 +337,35 @@ impl Workshop {
     }
 
     /// Reads until the pass ends or a changelog restarts.
-    fn read_on(
+    fn read_pass(
         &self,
-        feed: &Feed,
-        tasks: &mut [Reading],
+        changelog_consumer: &ChangelogConsumer,
+        tasks: &mut [RestoringTask],
         until_ms: i64,
     ) -> Result<(), SessionError> {
         let mut behind: BTreeSet<TaskId> = tasks.iter().map(|of| of.task.id()).collect();
         let mut written = Instant::now();
         loop {
-            let records = feed.poll(self, STANDBY_POLL)?;
+            let records = changelog_consumer.poll(self, STANDBY_POLL)?;
             if now_ms() > until_ms {
                 return Ok(());
             }
-            self.board.add_standby_records(records.len() as u64);
-            feed.apply(records, tasks)?;
-            if tasks.iter().any(|of| of.task.is_cut()) {
+            self.shared_status.add_standby_records(records.len() as u64);
+            changelog_consumer.apply(records, tasks)?;
+            if tasks.iter().any(|of| of.task.is_truncated()) {
                 return Ok(());
             }
             limit_memory(tasks)?;
             let is_due = written.elapsed() >= CHECKPOINT_INTERVAL;
             for of in tasks.iter_mut() {
-                let (id, (to_ends, lag)) = (of.task.id(), lags(feed, of));
-                if to_ends == 0 && behind.contains(&id) && of.task.note_caught_up() {
+                let (id, (to_ends, lag)) = (of.task.id(), lags(changelog_consumer, of));
+                if to_ends == 0 && behind.contains(&id) && of.task.record_caught_up() {
                     behind.remove(&id);
                 }
                 if to_ends == 0 && is_due {
                     of.task.checkpoint()?;
                 }
-                self.board.set_standby_lag(id, Some(lag));
+                self.shared_status.set_standby_lag(id, Some(lag));
             }
             if is_due {
                 written = Instant::now();
@@ -358,10 +375,10 @@ impl Workshop {
 }
 
 /// Returns a task's lag against the end offsets from the start of the pass, and against the latest.
-fn lags(feed: &Feed, of: &Reading) -> (u64, u64) {
+fn lags(changelog_consumer: &ChangelogConsumer, of: &RestoringTask) -> (u64, u64) {
     of.changelogs.iter().fold((0, 0), |(to_ends, lag), log| {
-        let before = log.end - feed.consumer.position(&log.id).unwrap_or(0);
-        let now = feed.consumer.current_lag(&log.id).unwrap_or(0).max(before);
+        let before = log.end - changelog_consumer.consumer.position(&log.id).unwrap_or(0);
+        let now = changelog_consumer.consumer.current_lag(&log.id).unwrap_or(0).max(before);
         (to_ends + u64::try_from(before).unwrap_or(0), lag + u64::try_from(now).unwrap_or(0))
     })
 }

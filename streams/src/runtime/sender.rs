@@ -4,7 +4,7 @@
 //! readers treat a commit as complete once they see its last record.
 
 use super::error::SessionError;
-use super::plain::{self, Plain};
+use super::non_transactional::{self, NonTransactional};
 use super::results::Results;
 use super::transactions::Transactions;
 use crate::platform::{GroupMetadata, Producer, planted};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 #[derive(Debug)]
 pub(super) enum Writer {
-    Plain(Plain),
+    NonTransactional(NonTransactional),
     Transactional(Transactions),
 }
 
@@ -25,17 +25,17 @@ pub(super) struct Sender {
     changelogs: Producer,
     /// Transactions for the changelogs alone, if results are written without them.
     state: Option<Transactions>,
-    refused: Vec<Failure>,
+    rejected: Vec<Failure>,
 }
 
 impl Sender {
     pub(super) fn new(writer: Writer, changelogs: Producer) -> Sender {
-        Sender { writer, changelogs, state: None, refused: Vec::new() }
+        Sender { writer, changelogs, state: None, rejected: Vec::new() }
     }
 
     pub(super) fn transactions(&self) -> Option<&Transactions> {
         match &self.writer {
-            Writer::Plain(_) => None,
+            Writer::NonTransactional(_) => None,
             Writer::Transactional(transactions) => Some(transactions),
         }
     }
@@ -56,7 +56,7 @@ impl Sender {
 
     fn state_transactions_mut(&mut self) -> Option<&mut Transactions> {
         match &mut self.writer {
-            Writer::Plain(_) => self.state.as_mut(),
+            Writer::NonTransactional(_) => self.state.as_mut(),
             Writer::Transactional(transactions) => Some(transactions),
         }
     }
@@ -72,25 +72,25 @@ impl Sender {
 
     /// Returns whether output of `input` caused a transaction to abort.
     pub(super) fn has_rejected(&self, input: &Input) -> bool {
-        self.transactions().is_some_and(|transactions| transactions.refusals.concern(input))
+        self.transactions().is_some_and(|transactions| transactions.rejections.affects(input))
     }
 
     /// Forgets rejections for partitions outside `assigned`.
-    pub(super) fn keep_refusals_of(&mut self, assigned: &[TopicPartition]) {
+    pub(super) fn inherit_rejections(&mut self, assigned: &[TopicPartition]) {
         if let Writer::Transactional(transactions) = &mut self.writer {
-            transactions.refusals.assigned(assigned);
+            transactions.rejections.assigned(assigned);
         }
     }
 
     /// Returns whether a non-transactional sender has stopped because its partitions were lost.
     pub(super) fn has_ended(&self) -> bool {
-        matches!(&self.writer, Writer::Plain(plain) if plain.has_ended())
+        matches!(&self.writer, Writer::NonTransactional(plain) if plain.has_ended())
     }
 
     /// Counts polled bytes toward the limit on unacknowledged results.
     pub(super) fn count_input(&mut self, bytes: usize) {
         match &mut self.writer {
-            Writer::Plain(plain) => plain.pending.count_input(bytes),
+            Writer::NonTransactional(plain) => plain.pending.count_input(bytes),
             Writer::Transactional(transactions) => transactions.pending.count_input(bytes),
         }
     }
@@ -98,34 +98,34 @@ impl Sender {
     /// Drains `results` and sends them in order.
     pub(super) async fn send(&mut self, results: &mut Results) -> Result<(), SessionError> {
         match &mut self.writer {
-            Writer::Plain(plain) => plain.send(results, &mut self.refused).await,
-            Writer::Transactional(writer) => writer.send(results, &mut self.refused).await,
+            Writer::NonTransactional(plain) => plain.send(results, &mut self.rejected).await,
+            Writer::Transactional(writer) => writer.send(results, &mut self.rejected).await,
         }
     }
 
     /// Waits until all sent records are acknowledged or skipped.
     pub(super) async fn flush(&mut self) -> Result<(), SessionError> {
         match &mut self.writer {
-            Writer::Plain(plain) => plain.flush(&mut self.refused).await,
+            Writer::NonTransactional(plain) => plain.flush(&mut self.rejected).await,
             Writer::Transactional(transactions) => transactions.flush().await,
         }
     }
 
     /// Returns the inputs whose results were skipped since the last call.
     pub(super) fn take_rejected(&mut self) -> Vec<Failure> {
-        std::mem::take(&mut self.refused)
+        std::mem::take(&mut self.rejected)
     }
 
     /// Writes dead letters and returns each one's rejection, if any.
-    pub(super) async fn write_letters(
+    pub(super) async fn send_dead_letters(
         &mut self,
         letters: Vec<(Output, &Input)>,
     ) -> Result<Vec<Option<ProduceError>>, SessionError> {
         match &mut self.writer {
-            Writer::Plain(plain) => {
+            Writer::NonTransactional(plain) => {
                 Ok(plain.write(letters.into_iter().map(|l| l.0).collect()).await?)
             }
-            Writer::Transactional(transactions) => transactions.write_letters(letters).await,
+            Writer::Transactional(transactions) => transactions.send_dead_letters(letters).await,
         }
     }
 
@@ -139,7 +139,7 @@ impl Sender {
             (Some(transactions), Guarantee::ExactlyOnceV2) => {
                 transactions.write_changelogs(outputs).await
             }
-            _ => plain::write_all(&self.changelogs, outputs)
+            _ => non_transactional::write_all(&self.changelogs, outputs)
                 .await
                 .map_err(SessionError::of_changelog),
         }
@@ -163,13 +163,13 @@ impl Sender {
             return Ok(());
         };
         transactions.commit().await?;
-        transactions.refusals.committed(processed);
+        transactions.rejections.committed(processed);
         Ok(())
     }
 
     /// Aborts the transaction, if one is open.
     pub(super) async fn abort(&mut self) -> Result<(), SessionError> {
-        self.refused.clear();
+        self.rejected.clear();
         let Some(transactions) = self.state_transactions_mut() else { return Ok(()) };
         Ok(transactions.abort().await?)
     }

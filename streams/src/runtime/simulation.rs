@@ -9,11 +9,11 @@ use protocol::Str;
 use sim_platform::Process;
 use tokio_util::sync::CancellationToken;
 
-use super::board::StatusBoard;
+use super::context::WorkerContext;
+use super::shared_status::SharedStatus;
 use super::thread::StreamThread;
 use super::volume::Volume;
 use super::worker::instance_id;
-use super::workshop::Workshop;
 use crate::platform::{Client, Handle};
 use crate::store::StoreReader;
 use crate::topology::RegistryFormats;
@@ -44,7 +44,7 @@ impl Volume for MemoryStores {
 #[derive(Debug)]
 pub struct Worker {
     pub process: Process,
-    board: StatusBoard,
+    shared_status: SharedStatus,
     stop: CancellationToken,
 }
 
@@ -55,12 +55,12 @@ impl Worker {
         stores: MemoryStores,
         commit_interval: Duration,
     ) -> Worker {
-        let (board, stop) = (StatusBoard::default(), CancellationToken::new());
-        board.set_guarantee(topology.initial_guarantee());
+        let (shared_status, stop) = (SharedStatus::default(), CancellationToken::new());
+        shared_status.set_guarantee(topology.initial_guarantee());
         let client = Client::with_security(ClientConfig::new(""), ClientSecurity::default());
         let inputs: Vec<_> = topology.input_topics(APP).iter().map(ToString::to_string).collect();
         let thread = StreamThread {
-            workshop: Workshop {
+            context: WorkerContext {
                 runtime: Handle::current(),
                 admin: client.admin(),
                 client,
@@ -68,7 +68,7 @@ impl Worker {
                 registry_formats: RegistryFormats::of(&topology),
                 topology,
                 application_id: APP.into(),
-                board: board.clone(),
+                shared_status: shared_status.clone(),
                 queried: Arc::default(),
                 stop: stop.clone(),
                 is_background: false,
@@ -78,18 +78,18 @@ impl Worker {
             commit_interval,
             eager: Arc::default(),
             end_of_input: Arc::default(),
-            carried: Mutex::default(),
+            cross_session: Mutex::default(),
         };
-        Worker { process: Process::start(move || thread.run()), board, stop }
+        Worker { process: Process::start(move || thread.run()), shared_status, stop }
     }
 
     pub fn status(&self) -> WorkerStatus {
-        self.board.snapshot()
+        self.shared_status.snapshot()
     }
 
     /// Returns the number of changelog records that standby tasks have read.
     pub fn standby_records(&self) -> u64 {
-        self.board.standbys().records
+        self.shared_status.standbys().records
     }
 
     /// Begins a graceful shutdown.

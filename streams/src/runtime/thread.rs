@@ -13,14 +13,15 @@ use client::TopicPartition;
 use parking_lot::Mutex;
 use protocol::Str;
 
-use super::attempt::Attempt;
 use super::cache_limit::CacheLimit;
+use super::context::WorkerContext;
 use super::dead_letters::DeadLetters;
 use super::error::SessionError;
 use super::globals::Globals;
 use super::new_topics::NewTopics;
 use super::plan::{self, Plan};
 use super::process::{check_member, check_topics};
+use super::producer_init::PendingInit;
 use super::purge::Purge;
 use super::rebalance::Restoration;
 use super::restoring::Standbys;
@@ -28,13 +29,12 @@ use super::sender::Sender;
 use super::status::WorkerState;
 use super::tasks::Tasks;
 use super::watermarks::{EndOfInput, Watermarks};
-use super::workshop::Workshop;
 use crate::platform::{Consumer, Instant, now_ms, sleep};
 
 /// Initial and maximum backoff after a failed session.
 const BACKOFF: Backoff = Backoff::from_millis(500, 10_000);
 /// A session that lasts this long resets the backoff.
-const STEADY: Duration = Duration::from_secs(60);
+const BACKOFF_RESET_AFTER: Duration = Duration::from_secs(60);
 /// Maximum poll wait before checking for commits and shutdown.
 const POLL: Duration = Duration::from_millis(100);
 /// Poll wait while a task is restoring or idling on an input. A poll does not return early when it
@@ -43,28 +43,28 @@ const POLL_WHILE_QUEUED: Duration = Duration::from_millis(5);
 
 #[derive(Debug)]
 pub(super) struct StreamThread {
-    pub workshop: Workshop,
+    pub context: WorkerContext,
     pub process_id: String,
     pub instance_id: String,
     pub commit_interval: Duration,
     /// Commit as soon as there is nothing to read.
     pub eager: Arc<AtomicBool>,
     pub end_of_input: Arc<EndOfInput>,
-    pub carried: Mutex<Carried>,
+    pub cross_session: Mutex<CrossSessionState>,
 }
 
 /// State carried between sessions.
 #[derive(Debug, Default)]
-pub(super) struct Carried {
+pub(super) struct CrossSessionState {
     pub cache_limit: CacheLimit,
     pub new_topics: NewTopics,
     /// Replacement name after another worker took `instance_id`. Reclaiming it would make the two
     /// fence each other indefinitely.
-    pub other_name: Option<String>,
+    pub fallback_instance_id: Option<String>,
     /// The id under which the worker is in a streams group.
     pub member_id: Option<Str>,
     /// Whether an attempt to enable transactions has failed.
-    pub got_no_transactions: bool,
+    pub transactions_unavailable: bool,
     pub timeout_doublings: u32,
 }
 
@@ -82,7 +82,7 @@ pub(super) struct Session {
     pub watermarks: Watermarks,
     pub last_commit: Instant,
     pub guarantee_checked: Instant,
-    pub attempt: Attempt,
+    pub producer_init: PendingInit,
     /// Processed or starting offset of each input.
     pub processed: BTreeMap<TopicPartition, i64>,
     /// Entries of `processed` that may not be committed yet.
@@ -93,12 +93,12 @@ pub(super) struct Session {
 
 impl StreamThread {
     pub(super) fn run(&self) {
-        let _entered = self.workshop.runtime.enter();
-        let board = &self.workshop.board;
-        let app = &self.workshop.application_id;
-        tracing::info!(%app, guarantee = %board.guarantee(), "the worker starts");
+        let _entered = self.context.runtime.enter();
+        let shared_status = &self.context.shared_status;
+        let app = &self.context.application_id;
+        tracing::info!(%app, guarantee = %shared_status.guarantee(), "the worker starts");
         let mut backoff = BACKOFF;
-        while !self.workshop.stop.is_cancelled() {
+        while !self.context.stop.is_cancelled() {
             let began = Instant::now();
             match self.session() {
                 Ok(()) | Err(SessionError::Stopped) => break,
@@ -109,68 +109,70 @@ impl StreamThread {
                 }
                 Err(error) => self.prepare_next(error),
             }
-            if began.elapsed() > STEADY {
+            if began.elapsed() > BACKOFF_RESET_AFTER {
                 backoff.reset();
             }
             self.sleep(backoff.next_delay());
         }
         self.leave_group();
-        board.remove_tasks();
-        if let Err(error) = self.workshop.volume.sync() {
+        shared_status.remove_tasks();
+        if let Err(error) = self.context.volume.sync() {
             tracing::warn!(%error, "the state could not be written to the disk at the end");
         }
-        board.set_state(WorkerState::NotRunning, None);
+        shared_status.set_state(WorkerState::NotRunning, None);
     }
 
     /// Reports why a session ended and updates the carried state.
     fn prepare_next(&self, error: SessionError) {
-        let board = &self.workshop.board;
-        board.remove_tasks();
+        let shared_status = &self.context.shared_status;
+        shared_status.remove_tasks();
         let message = error.to_string();
         if let SessionError::Replaced(_) = error {
-            self.take_other_name();
+            self.use_fallback_instance_id();
         }
         if let SessionError::TopicReplaced(_) = error {
-            tracing::warn!(app = %self.workshop.application_id, message);
-            board.set_notice(message.clone());
-            board.set_state(WorkerState::Created, Some(message));
+            tracing::warn!(app = %self.context.application_id, message);
+            shared_status.set_notice(message.clone());
+            shared_status.set_state(WorkerState::Created, Some(message));
             return;
         }
-        board.restarted();
-        tracing::error!(app = %self.workshop.application_id, error = message,
+        shared_status.restarted();
+        tracing::error!(app = %self.context.application_id, error = message,
             "the session failed; restarting from the last commit");
-        board.set_state(WorkerState::PendingError, Some(message));
+        shared_status.set_state(WorkerState::PendingError, Some(message));
     }
 
     /// Stays in the ERROR state until stopped, since retrying would only duplicate results.
     fn fail(&self, error: &SessionError) {
-        let board = &self.workshop.board;
-        board.remove_tasks();
-        tracing::error!(app = %self.workshop.application_id, %error, "the app failed");
-        board.set_failed(error);
-        self.workshop.runtime.block_on(self.workshop.stop.cancelled());
+        let shared_status = &self.context.shared_status;
+        shared_status.remove_tasks();
+        tracing::error!(app = %self.context.application_id, %error, "the app failed");
+        shared_status.set_failed(error);
+        self.context.runtime.block_on(self.context.stop.cancelled());
     }
 
     pub(super) fn sleep(&self, pause: Duration) {
-        self.workshop.runtime.block_on(self.workshop.stop.run_until_cancelled(sleep(pause)));
+        self.context.runtime.block_on(self.context.stop.run_until_cancelled(sleep(pause)));
     }
 
     fn session(&self) -> Result<(), SessionError> {
-        let Workshop { runtime, admin, topology, application_id, board, stop, .. } = &self.workshop;
-        board.set_state(WorkerState::Created, Some("looking for the cluster".to_owned()));
-        let plan = stop.run_until_cancelled(plan::prepare(admin, topology, application_id, board));
+        let WorkerContext { runtime, admin, topology, application_id, shared_status, stop, .. } =
+            &self.context;
+        shared_status.set_state(WorkerState::Created, Some("looking for the cluster".to_owned()));
+        let plan =
+            stop.run_until_cancelled(plan::prepare(admin, topology, application_id, shared_status));
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
-        self.workshop.await_written_schemas()?;
-        let globals = self.workshop.open_globals(&plan)?;
-        let _answering = self.workshop.answer_queries(&plan)?;
-        board.set_state(WorkerState::Rebalancing, Some("joining the group".to_owned()));
+        self.context.await_written_schemas()?;
+        let globals = self.context.open_globals(&plan)?;
+        let _answering = self.context.serve_queries(&plan)?;
+        shared_status.set_state(WorkerState::Rebalancing, Some("joining the group".to_owned()));
         let consumer = self.new_consumer();
         let sender = self.new_sender(&plan, consumer.lease())?;
         self.join(&consumer, &plan)?;
         let mut session = Session {
             consumer,
             sender,
-            watermarks: Watermarks::new(&self.workshop, &plan),
+            watermarks: Watermarks::new(&self.context, &plan),
             plan,
             globals,
             tasks: Tasks::default(),
@@ -180,17 +182,17 @@ impl StreamThread {
             purge: Purge::new(topology, application_id),
             last_commit: Instant::now(),
             guarantee_checked: Instant::now(),
-            attempt: Attempt::default(),
+            producer_init: PendingInit::default(),
             uncommitted: BTreeMap::new(),
             processed: BTreeMap::new(),
             unreadable: None,
         };
         let outcome = self.poll_loop(&mut session);
-        session.attempt.cancel();
-        self.carried.lock().new_topics.stopped(Instant::now());
+        session.producer_init.cancel();
+        self.cross_session.lock().new_topics.stopped(Instant::now());
         if !session.consumer.is_member() {
             // Other workers may already have owned the partitions.
-            self.carried.lock().new_topics.keep(&[]);
+            self.cross_session.lock().new_topics.keep(&[]);
         }
         if outcome.is_err() {
             self.raise_timeout(&session.sender);
@@ -203,65 +205,70 @@ impl StreamThread {
         mut session: Session,
         mut outcome: Result<(), SessionError>,
     ) -> Result<(), SessionError> {
-        self.workshop.queried.close_tasks();
-        session.restoration.stop(&self.workshop.board);
-        session.standbys.set(&self.workshop, &session.plan, BTreeSet::new())?;
+        self.context.queried.close_tasks();
+        session.restoration.stop(&self.context.shared_status);
+        session.standbys.set(&self.context, &session.plan, BTreeSet::new())?;
         session.tasks.abandon();
         // An open transaction blocks readers. If the abort fails, the next session or the timeout
         // ends it.
-        let aborted = self.workshop.wait(session.sender.abort()).flatten();
+        let aborted = self.context.wait(session.sender.abort()).flatten();
         if !self.is_in_streams_group() {
-            outcome = outcome.map_err(|error| self.unless_replaced(&session.consumer, error));
+            outcome =
+                outcome.map_err(|error| self.classify_session_error(&session.consumer, error));
         } else if [&outcome, &aborted]
             .iter()
             .any(|of| of.as_ref().is_err_and(SessionError::is_fenced))
         {
             // A streams group cannot detect a copied state directory that shares the transactional
             // id.
-            self.take_other_name();
+            self.use_fallback_instance_id();
         }
         self.close_consumer(&session.consumer, &outcome);
-        outcome.map_err(|error| self.explain_refusal(error))
+        outcome.map_err(|error| self.explain_rejection(error))
     }
 
-    fn take_other_name(&self) {
-        let other_name = format!("{}-{:016x}", self.instance_id, fastrand::u64(..));
-        self.carried.lock().other_name = Some(other_name);
+    fn use_fallback_instance_id(&self) {
+        let fallback_instance_id = format!("{}-{:016x}", self.instance_id, fastrand::u64(..));
+        self.cross_session.lock().fallback_instance_id = Some(fallback_instance_id);
     }
 
     /// The worker's name in the group, and its transactional id.
     pub(super) fn name(&self) -> String {
-        self.carried.lock().other_name.clone().unwrap_or_else(|| self.instance_id.clone())
+        self.cross_session
+            .lock()
+            .fallback_instance_id
+            .clone()
+            .unwrap_or_else(|| self.instance_id.clone())
     }
 
     pub(super) fn poll_loop(&self, session: &mut Session) -> Result<(), SessionError> {
         loop {
-            let is_last = self.workshop.stop.is_cancelled();
+            let is_last = self.context.stop.is_cancelled();
             let done = match is_last {
                 true => {
-                    self.workshop.board.set_state(WorkerState::PendingShutdown, None);
+                    self.context.shared_status.set_state(WorkerState::PendingShutdown, None);
                     self.commit(session)
                 }
-                false => self.round(session),
+                false => self.run_once(session),
             };
             match done {
-                Err(SessionError::RefusedInTransaction) if is_last => return Ok(()),
-                Err(SessionError::RefusedInTransaction) => self.roll_back(session)?,
+                Err(SessionError::RejectedInTransaction) if is_last => return Ok(()),
+                Err(SessionError::RejectedInTransaction) => self.roll_back(session)?,
                 Ok(()) if !is_last => {}
                 done => return done,
             }
         }
     }
 
-    fn round(&self, session: &mut Session) -> Result<(), SessionError> {
-        let polled = self.workshop.wait(session.consumer.poll(self.poll_wait(session)))?;
+    fn run_once(&self, session: &mut Session) -> Result<(), SessionError> {
+        let polled = self.context.wait(session.consumer.poll(self.poll_wait(session)))?;
         let events = session.consumer.take_rebalance_events();
         if !events.is_empty() {
             let polled = match polled {
                 // Keep the records of running tasks. The rest are refetched when their tasks start.
                 Ok(records) if !session.tasks.is_empty() => {
                     check_topics(&session.consumer, &session.plan, &records)?;
-                    let records = self.workshop.with_schemas(session, records)?;
+                    let records = self.context.with_schemas(session, records)?;
                     session.tasks.enqueue(records, &session.consumer);
                     Ok(Vec::new())
                 }
@@ -270,19 +277,19 @@ impl StreamThread {
             self.rebalance(session, events)?;
             return check_member(polled);
         }
-        let records = self.readable(session, polled)?;
-        let records = self.workshop.with_schemas(session, records)?;
+        let records = self.records_or_error(session, polled)?;
+        let records = self.context.with_schemas(session, records)?;
         let idle = records.is_empty();
         session.tasks.enqueue(records, &session.consumer);
         session.standbys.check()?;
         self.start_restored(session)?;
-        self.workshop.update_globals(&session.plan, &mut session.globals)?;
+        self.context.update_globals(&session.plan, &mut session.globals)?;
         let processed = self.process(session).and_then(|()| self.advance_watermarks(session));
-        session.unless_lost(processed)?;
+        session.ignore_if_partitions_lost(processed)?;
         session.tasks.pause_full_queues(&session.consumer);
         if idle && !session.tasks.is_dirty() {
-            session.note_positions();
-            self.show_positions(session);
+            session.record_positions();
+            self.report_positions(session);
         }
         let eager = idle && self.eager.load(Ordering::Relaxed);
         if eager || self.is_commit_due(session) {

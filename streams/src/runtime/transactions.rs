@@ -1,12 +1,12 @@
 //! Sends results, dead letters, changelog records and offsets in transactions.
 //!
 //! A transaction begins with its first record. Any failure ends the session, except a record
-//! rejected by its topic. That is noted in [`Refusals`], and the transaction is retried without it.
+//! rejected by its topic. That is noted in [`Rejections`], and the transaction is retried without it.
 
 use super::deliveries::{Failed, Pending, Wait, written};
 use super::error::SessionError;
-use super::guarantee::refused;
-use super::refusals::{Fingerprint, Refusals, Sent, fingerprint};
+use super::guarantee::rejected;
+use super::rejections::{Fingerprint, Rejections, SentRecord, fingerprint};
 use super::results::{Results, chunks};
 use crate::platform::{Client, Deliveries, GroupMetadata, Instant, TransactionalProducer};
 use crate::{Failure, Input, Output};
@@ -23,11 +23,11 @@ pub(super) struct Transactions {
     began: Option<Instant>,
     /// Dead letters have no fingerprint.
     pub pending: Pending<Option<Fingerprint>>,
-    pub refusals: Refusals,
+    pub rejections: Rejections,
 }
 
 /// Retries a call until its outcome is known.
-async fn until_known(
+async fn retry_until_resolved(
     call: impl AsyncFn() -> Result<(), TransactionError>,
 ) -> Result<(), TransactionError> {
     loop {
@@ -39,7 +39,7 @@ async fn until_known(
 }
 
 /// Returns the record rejection that failed the transaction, if any.
-fn refusal(error: &TransactionError) -> Option<ProduceError> {
+fn rejection(error: &TransactionError) -> Option<ProduceError> {
     let TransactionError::Abortable(TransactionCause::Produce(error)) = error else { return None };
     error.is_about_record().then(|| (**error).clone())
 }
@@ -52,8 +52,8 @@ impl Transactions {
     ) -> Result<Transactions, TransactionError> {
         let producer = TransactionalProducer::new(client, config, identity);
         producer.init_transactions().await?;
-        let (pending, refusals) = (Pending::new(), Refusals::default());
-        Ok(Transactions { producer, began: None, pending, refusals })
+        let (pending, rejections) = (Pending::new(), Rejections::default());
+        Ok(Transactions { producer, began: None, pending, rejections })
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -66,7 +66,7 @@ impl Transactions {
 
     async fn begin(&mut self) -> Result<(), TransactionError> {
         if !self.is_open() {
-            until_known(async || self.producer.begin_transaction().await).await?;
+            retry_until_resolved(async || self.producer.begin_transaction().await).await?;
             self.began = Some(Instant::now());
         }
         Ok(())
@@ -77,19 +77,20 @@ impl Transactions {
         results: &mut Results,
         left_out: &mut Vec<Failure>,
     ) -> Result<(), SessionError> {
-        if !self.refusals.is_empty() {
+        if !self.rejections.is_empty() {
             results.retain(|record, of| {
-                let error = self.refusals.of_result(&Sent::new(Some(fingerprint(record)), of));
-                left_out.extend(error.map(|error| refused(&record.topic, of, error)));
+                let error =
+                    self.rejections.for_result(&SentRecord::new(Some(fingerprint(record)), of));
+                left_out.extend(error.map(|error| rejected(&record.topic, of, error)));
                 error.is_none()
             });
         }
         self.take(results, |record| Some(fingerprint(record))).await?;
-        self.check(Wait::ForRoom).await
+        self.check(Wait::ForCapacity).await
     }
 
     /// A rejected dead letter fails the transaction instead of being returned.
-    pub(super) async fn write_letters(
+    pub(super) async fn send_dead_letters(
         &mut self,
         letters: Vec<(Output, &Input)>,
     ) -> Result<Vec<Option<ProduceError>>, SessionError> {
@@ -113,7 +114,7 @@ impl Transactions {
         self.begin().await?;
         let mut taken = Deliveries::default();
         let sent = self.producer.send_all(&results.records, &mut taken).await;
-        let failed = sent.as_ref().err().and_then(refusal).and_then(|error| {
+        let failed = sent.as_ref().err().and_then(rejection).and_then(|error| {
             let (record, of) = (results.records.get(taken.len())?, results.causes.of(taken.len())?);
             Some((error, keep(record), of.clone()))
         });
@@ -121,13 +122,13 @@ impl Transactions {
         let Some(failed) = failed else { return Ok(sent?) };
         // Flush first, since the rejection may belong to an earlier record.
         self.flush().await?;
-        self.note(vec![failed])
+        self.record(vec![failed])
     }
 
-    fn note(&mut self, refused: Vec<Failed<Option<Fingerprint>>>) -> Result<(), SessionError> {
-        let sent = |(error, result, of)| (error, Sent::new(result, &of));
-        self.refusals.note(refused.into_iter().map(sent).collect());
-        Err(SessionError::RefusedInTransaction)
+    fn record(&mut self, rejected: Vec<Failed<Option<Fingerprint>>>) -> Result<(), SessionError> {
+        let sent = |(error, result, of)| (error, SentRecord::new(result, &of));
+        self.rejections.record(rejected.into_iter().map(sent).collect());
+        Err(SessionError::RejectedInTransaction)
     }
 
     pub(super) async fn flush(&mut self) -> Result<(), SessionError> {
@@ -137,20 +138,21 @@ impl Transactions {
     }
 
     async fn check(&mut self, wait: Wait) -> Result<(), SessionError> {
-        let mut refused = self.pending.take_failed(wait).await;
-        let Some(first) = refused.first() else { return Ok(()) };
+        let mut rejected = self.pending.take_failed(wait).await;
+        let Some(first) = rejected.first() else { return Ok(()) };
         let cause = TransactionError::Abortable(first.0.clone().into());
         let _ = self.producer.flush().await;
-        refused.extend(self.pending.take_failed(Wait::ForAll).await);
-        refused.retain(|(error, ..)| error.is_about_record());
-        if refused.is_empty() { Err(cause.into()) } else { self.note(refused) }
+        rejected.extend(self.pending.take_failed(Wait::ForAll).await);
+        rejected.retain(|(error, ..)| error.is_about_record());
+        if rejected.is_empty() { Err(cause.into()) } else { self.record(rejected) }
     }
 
     pub(super) async fn write_changelogs(
         &mut self,
         outputs: impl Iterator<Item = Output>,
     ) -> Result<Vec<RecordMetadata>, SessionError> {
-        let failed = |error| refusal(&error).map_or(error.into(), SessionError::StateRefused);
+        let failed =
+            |error| rejection(&error).map_or(error.into(), SessionError::ChangelogRejected);
         let mut sent = Vec::new();
         for records in chunks(outputs) {
             self.begin().await?;
@@ -172,7 +174,7 @@ impl Transactions {
     }
 
     pub(super) async fn commit(&mut self) -> Result<(), TransactionError> {
-        until_known(async || self.producer.commit_transaction().await).await?;
+        retry_until_resolved(async || self.producer.commit_transaction().await).await?;
         self.began = None;
         Ok(())
     }
@@ -180,8 +182,8 @@ impl Transactions {
     pub(super) async fn abort(&mut self) -> Result<(), TransactionError> {
         if self.began.take().is_some() {
             self.pending = Pending::new();
-            self.refusals.aborted();
-            until_known(async || self.producer.abort_transaction().await).await?;
+            self.rejections.aborted();
+            retry_until_resolved(async || self.producer.abort_transaction().await).await?;
         }
         Ok(())
     }

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use client::ClientError;
 
+use super::context::WorkerContext;
 use super::error::SessionError;
 use super::lag;
 use super::plan::Plan;
 use super::process::check_stopped;
 use super::results::Results;
 use super::thread::{Session, StreamThread};
-use super::workshop::Workshop;
 use crate::platform::{JoinHandle, now_ms};
 use crate::raw_record::Input;
 use crate::task::{InputQueues, Task};
@@ -41,8 +41,8 @@ pub(super) struct Watermarks {
 }
 
 impl Watermarks {
-    pub(super) fn new(workshop: &Workshop, plan: &Plan) -> Watermarks {
-        let monitor = Monitor::new(&workshop.topology, &workshop.application_id, &plan.inputs);
+    pub(super) fn new(context: &WorkerContext, plan: &Plan) -> Watermarks {
+        let monitor = Monitor::new(&context.topology, &context.application_id, &plan.inputs);
         Watermarks {
             monitor,
             stalls: Stalls::default(),
@@ -53,9 +53,13 @@ impl Watermarks {
     }
 
     /// Requests snapshots in the background, so that an offline partition does not block the loop.
-    fn poll(&mut self, workshop: &Workshop, plan: &Plan) -> Result<Option<Offsets>, SessionError> {
+    fn poll(
+        &mut self,
+        context: &WorkerContext,
+        plan: &Plan,
+    ) -> Result<Option<Offsets>, SessionError> {
         if let Some(request) = self.request.take_if(|request| request.is_finished()) {
-            let Ok(offsets) = workshop.wait(request)? else { return Ok(None) };
+            let Ok(offsets) = context.wait(request)? else { return Ok(None) };
             if let (Err(error), false) = (&offsets, self.is_failing) {
                 tracing::warn!(%error, "cannot read the app's offsets; records are waiting for idle partitions");
             }
@@ -66,10 +70,10 @@ impl Watermarks {
         if self.request.is_none()
             && !(0..SNAPSHOT_INTERVAL_MS).contains(&(now_ms - self.requested_ms))
         {
-            let (admin, group) = (workshop.admin.clone(), workshop.application_id.clone());
+            let (admin, group) = (context.admin.clone(), context.application_id.clone());
             let topics: Vec<String> = plan.inputs.keys().map(ToString::to_string).collect();
             let request = async move { lag::offsets(&admin, &group, &topics).await };
-            (self.request, self.requested_ms) = (Some(workshop.runtime.spawn(request)), now_ms);
+            (self.request, self.requested_ms) = (Some(context.runtime.spawn(request)), now_ms);
         }
         Ok(None)
     }
@@ -100,12 +104,12 @@ impl StreamThread {
         if !needs_offsets {
             return Ok(());
         }
-        let Some(offsets) = watermarks.poll(&self.workshop, plan)?.map(Arc::new) else {
+        let Some(offsets) = watermarks.poll(&self.context, plan)?.map(Arc::new) else {
             return Ok(());
         };
         let partitions = watermarks.stalls.check(&offsets, watermarks.requested_ms);
         if !partitions.is_empty() {
-            tracing::warn!(app = %self.workshop.application_id, ?partitions,
+            tracing::warn!(app = %self.context.application_id, ?partitions,
                 "records are waiting for watermarks, and these partitions make no progress: check \
                  their workers, and their producers for open transactions");
         }

@@ -1,14 +1,14 @@
 //! Worker startup and shutdown.
 
-use super::board::StatusBoard;
 use super::config::{StartError, WorkerConfig};
+use super::context::WorkerContext;
 use super::guarantee::NAME_SUFFIX;
+use super::shared_status::SharedStatus;
 use super::status::{StandbyStatus, WorkerState, WorkerStatus};
 use super::steps::{QueryPort, TopologyReport};
 use super::thread::StreamThread;
 use super::volume::StateDirectory;
 use super::watermarks::EndOfInput;
-use super::workshop::Workshop;
 use super::{admin_http, lag};
 use crate::platform::{Admin, Client, Handle, sleep};
 use crate::query::{Answer, LocalStores, Peers, Queries, Query, QueryError, QueryListener};
@@ -41,7 +41,7 @@ pub struct Worker;
 /// A running worker, which stops on drop. Use [`WorkerHandle::shutdown`] to stop gracefully.
 #[derive(Debug)]
 pub struct WorkerHandle {
-    board: StatusBoard,
+    shared_status: SharedStatus,
     client: Client,
     admin: Admin,
     application_id: String,
@@ -58,7 +58,7 @@ pub struct WorkerHandle {
 
 /// The worker stopped before the awaited condition was met.
 #[derive(Debug, thiserror::Error)]
-#[error("the worker has stopped{}", .0.as_ref().map(|why| format!(": {why}")).unwrap_or_default())]
+#[error("the worker has stopped{}", .0.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default())]
 pub struct Stopped(Option<String>);
 
 impl Worker {
@@ -96,8 +96,8 @@ impl Worker {
         let client_config = ClientConfig::new(&bootstrap).with_client_id(client_id);
         client_config.validate()?;
         let stop = CancellationToken::new();
-        let board = StatusBoard::default();
-        board.set_guarantee(topology.initial_guarantee());
+        let shared_status = SharedStatus::default();
+        shared_status.set_guarantee(topology.initial_guarantee());
         let listener = match config.admin_listen {
             Some(addr) => Some(
                 tokio::net::TcpListener::bind(addr)
@@ -114,11 +114,11 @@ impl Worker {
                 tls: queries.requires_tls(),
             });
             let report = TopologyReport::new(&topology, &application_id, queries);
-            tokio::spawn(admin_http::serve(listener, report, board.clone(), stop.clone()));
+            tokio::spawn(admin_http::serve(listener, report, shared_status.clone(), stop.clone()));
         }
         let client = Client::with_security(client_config, security);
         let admin = client.admin();
-        tokio::spawn(lag::watch(admin.clone(), board.clone(), stop.clone()));
+        tokio::spawn(lag::watch(admin.clone(), shared_status.clone(), stop.clone()));
         let inputs: Vec<String> =
             topology.input_topics(&application_id).iter().map(ToString::to_string).collect();
         let instance_id = instance_id(&application_id, &process_id, &inputs);
@@ -137,7 +137,7 @@ impl Worker {
         let eager = Arc::new(AtomicBool::new(false));
         let end_of_input = Arc::new(EndOfInput::default());
         let thread = StreamThread {
-            workshop: Workshop {
+            context: WorkerContext {
                 runtime: Handle::current(),
                 client: client.clone(),
                 admin: admin.clone(),
@@ -148,7 +148,7 @@ impl Worker {
                 registry_formats: RegistryFormats::of(&topology),
                 topology,
                 application_id: Str::copy(&application_id),
-                board: board.clone(),
+                shared_status: shared_status.clone(),
                 queried,
                 stop: stop.clone(),
                 is_background: false,
@@ -158,12 +158,12 @@ impl Worker {
             commit_interval: Duration::from_millis(config.commit_interval_ms),
             eager: eager.clone(),
             end_of_input: end_of_input.clone(),
-            carried: Mutex::default(),
+            cross_session: Mutex::default(),
         };
-        let alive = spawn(thread, board.clone())?;
+        let alive = spawn(thread, shared_status.clone())?;
         let stop = stop.drop_guard();
         Ok(WorkerHandle {
-            board,
+            shared_status,
             client,
             admin,
             application_id,
@@ -180,10 +180,13 @@ impl Worker {
 }
 
 /// Starts the thread. The receiver turns `false` once it has exited and closed the state.
-fn spawn(thread: StreamThread, board: StatusBoard) -> Result<watch::Receiver<bool>, StartError> {
+fn spawn(
+    thread: StreamThread,
+    shared_status: SharedStatus,
+) -> Result<watch::Receiver<bool>, StartError> {
     /// Signals thread exit, including on panic.
-    struct End(watch::Sender<bool>, StatusBoard);
-    impl Drop for End {
+    struct ExitGuard(watch::Sender<bool>, SharedStatus);
+    impl Drop for ExitGuard {
         fn drop(&mut self) {
             if self.1.state() != WorkerState::NotRunning {
                 let message = "the worker's thread has failed; see the log".to_owned();
@@ -194,10 +197,10 @@ fn spawn(thread: StreamThread, board: StatusBoard) -> Result<watch::Receiver<boo
     }
     let (sender, receiver) = watch::channel(true);
     std::thread::Builder::new()
-        .name(format!("streams-{}", thread.workshop.application_id))
+        .name(format!("streams-{}", thread.context.application_id))
         .stack_size(STACK_BYTES)
         .spawn(move || {
-            let end = End(sender, board);
+            let end = ExitGuard(sender, shared_status);
             thread.run();
             // Close the database before signaling, so that the directory can be reopened.
             drop(thread);
@@ -259,23 +262,23 @@ fn process_id(dir: &Path) -> std::io::Result<String> {
 impl WorkerHandle {
     /// Returns the current status.
     pub fn status(&self) -> WorkerStatus {
-        self.board.snapshot()
+        self.shared_status.snapshot()
     }
 
     /// Returns the status of this worker's standby tasks.
     pub fn standby_tasks(&self) -> Vec<StandbyStatus> {
-        self.board.standbys().tasks
+        self.shared_status.standbys().tasks
     }
 
     /// The guarantee in use, which may change from
     /// [`Topology::initial_guarantee`](crate::Topology::initial_guarantee).
     pub fn guarantee(&self) -> Guarantee {
-        self.board.guarantee()
+        self.shared_status.guarantee()
     }
 
     /// Returns the dead-letter topic once it has been written to.
     pub fn dead_letter_topic(&self) -> Option<String> {
-        self.board.dead_letter_topic()
+        self.shared_status.dead_letter_topic()
     }
 
     /// Returns the address of `/livez` and the other admin endpoints.
@@ -300,7 +303,7 @@ impl WorkerHandle {
 
     /// Returns the counts that this worker has committed since it started.
     pub fn record_counts(&self) -> RecordCounts {
-        self.board.record_counts()
+        self.shared_status.record_counts()
     }
 
     /// Declares that the source topics are complete. After processing them, the worker emits the

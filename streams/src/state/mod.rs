@@ -89,7 +89,7 @@ impl Rows {
         while let Some(RawRow { key, value, timestamp_ms }) = self.scan.next(stores)? {
             let store = stores.definition(self.scan.store())?;
             let Some(parts) = KeyParts::of(store, &key) else { continue };
-            if self.key_bytes.is_some_and(|wanted| wanted != parts.key.len())
+            if self.key_bytes.is_some_and(|expected| expected != parts.key.len())
                 || !self.times_ms.contains(&parts.time_ms)
                 || parts.window.is_some_and(|window| window.start_ms > self.last_start_ms)
             {
@@ -136,6 +136,6 @@ fn null_key(store: &StoreDefinition) -> ProcessError {
     ProcessError::Record(format!("store `{}` has no null keys", store.name))
 }
 
-fn wrong_kind(store: &StoreDefinition, wanted: &str) -> ProcessError {
-    ProcessError::Record(format!("store `{}` is not a {wanted} store", store.name))
+fn wrong_kind(store: &StoreDefinition, expected: &str) -> ProcessError {
+    ProcessError::Record(format!("store `{}` is not a {expected} store", store.name))
 }

@@ -114,7 +114,7 @@ impl Retention {
             {
                 stores.put_raw(store, &row.key, None, newest_ms)?;
             } else {
-                stores.note_swept(store, &row.key);
+                stores.record_swept(store, &row.key);
             }
         }
         if let Some(retention) = stores.retentions.get_mut(store) {

@@ -41,7 +41,7 @@ pub(crate) struct TaskStores {
     pub retentions: Vec<Retention>,
     /// Whether any store has windows, versions or buffered records that stream time irreversibly
     /// expires.
-    pub go_by_time: bool,
+    pub expire_by_stream_time: bool,
 }
 
 impl TaskStores {
@@ -55,7 +55,9 @@ impl TaskStores {
             specs: definitions.iter().map(StoreDefinition::spec).collect(),
             caches: RefCell::new(definitions.iter().map(RowCache::new).collect()),
             retentions: definitions.iter().map(|d| Retention::new(d, &mut variables)).collect(),
-            go_by_time: definitions.iter().any(|store| store.kind != StoreKind::KeyValue),
+            expire_by_stream_time: definitions
+                .iter()
+                .any(|store| store.kind != StoreKind::KeyValue),
             definitions,
             engine,
             max_cache_bytes: DEFAULT_CACHE_BYTES,
@@ -133,9 +135,9 @@ impl TaskStores {
         self.cache(store).expire(oldest_ms, now_ms)
     }
 
-    /// See [`RowCache::note_swept`].
-    pub(crate) fn note_swept(&mut self, store: usize, key: &[u8]) {
-        self.cache(store).note_swept(key);
+    /// See [`RowCache::record_swept`].
+    pub(crate) fn record_swept(&mut self, store: usize, key: &[u8]) {
+        self.cache(store).record_swept(key);
     }
 
     /// See [`RowCache::finish_sweep`].
@@ -161,7 +163,10 @@ impl TaskStores {
     }
 
     /// The committed values of `keys`, as changes.
-    pub(crate) fn present(&self, keys: Vec<(usize, Bytes)>) -> Result<Vec<Change>, StoreError> {
+    pub(crate) fn committed_changes(
+        &self,
+        keys: Vec<(usize, Bytes)>,
+    ) -> Result<Vec<Change>, StoreError> {
         let mut changes = Vec::with_capacity(keys.len());
         for (store, key) in keys {
             let (value, timestamp_ms) = self.read_committed(store, &key)?;

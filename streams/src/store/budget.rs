@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cache_grows_with_the_limit() {
+    fn cache_grows_with_limit() {
         for (limit, mib) in [
             ("", 32),
             ("max\n", 32),

@@ -16,18 +16,18 @@ const MAX_JOURNAL_BYTES: u64 = 128 * 1024 * 1024;
 /// waits for another thread, so add one for each of the four restoration threads.
 const BACKGROUND_THREADS: usize = 5;
 
-pub(super) struct Reopened {
+pub(super) struct SharedDatabase {
     path: PathBuf,
     /// `None` until reopening succeeds.
     database: Mutex<Option<Database>>,
     has_failed: AtomicBool,
 }
 
-impl Reopened {
+impl SharedDatabase {
     /// Opens the database in `path`. An unreadable one is moved to `<path>.broken` and recreated.
-    pub(super) fn open(path: &Path) -> Result<Reopened, StoreError> {
-        let database = Mutex::new(Some(open_or_begin(path)?));
-        Ok(Reopened { path: path.to_owned(), database, has_failed: AtomicBool::new(false) })
+    pub(super) fn open(path: &Path) -> Result<SharedDatabase, StoreError> {
+        let database = Mutex::new(Some(open_or_create(path)?));
+        Ok(SharedDatabase { path: path.to_owned(), database, has_failed: AtomicBool::new(false) })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -43,7 +43,7 @@ impl Reopened {
         }
         let opened = match database.take() {
             Some(database) => database,
-            None => open_or_begin(&self.path)?,
+            None => open_or_create(&self.path)?,
         };
         Ok(database.insert(opened).clone())
     }
@@ -57,7 +57,7 @@ impl Reopened {
     }
 }
 
-fn open_or_begin(path: &Path) -> Result<Database, StoreError> {
+fn open_or_create(path: &Path) -> Result<Database, StoreError> {
     let directory = |source| StoreError::Directory { path: path.display().to_string(), source };
     std::fs::create_dir_all(path).map_err(directory)?;
     match open(path) {

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn descendants_are_in_the_order_of_epoch_offset_and_index() {
+    fn descendants_are_ordered_by_epoch_offset_and_index() {
         let at = |epoch, offset, index| OriginOffset { epoch, offset, index };
         let seen = at(5, 9, 2);
         for known in [at(5, 9, 2), at(5, 8, 7), at(4, 9, 3), at(UNKNOWN, 9, 1)] {

@@ -7,7 +7,7 @@
 mod bulk;
 mod compaction;
 
-use super::database::Reopened;
+use super::database::SharedDatabase;
 use super::{
     KeyRange, MAX_KEY_BYTES, RestoredRows, StateEngine, StateStore, StoreError, StoreReader, Write,
 };
@@ -26,7 +26,7 @@ const MEMTABLE_BYTES: u64 = 8 * 1024 * 1024;
 /// A worker's database.
 #[derive(Clone)]
 pub struct FjallStores {
-    shared: Arc<Reopened>,
+    shared: Arc<SharedDatabase>,
     stop: CancellationToken,
 }
 
@@ -42,7 +42,10 @@ impl FjallStores {
     ///
     /// After an error in any store, all stores must be dropped and reopened.
     pub fn open(path: &Path) -> Result<FjallStores, StoreError> {
-        Ok(FjallStores { shared: Arc::new(Reopened::open(path)?), stop: CancellationToken::new() })
+        Ok(FjallStores {
+            shared: Arc::new(SharedDatabase::open(path)?),
+            stop: CancellationToken::new(),
+        })
     }
 
     /// Returns a handle whose loads stop waiting for flushes and compactions once `stop` is
@@ -90,7 +93,7 @@ impl StateEngine for FjallStores {
 }
 
 struct FjallTask {
-    shared: Arc<Reopened>,
+    shared: Arc<SharedDatabase>,
     stop: CancellationToken,
     database: Database,
     keyspaces: Vec<Keyspace>,
@@ -264,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_outlives_the_engine() {
+    fn commit_survives_reopen() {
         let dir = tempfile::tempdir().unwrap();
         {
             let engine = FjallStores::open(dir.path()).unwrap();

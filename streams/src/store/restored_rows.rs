@@ -111,8 +111,8 @@ mod tests {
                 rows.push(&key, value.as_deref(), timestamp_ms);
                 model.insert(key, value.map(|value| stored(&value, timestamp_ms)));
             }
-            let wanted = model.iter().map(|(key, value)| (&key[..], value.as_deref()));
-            prop_assert!(rows.sorted().eq(wanted));
+            let expected = model.iter().map(|(key, value)| (&key[..], value.as_deref()));
+            prop_assert!(rows.sorted().eq(expected));
         }
     }
 }

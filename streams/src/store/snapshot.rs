@@ -110,7 +110,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn a_snapshot_has_the_rows_and_metadata_of_one_commit_until_its_deadline() {
+    fn snapshot_is_consistent_until_its_deadline() {
         let dir = tempfile::tempdir().unwrap();
         let engine = FjallStores::open(dir.path()).unwrap();
         let mut store = engine.open(&["a"], 0).unwrap();

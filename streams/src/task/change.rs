@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_written_as_kafka_does() {
+    fn change_matches_kafka_encoding() {
         let (a, b) = (Value::text("asia"), Value::text("europe"));
         let both = write(&text(), &a, &b).unwrap().unwrap();
         assert_eq!(both.as_ref(), b"\x0ceuropeasia\x02");

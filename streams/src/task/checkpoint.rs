@@ -54,7 +54,7 @@ impl Restoring {
         if !matches!(self.mode, Local::Followed) || !std::mem::take(&mut self.has_moved) {
             return Ok(());
         }
-        if self.is_cut {
+        if self.is_truncated {
             return self.write_rows(None);
         }
         self.take_finished_commits();
@@ -81,7 +81,7 @@ impl Restoring {
 
     /// Records that the task has caught up as of its wall clock. Resets the state's age unless a
     /// commit that was read is still unapplied, and returns whether it did.
-    pub(crate) fn note_caught_up(&mut self) -> bool {
+    pub(crate) fn record_caught_up(&mut self) -> bool {
         self.take_finished_commits();
         let has_all = self.readers.iter().all(|reader| reader.held_rows() == 0);
         if has_all {
@@ -110,7 +110,7 @@ impl Restoring {
 
 /// The metadata of a task's stores.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct LocalMetadata {
     /// One per store. Empty for new stores.
     pub stores: Vec<Checkpoint>,
     /// Some store is at a checkpoint, and not at a commit.
@@ -132,12 +132,12 @@ pub(super) enum UnusableState {
 pub(super) fn read_metas(
     stores: &mut TaskStores,
     changelog_ids: &[Uuid],
-) -> Result<Result<Found, UnusableState>, StoreError> {
+) -> Result<Result<LocalMetadata, UnusableState>, StoreError> {
     let of_commit = |meta: StoreMeta| Checkpoint {
         resume: Resume::at(meta.changelog_next, meta.claim.unwrap_or(-1)),
         meta,
     };
-    let mut found = Found::default();
+    let mut found = LocalMetadata::default();
     for (store, id) in changelog_ids.iter().enumerate() {
         let Some(bytes) = stores.engine().meta(store)? else { continue };
         found.is_partial |= Checkpoint::is(&bytes);

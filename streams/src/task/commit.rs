@@ -11,8 +11,8 @@ use protocol::{Str, Uuid};
 use super::{Failure, Task};
 use crate::raw_record::{Input, Output};
 use crate::store::changelog::{
-    COMMIT_HEADER, Change, ChangelogRecord, claim_record, commit_records, lasting_progress,
-    passing_progress,
+    COMMIT_HEADER, Change, ChangelogRecord, claim_record, commit_records, durable_progress,
+    transient_progress,
 };
 use crate::store::meta::{Progress, StoreMeta, layout_variable};
 use crate::store::{RowLayout, StoreError, StoreSpec};
@@ -82,14 +82,14 @@ pub(crate) enum FinishError {
         "another worker has written to the changelog of the store `{store}` since this one read it: the state is \
          read again"
     )]
-    NotAlone { store: Str },
+    ConcurrentWriter { store: Str },
 }
 
 impl From<FinishError> for StoreError {
     fn from(error: FinishError) -> StoreError {
         match error {
             FinishError::Store(error) => error,
-            FinishError::NotAlone { ref store } => {
+            FinishError::ConcurrentWriter { ref store } => {
                 StoreError::Corrupt { store: store.to_string(), reason: error.to_string() }
             }
         }
@@ -123,9 +123,9 @@ impl Task {
         let mut changes = self.stores.changes();
         if guarantee == Guarantee::ExactlyOnceV2 {
             let changelogs = self.changelogs.iter().enumerate();
-            changes.extend(changelogs.map(|(store, log)| lasting_progress(store, log.id)));
+            changes.extend(changelogs.map(|(store, log)| durable_progress(store, log.id)));
         } else if changes.is_empty() && self.has_state() {
-            changes.push(passing_progress(0, self.progress.incarnation));
+            changes.push(transient_progress(0, self.progress.incarnation));
         }
         self.next_commit(changes)
     }
@@ -238,7 +238,7 @@ impl Task {
 
     /// Sets the leader epoch for future writes to a changelog. If `end` is behind the state, keeps
     /// the old epoch as evidence of the truncation.
-    pub(crate) fn note_changelog_epoch(&mut self, store: usize, end: i64, epoch: i32) {
+    pub(crate) fn record_changelog_epoch(&mut self, store: usize, end: i64, epoch: i32) {
         if let Some(changelog) = self.changelogs.get_mut(store).filter(|log| log.next <= end) {
             changelog.epoch = epoch;
         }
@@ -267,15 +267,15 @@ impl Task {
             return Ok(());
         }
         if offset < next {
-            self.note_lost(store)?;
+            self.record_lost(store)?;
         }
         let names = self.stores.names();
-        Err(FinishError::NotAlone { store: names.get(store).cloned().unwrap_or_default() })
+        Err(FinishError::ConcurrentWriter { store: names.get(store).cloned().unwrap_or_default() })
     }
 
     /// Marks the local state as ahead of its truncated changelog, even if that grows past its old
     /// end.
-    fn note_lost(&mut self, store: usize) -> Result<(), StoreError> {
+    fn record_lost(&mut self, store: usize) -> Result<(), StoreError> {
         self.stores.roll_back();
         let mut metas = Vec::with_capacity(self.changelogs.len());
         for index in 0..self.changelogs.len() {

@@ -23,7 +23,7 @@ pub(super) enum Local {
     /// Nothing is applied until it is known which is newer.
     Compared(Comparison),
     /// The local state is newer. The changelogs have these additional keys.
-    Later(BTreeSet<(usize, Bytes)>),
+    Newer(BTreeSet<(usize, Bytes)>),
 }
 
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(super) struct Comparison {
     /// Stores whose changelogs end before the local state.
     short: Vec<usize>,
     /// Keys that are in the changelogs, and not in the state.
-    lacking: BTreeSet<(usize, Bytes)>,
+    missing_keys: BTreeSet<(usize, Bytes)>,
 }
 
 impl Restoring {
@@ -43,7 +43,7 @@ impl Restoring {
             return self.clear_local();
         }
         self.read_from_beginning();
-        self.mode = Local::Compared(Comparison { short, lacking: BTreeSet::new() });
+        self.mode = Local::Compared(Comparison { short, missing_keys: BTreeSet::new() });
         Ok(())
     }
 
@@ -77,7 +77,7 @@ impl Restoring {
         let Local::Compared(comparison) = &mut self.mode else { return Ok(false) };
         for (store, key) in rows {
             if self.stores.engine().get(store, &key)?.is_none() {
-                comparison.lacking.insert((store, key));
+                comparison.missing_keys.insert((store, key));
             }
         }
         Ok(true)
@@ -85,7 +85,7 @@ impl Restoring {
 
     /// Concludes the comparison. Returns `true` if the changelogs are newer, in which case the
     /// local state is discarded and they must be reread.
-    pub(crate) fn must_read_again(&mut self) -> Result<bool, StoreError> {
+    pub(crate) fn must_reread(&mut self) -> Result<bool, StoreError> {
         let Local::Compared(Comparison { short, .. }) = &self.mode else { return Ok(false) };
         let local_commit = self.local.as_ref().map_or(0, |local| local.commit);
         // Another worker that had the whole state has written every changelog since.
@@ -112,8 +112,8 @@ impl Restoring {
         if let Some(local) = &mut self.local {
             local.commit = local.commit.max(read.highest);
         }
-        if let Local::Compared(Comparison { lacking, .. }) = mode {
-            self.mode = Local::Later(lacking);
+        if let Local::Compared(Comparison { missing_keys, .. }) = mode {
+            self.mode = Local::Newer(missing_keys);
         }
         Ok(false)
     }
@@ -129,13 +129,13 @@ impl Restoring {
     }
 
     /// Returns the task, with its whole state due to be rewritten to the changelogs.
-    pub(super) fn finish_later(
+    pub(super) fn finish_with_newer_state(
         mut self,
         mut keys: BTreeSet<(usize, Bytes)>,
     ) -> Result<Ready, StoreError> {
         tracing::warn!(task = %self.id, "the local state is the latest: its changelogs are written again");
         keys.extend(self.first_keys()?);
-        let changes = self.stores.present(keys.into_iter().collect())?;
+        let changes = self.stores.committed_changes(keys.into_iter().collect())?;
         let progress = self.local.take().unwrap_or_default();
         let task = self.into_task(progress, None);
         Ok(Ready {

@@ -1,14 +1,14 @@
 //! Effects of running a record or timer through a graph.
 
 use super::cache::Cache;
-use super::process::Descent;
+use super::process::Lineage;
 use super::{change, origin};
-use crate::processor::{Room, StepFailure, Timers};
+use crate::processor::{ResultBudget, StepFailure, Timers};
 use crate::raw_record::{Input, ORIGIN_HEADER, Output};
 use crate::record::{Origin, Record};
 use crate::state::TaskStores;
 use crate::state::arena::Arena;
-use crate::topology::{OwnPartitioner, Partitioner};
+use crate::topology::{CustomPartitioner, Partitioner};
 use crate::watermark::WATERMARK_HEADER;
 use crate::{Format, FormatError, Serde, Value};
 use bytes::Bytes;
@@ -33,11 +33,11 @@ pub(super) struct Effects<'a> {
     pub timers: &'a mut Timers,
     pub out: &'a mut Vec<Output>,
     /// `None` in a task that is not repeatable.
-    pub descent: Option<Descent>,
+    pub lineage: Option<Lineage>,
     pub failures: &'a mut Vec<StepFailure>,
     pub dropped: &'a mut u64,
     /// Result budget. Once it is exceeded, no further step receives the record.
-    pub room: Room,
+    pub result_budget: ResultBudget,
 }
 
 /// A topic as a task reads or writes it.
@@ -51,13 +51,13 @@ pub(super) struct TopicFormat {
     /// Values are changes (old and new) of a table.
     pub changes: bool,
     pub partitioner: Option<Partitioner>,
-    pub own_partitioner: Option<OwnPartitioner>,
+    pub custom_partitioner: Option<CustomPartitioner>,
 }
 
 impl Effects<'_> {
     /// Writes a record that has reached the sink `name`.
     pub(super) fn write(&mut self, name: &Str, sink: &TopicFormat, record: &Record) {
-        match &sink.own_partitioner {
+        match &sink.custom_partitioner {
             Some(partitioner) => self.write_partitioned(name, sink, record, partitioner),
             None => self.write_to(name, sink, record, None),
         }
@@ -80,7 +80,7 @@ impl Effects<'_> {
             Err(error) => return self.failures.push(StepFailure::new(name, error.to_string())),
         };
         let bytes = |part: &Option<Bytes>| part.as_ref().map_or(0, Bytes::len);
-        if let Err(error) = self.room.take(bytes(&key) + bytes(&value)) {
+        if let Err(error) = self.result_budget.take(bytes(&key) + bytes(&value)) {
             // State must not be committed with only some of its results.
             let stops_app = !self.stores.specs().is_empty();
             return self
@@ -98,7 +98,7 @@ impl Effects<'_> {
         if !sink.internal {
             return record.headers.to_vec();
         }
-        let origin = self.descent.as_mut().map(|(from, at)| {
+        let origin = self.lineage.as_mut().map(|(from, at)| {
             let header = self.arena.copy(&origin::encode(*from, *at));
             at.index += 1;
             (Str::from_static(ORIGIN_HEADER), Some(header))

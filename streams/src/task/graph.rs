@@ -15,7 +15,7 @@ use crate::topology::{NodeId, NodeKind, Subtopology, Topic, Topology};
 use crate::window::WindowedKeys;
 
 /// Buffer capacity that a step retains.
-const KEPT_RECORDS: usize = 10_000;
+const RETAINED_RECORDS: usize = 10_000;
 
 enum Kind {
     Source,
@@ -23,7 +23,7 @@ enum Kind {
     Sink(TopicFormat),
 }
 
-struct Unit {
+struct TaskNode {
     node: NodeId,
     name: Str,
     /// Records that have entered the step since [`Graph::take_step_counts`].
@@ -40,7 +40,7 @@ struct Unit {
 }
 
 pub(super) struct Graph {
-    units: Vec<Unit>,
+    units: Vec<TaskNode>,
     pub(super) sources: Vec<Source>,
     windowed_keys: WindowedKeys,
     /// The units that have requested [`Resume::AfterParents`].
@@ -51,7 +51,7 @@ pub(super) struct Graph {
     pub(super) delayed_watermarks: BTreeMap<usize, i64>,
     /// Whether the processors' `init` was called.
     is_open: bool,
-    pub(super) has_own_repartitioner: bool,
+    pub(super) has_custom_repartitioner: bool,
 }
 
 impl Drop for Graph {
@@ -89,7 +89,7 @@ impl Graph {
                 value: details.value.clone(),
                 changes,
                 partitioner: details.partitioner,
-                own_partitioner: details.own_partitioner.clone(),
+                custom_partitioner: details.custom_partitioner.clone(),
             };
             let kind = match &node.kind {
                 NodeKind::Source(source) => {
@@ -105,7 +105,7 @@ impl Graph {
                 NodeKind::Processor(supplier) => Kind::Processor(supplier()),
                 NodeKind::Sink(sink) => Kind::Sink(format(&sink.topic, sink.changes)),
             };
-            units.push(Unit {
+            units.push(TaskNode {
                 node: *id,
                 name: Str::copy(&node.name),
                 records: 0,
@@ -121,7 +121,7 @@ impl Graph {
                 buffer: Vec::new(),
             });
         }
-        let has_own_repartitioner = topology.has_own_repartitioner(part);
+        let has_custom_repartitioner = topology.has_custom_repartitioner(part);
         Graph {
             units,
             sources,
@@ -130,7 +130,7 @@ impl Graph {
             unfinished: BTreeSet::new(),
             delayed_watermarks: BTreeMap::new(),
             is_open: false,
-            has_own_repartitioner,
+            has_custom_repartitioner,
         }
     }
 
@@ -302,7 +302,7 @@ impl Graph {
             origin: effects.origin,
             dropped: effects.dropped,
             failures: effects.failures,
-            room: effects.room,
+            result_budget: effects.result_budget,
             resume: &mut resume,
         };
         match method(&mut **processor, &mut context) {
@@ -327,7 +327,11 @@ impl Graph {
                     self.forward(unit, next, effects)?;
                     next.record = None;
                     if let Some(held) = held {
-                        self.blame(unit, &held, effects.failures.iter_mut().skip(earlier));
+                        self.attribute_failures(
+                            unit,
+                            &held,
+                            effects.failures.iter_mut().skip(earlier),
+                        );
                     }
                 }
             }
@@ -342,7 +346,7 @@ impl Graph {
             None => {}
         }
         out.clear();
-        out.shrink_to(KEPT_RECORDS);
+        out.shrink_to(RETAINED_RECORDS);
         if let Some(this) = self.units.get_mut(unit) {
             this.buffer = out;
         }
@@ -350,7 +354,7 @@ impl Graph {
     }
 
     /// Attributes downstream failures to the buffered record that caused them.
-    fn blame<'f>(
+    fn attribute_failures<'f>(
         &self,
         unit: usize,
         held: &HeldRecord,
@@ -372,14 +376,14 @@ impl Graph {
         let Some(last) = next.child.or(children.checked_sub(1)) else { return Ok(()) };
         for position in next.child.unwrap_or(0)..last {
             let mut copy = Forwarded { record: next.record.clone(), held: None, ..*next };
-            self.give((unit, position), &mut copy, effects)?;
+            self.deliver((unit, position), &mut copy, effects)?;
         }
-        self.give((unit, last), next, effects)
+        self.deliver((unit, last), next, effects)
     }
 
     /// Passes a record to the child of `unit` at `position`, or caches it for that child.
     #[inline]
-    fn give(
+    fn deliver(
         &mut self,
         (unit, position): (usize, usize),
         next: &mut Forwarded,
@@ -395,7 +399,7 @@ impl Graph {
     /// budget is exceeded.
     #[inline]
     fn intercept(&self, unit: usize, next: &mut Forwarded, effects: &mut Effects<'_>) -> bool {
-        if effects.room.is_exceeded() {
+        if effects.result_budget.is_exceeded() {
             return true;
         }
         let is_cached = self.units[unit].is_cached && effects.cache.takes_changes();

@@ -58,7 +58,7 @@ pub struct Task {
     stores: TaskStores,
     timers: Timers,
     /// Whether the processors' `init` was called.
-    is_initialised: bool,
+    is_initialized: bool,
     topic_ids: Arc<BTreeMap<Str, Uuid>>,
     progress: Progress,
     /// The latest offset reset of each input that has had one. It is part of a result's origin, so
@@ -80,7 +80,7 @@ pub struct Task {
     /// Skipped records that were logged since the last commit.
     skips_logged: usize,
     /// Whether the `Skip` and `Stop` handlers omit the cause, which can quote the record.
-    pub(crate) hides_causes: bool,
+    pub(crate) redacts_causes: bool,
     /// The first failure whose handler requested a stop.
     stopped_by: Option<Failure>,
     max_result_bytes: usize,
@@ -137,7 +137,7 @@ impl Task {
     pub(crate) fn is_repeatable(&self) -> bool {
         self.graph.has_one_source()
             && !self.event_time.reorders_origins()
-            && !self.graph.has_own_repartitioner
+            && !self.graph.has_custom_repartitioner
             && self.stores.globals.is_none()
             && !self.timers.was_used(Clock::WallClock)
             && !self.timers.has_changed

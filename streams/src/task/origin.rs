@@ -24,7 +24,7 @@ pub(crate) fn topic_hash(id: Uuid) -> u64 {
 
 /// Scopes `origin` to `topic` for a task with several repartition topics, since order holds only
 /// within a topic. A task with one uses the origin unchanged, as release 0.1 did.
-pub(crate) fn through(origin: OriginPartition, topic: &str) -> OriginPartition {
+pub(crate) fn scoped_to(origin: OriginPartition, topic: &str) -> OriginPartition {
     OriginPartition { topic: xxh3_64_with_seed(topic.as_bytes(), origin.topic), ..origin }
 }
 

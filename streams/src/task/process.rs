@@ -9,22 +9,22 @@ use super::effects::{Effects, JsonText, TopicFormat};
 use super::graph::Graph;
 use super::{Failure, Task, origin};
 use crate::platform::planted;
-use crate::processor::{Clock, Forwarded, HeldRecord, ProcessError, Room, StepFailure};
+use crate::processor::{Clock, Forwarded, HeldRecord, ProcessError, ResultBudget, StepFailure};
 use crate::raw_record::{Input, ORIGIN_HEADER, Output};
 use crate::record::{Origin, Record};
 use crate::state::Variable;
 use crate::store::StoreError;
 use crate::store::epochs::UNKNOWN;
 use crate::store::meta::{OriginOffset, OriginPartition, Position};
-use crate::topology::{ErrorHandler, OwnPartitioner};
+use crate::topology::{CustomPartitioner, ErrorHandler};
 use crate::watermark::Stamp;
 
-pub(super) const NO_INPUT: Cause<'static> = Cause { input: None, json: None, descent: None };
+pub(super) const NO_INPUT: Cause<'static> = Cause { input: None, json: None, lineage: None };
 /// Maximum failures logged between commits. All failures are counted.
 pub(crate) const MAX_LOGGED: usize = 10;
 /// Maximum length of a reason in characters, since it may quote a large record.
 const MAX_REASON: usize = 1_000;
-const HIDDEN_CAUSE: &str =
+const REDACTED_CAUSE: &str =
     "set processing.logRecordData to see the cause, which can quote the record";
 
 #[inline]
@@ -43,7 +43,7 @@ pub(super) fn call_timers(
 }
 
 /// The results' source record and the index of the next result.
-pub(super) type Descent = (OriginPartition, OriginOffset);
+pub(super) type Lineage = (OriginPartition, OriginOffset);
 
 /// The trigger of a graph run.
 #[derive(Clone, Copy)]
@@ -52,7 +52,7 @@ pub(super) struct Cause<'a> {
     pub input: Option<&'a Input>,
     pub json: Option<&'a JsonText>,
     /// `None` in a task that is not repeatable.
-    pub descent: Option<Descent>,
+    pub lineage: Option<Lineage>,
 }
 
 /// The topic of the last input, which the next one usually shares.
@@ -69,7 +69,7 @@ pub(super) struct CurrentTopic {
 #[derive(Debug)]
 pub(super) struct Unfinished {
     input: Input,
-    descent: Option<Descent>,
+    lineage: Option<Lineage>,
 }
 
 pub(super) fn origin_of(input: Option<&Input>) -> Origin {
@@ -105,7 +105,7 @@ impl Effects<'_> {
         name: &Str,
         sink: &TopicFormat,
         record: &Record,
-        partitioner: &OwnPartitioner,
+        partitioner: &CustomPartitioner,
     ) {
         let partitions = match choose(partitioner, &sink.topic, record) {
             Ok(Some(partitions)) => partitions,
@@ -125,7 +125,7 @@ impl Effects<'_> {
 
 /// Returns the chosen partitions, sorted and deduplicated.
 fn choose(
-    own: &OwnPartitioner,
+    own: &CustomPartitioner,
     topic: &Str,
     record: &Record,
 ) -> Result<Option<Vec<i32>>, ProcessError> {
@@ -151,7 +151,7 @@ impl Task {
         out: &mut Vec<Output>,
         failures: &mut Vec<Failure>,
     ) -> Result<(), StoreError> {
-        if !self.is_initialised {
+        if !self.is_initialized {
             self.init(out, failures)?;
         }
         self.select_topic(&input.topic);
@@ -175,10 +175,12 @@ impl Task {
         self.event_time.counts.read += u64::from(!is_internal);
         let mut next = Forwarded::new(Record::default());
         let Some(record) = &mut next.record else { return Ok(()) };
-        let refusal = source.read(input, record).err().map(|error| error.to_string());
-        if let Some(message) = refusal.or_else(|| self.why_too_far_ahead(record.timestamp_ms)) {
+        let read_error = source.read(input, record).err().map(|error| error.to_string());
+        if let Some(message) =
+            read_error.or_else(|| self.check_timestamp_ahead(record.timestamp_ms))
+        {
             let failure = Failure { step: self.graph.name(unit), message, input: input.clone() };
-            self.handle(self.handlers.deserialization, failure, failures);
+            self.handle_failure(self.handlers.deserialization, failure, failures);
             return Ok(());
         }
         if source.timestamp.is_some() && record.timestamp_ms < 0 {
@@ -190,12 +192,12 @@ impl Task {
             self.stores.variables.raise(Variable::STREAM_TIME, record.timestamp_ms);
         }
         let now_ms = self.stream_time_ms();
-        let descent = self.is_repeatable().then(|| {
+        let lineage = self.is_repeatable().then(|| {
             let topic = origin::topic_hash(topic_id) ^ self.resets.get(&input.topic).unwrap_or(&0);
             let from = OriginPartition { topic, partition: input.partition };
             (from, OriginOffset { epoch: self.leader_epoch, offset: input.offset, index: 0 })
         });
-        let cause = Cause { input: Some(input), json: json.as_ref(), descent };
+        let cause = Cause { input: Some(input), json: json.as_ref(), lineage };
         self.run(cause, out, failures, |graph, effects| {
             graph.run(unit, &mut next, effects)?;
             now_ms.map_or(Ok(()), |now_ms| call_timers(graph, Clock::StreamTime, now_ms, effects))
@@ -265,11 +267,12 @@ impl Task {
     /// Returns the limit if `timestamp_ms` is too far ahead of the wall clock.
     fn exceeded_limit_ms(&self, timestamp_ms: i64) -> Option<i64> {
         let ahead_ms = timestamp_ms.saturating_sub(self.timers.wall_clock_ms);
-        self.max_timestamp_ahead_ms.filter(|max_ms| self.stores.go_by_time && ahead_ms > *max_ms)
+        self.max_timestamp_ahead_ms
+            .filter(|max_ms| self.stores.expire_by_stream_time && ahead_ms > *max_ms)
     }
 
     #[inline]
-    fn why_too_far_ahead(&self, timestamp_ms: i64) -> Option<String> {
+    fn check_timestamp_ahead(&self, timestamp_ms: i64) -> Option<String> {
         let max_ms = self.exceeded_limit_ms(timestamp_ms)?;
         Some(format!(
             "its timestamp: {timestamp_ms} is further ahead of the worker's clock than the {max_ms} ms that \
@@ -282,7 +285,7 @@ impl Task {
         out: &mut Vec<Output>,
         failures: &mut Vec<Failure>,
     ) -> Result<(), StoreError> {
-        if std::mem::replace(&mut self.is_initialised, true) {
+        if std::mem::replace(&mut self.is_initialized, true) {
             return Ok(());
         }
         self.check_layouts()?;
@@ -330,8 +333,8 @@ impl Task {
         out: &mut Vec<Output>,
         failures: &mut Vec<Failure>,
     ) -> Result<Option<Input>, StoreError> {
-        if let Some(Unfinished { input, descent }) = self.unfinished.take() {
-            let cause = Cause { input: Some(&input), json: None, descent };
+        if let Some(Unfinished { input, lineage }) = self.unfinished.take() {
+            let cause = Cause { input: Some(&input), json: None, lineage };
             self.run(cause, out, failures, Graph::resume)?;
             return Ok(Some(input));
         }
@@ -350,7 +353,7 @@ impl Task {
         }
         let Some(mut update) = self.cache.next_released() else { return Ok(None) };
         let json = update.json();
-        let cause = Cause { input: Some(&update.input), json: json.as_ref(), descent: None };
+        let cause = Cause { input: Some(&update.input), json: json.as_ref(), lineage: None };
         self.run(cause, out, failures, |graph, effects| {
             graph.run(update.unit, &mut update.change, effects)
         })?;
@@ -380,14 +383,14 @@ impl Task {
             stores: &mut self.stores,
             timers: &mut self.timers,
             out,
-            descent: cause.descent,
+            lineage: cause.lineage,
             failures: &mut failed,
             dropped: &mut self.counters.dropped,
-            room: Room::new(self.max_result_bytes),
+            result_budget: ResultBudget::new(self.max_result_bytes),
         };
         work(&mut self.graph, &mut effects)?;
         self.graph.run_deferred(&mut effects)?;
-        let descent = effects.descent;
+        let lineage = effects.lineage;
         self.counters.emitted += (out.len() - emitted_before) as u64;
         let input = || cause.input.map_or_else(Input::none, Input::clone);
         if out.len() > emitted_before {
@@ -409,7 +412,7 @@ impl Task {
             self.handle_step_failure(failure, input(), out, failures);
         }
         if self.graph.is_unfinished() {
-            self.unfinished = Some(Unfinished { input: input(), descent });
+            self.unfinished = Some(Unfinished { input: input(), lineage });
         }
         Ok(())
     }
@@ -446,18 +449,18 @@ impl Task {
         } else {
             self.handlers.processing
         };
-        self.handle(handler, Failure { step, message, input }, dead_letters);
+        self.handle_failure(handler, Failure { step, message, input }, dead_letters);
     }
 
-    pub(super) fn handle(
+    pub(super) fn handle_failure(
         &mut self,
         handler: ErrorHandler,
         mut failure: Failure,
         dead_letters: &mut Vec<Failure>,
     ) {
         self.counters.failed += 1;
-        if self.hides_causes && handler != ErrorHandler::DeadLetter {
-            HIDDEN_CAUSE.clone_into(&mut failure.message);
+        if self.redacts_causes && handler != ErrorHandler::DeadLetter {
+            REDACTED_CAUSE.clone_into(&mut failure.message);
         }
         match handler {
             ErrorHandler::DeadLetter => dead_letters.push(failure),
@@ -473,8 +476,8 @@ impl Task {
 
     /// Sets the partition counts passed to partitioners. The default is 1.
     pub(crate) fn set_output_partitions(&mut self, partitions: &BTreeMap<Str, i32>) {
-        for TopicFormat { topic, own_partitioner, .. } in self.graph.sinks_mut() {
-            if let Some((own, count)) = own_partitioner.as_mut().zip(partitions.get(&*topic)) {
+        for TopicFormat { topic, custom_partitioner, .. } in self.graph.sinks_mut() {
+            if let Some((own, count)) = custom_partitioner.as_mut().zip(partitions.get(&*topic)) {
                 own.partitions = *count;
             }
         }
@@ -538,7 +541,7 @@ impl Task {
             return true;
         };
         let from = match self.graph.has_several_internal_sources() {
-            true => origin::through(from, &input.topic),
+            true => origin::scoped_to(from, &input.topic),
             false => from,
         };
         match self.progress.origins.get_mut(&from) {

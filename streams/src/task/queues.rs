@@ -52,7 +52,7 @@ impl Queue {
         }
     }
 
-    fn is_waited_for(&mut self, max_idle_ms: i64, now_ms: i64) -> bool {
+    fn is_awaited(&mut self, max_idle_ms: i64, now_ms: i64) -> bool {
         if !self.records.is_empty() || self.lag != Some(0) {
             self.idle_since_ms = None;
             return self.records.is_empty();
@@ -214,7 +214,7 @@ impl InputQueues {
         for queue in &mut self.queues {
             must_wait |= match &mut queue.lanes {
                 Some(lanes) => lanes.holds_back(next),
-                None => has_several && max_idle_ms >= 0 && queue.is_waited_for(max_idle_ms, now_ms),
+                None => has_several && max_idle_ms >= 0 && queue.is_awaited(max_idle_ms, now_ms),
             };
         }
         next.filter(|_| !must_wait).map(|(input, _)| input)

@@ -1,6 +1,6 @@
 //! Restores a task's state from its changelogs.
 
-use super::checkpoint::{Found, Loading, read_metas};
+use super::checkpoint::{Loading, LocalMetadata, read_metas};
 use super::compare::Local;
 use super::rewrite::Rewriting;
 use super::{Changelog, Commit, Graph, Task, TaskCounters, TaskParts, store_specs};
@@ -37,7 +37,7 @@ pub(crate) struct Restoring {
     pub(super) changelogs: Vec<Changelog>,
     pub(super) readers: Vec<ChangelogReader>,
     /// Whether a changelog was truncated during restoration.
-    pub(super) is_cut: bool,
+    pub(super) is_truncated: bool,
     pub(super) loading: Vec<Loading>,
     /// The local state is at a checkpoint.
     pub(super) is_partial: bool,
@@ -61,12 +61,12 @@ impl Restoring {
             .collect();
         let mut stores =
             TaskStores::new(topology.definitions_of(&part), engine, topology.max_record_bytes);
-        let Found { stores: found, is_partial } = match read_metas(&mut stores, &ids)? {
+        let LocalMetadata { stores: found, is_partial } = match read_metas(&mut stores, &ids)? {
             Ok(found) => found,
             Err(reason) => {
                 tracing::warn!(task = %id, %reason, "the local state is rebuilt from its changelog");
                 stores.engine().clear()?;
-                Found::default()
+                LocalMetadata::default()
             }
         };
         let (mut changelogs, mut readers, mut loading) = (Vec::new(), Vec::new(), Vec::new());
@@ -95,7 +95,7 @@ impl Restoring {
             mode: Local::default(),
             changelogs,
             readers,
-            is_cut: false,
+            is_truncated: false,
             loading,
             is_partial,
             has_moved: false,
@@ -135,7 +135,7 @@ impl Restoring {
 
     /// Records the leader epoch of the last applied records. Reread records do not affect the
     /// position.
-    pub(crate) fn note_epoch(&mut self, store: usize, epoch: i32) {
+    pub(crate) fn record_epoch(&mut self, store: usize, epoch: i32) {
         let (position, _) = self.position(store);
         if let Some(changelog) = self.changelogs.get_mut(store).filter(|log| log.next == position) {
             changelog.epoch = epoch;
@@ -143,7 +143,7 @@ impl Restoring {
     }
 
     /// Records a changelog's log start offset, and discards local state that ends before it.
-    pub(crate) fn note_log_start(&mut self, store: usize, start: i64) -> Result<(), StoreError> {
+    pub(crate) fn record_log_start(&mut self, store: usize, start: i64) -> Result<(), StoreError> {
         let Some(spec) = self.specs().get(store).filter(|_| start > 0) else { return Ok(()) };
         self.log_starts.insert(spec.name.clone(), start);
         // The offset after a commit holds a transaction marker or a claim.
@@ -163,8 +163,8 @@ impl Restoring {
     }
 
     /// Returns whether a changelog was truncated during restoration.
-    pub(crate) fn is_cut(&self) -> bool {
-        self.is_cut
+    pub(crate) fn is_truncated(&self) -> bool {
+        self.is_truncated
     }
 
     /// Advances to `end` at leader epoch `epoch`, since compaction may have removed the last
@@ -178,9 +178,9 @@ impl Restoring {
 
     /// Handles truncation to `end` of records already read. They stay in the state, which must be
     /// rewritten to the changelogs.
-    pub(crate) fn cut_back(&mut self, store: usize, end: i64) {
+    pub(crate) fn truncate_to(&mut self, store: usize, end: i64) {
         tracing::warn!(task = %self.id, store, end, "a changelog has lost records while it was read");
-        self.is_cut = true;
+        self.is_truncated = true;
         if let Some(changelog) = self.changelogs.get_mut(store) {
             changelog.next = end;
         }
@@ -204,7 +204,7 @@ impl Restoring {
                 row.1 = None;
             }
             // A lower offset means that the changelog was truncated.
-            self.is_cut |= offset < changelog.next;
+            self.is_truncated |= offset < changelog.next;
             changelog.next = offset + 1;
             self.has_moved = true;
             reader.read(offset, row, header, &mut rows);
@@ -224,13 +224,13 @@ impl Restoring {
 
     /// Completes restoration, resolving unfinished commits and stale writes.
     pub(crate) fn finish(mut self) -> Result<Ready, StoreError> {
-        if let Local::Later(keys) = std::mem::take(&mut self.mode) {
-            return self.finish_later(keys);
+        if let Local::Newer(keys) = std::mem::take(&mut self.mode) {
+            return self.finish_with_newer_state(keys);
         }
         let names = self.stores.names();
         for (changelog, reader) in self.changelogs.iter_mut().zip(&self.readers) {
             // A claim in a truncated log is no longer valid.
-            changelog.claim = if self.is_cut { -1 } else { reader.claim() };
+            changelog.claim = if self.is_truncated { -1 } else { reader.claim() };
         }
         let restored = finish(&names, std::mem::take(&mut self.readers));
         for (store, row) in restored.rows {
@@ -245,23 +245,23 @@ impl Restoring {
         let mut progress = restored.progress.or(self.local.take()).unwrap_or_default();
         progress.commit = progress.commit.max(local_commit).max(restored.highest);
         let trimmed = self.trimmed_store(&progress);
-        self.is_cut |= trimmed.is_some();
+        self.is_truncated |= trimmed.is_some();
         // A full state rewrite also rolls back the unfinished commit.
         let unfinished = restored.unfinished.as_ref().map(|(id, _)| *id);
-        let compensates = unfinished.filter(|_| !self.is_cut);
+        let compensates = unfinished.filter(|_| !self.is_truncated);
         let mut keys = restored.unfinished.map(|(_, keys)| keys).unwrap_or_default();
         if !keys.is_empty() || !restored.stale.is_empty() {
             tracing::info!(task = %self.id, unfinished = keys.len(), stale = restored.stale.len(),
                 "writing again what an unfinished commit or another worker has overwritten");
         }
         keys.extend(restored.stale);
-        if self.is_cut {
+        if self.is_truncated {
             keys.extend(self.first_keys()?);
         }
-        let rewriting = self.is_cut.then(Rewriting::default);
+        let rewriting = self.is_truncated.then(Rewriting::default);
         keys.sort();
         keys.dedup();
-        let changes = self.stores.present(keys)?;
+        let changes = self.stores.committed_changes(keys)?;
         let task = self.into_task(progress, compensates);
         Ok(Ready {
             task,
@@ -285,7 +285,7 @@ impl Restoring {
             graph: self.graph,
             stores: self.stores,
             timers: self.timers,
-            is_initialised: false,
+            is_initialized: false,
             topic_ids: self.topic_ids,
             progress: Progress { incarnation: self.incarnation, ..progress },
             changelogs: self.changelogs,
@@ -299,7 +299,7 @@ impl Restoring {
             counters: TaskCounters::default(),
             handlers: self.handlers,
             skips_logged: 0,
-            hides_causes: false,
+            redacts_causes: false,
             stopped_by: None,
             max_result_bytes: self.max_result_bytes,
             max_timestamp_ahead_ms: None,

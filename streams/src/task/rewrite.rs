@@ -68,7 +68,7 @@ impl Ready {
         let Progress { commit, incarnation, .. } = task.progress;
         let progress = Progress { commit, incarnation, ..Progress::default() };
         let claims: Vec<i64> = task.changelogs.iter().map(|changelog| changelog.claim).collect();
-        let changes = task.stores.present(keys)?;
+        let changes = task.stores.committed_changes(keys)?;
         let records = commit_records(&task.stores.names(), &claims, changes, &progress, None);
         Ok(Some(Commit::new(task.changelogs.len(), records, progress)))
     }

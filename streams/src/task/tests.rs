@@ -79,7 +79,7 @@ fn process(task: &mut Task, topic: &'static str) {
 }
 
 #[test]
-fn a_store_with_rows_is_not_read_as_another_kind() {
+fn rejects_non_empty_store_of_another_kind() {
     let windowed = |seconds, offset_ms| {
         let windows =
             crate::TimeWindows::tumbling(std::time::Duration::from_secs(seconds)).unwrap();
@@ -132,7 +132,7 @@ fn rewrites_large_rows_in_small_parts() {
     let store = Counted(engine.open(&["counts"], 0).unwrap(), Arc::clone(&visited));
     let mut restoring = restoring_from(&topology, Box::new(store));
     restoring.compare(vec![0]).unwrap();
-    assert!(!restoring.must_read_again().unwrap());
+    assert!(!restoring.must_reread().unwrap());
     let mut ready = restoring.finish().unwrap();
     let parts = std::iter::from_fn(|| ready.next_part().unwrap());
     let rows: Vec<usize> = parts.map(|part| part.changelog.len()).collect();
@@ -142,7 +142,7 @@ fn rewrites_large_rows_in_small_parts() {
 }
 
 #[test]
-fn a_late_record_makes_suppress_scan_nothing() {
+fn late_record_triggers_no_suppress_scan() {
     let builder = StreamsBuilder::new();
     let (wait, limits) = (std::time::Duration::from_secs(1), crate::BufferLimits::unbounded());
     let table = builder.table::<String, String>("old", "t");
@@ -179,7 +179,7 @@ impl Processor for Timed {
 }
 
 #[test]
-fn a_task_that_sets_or_cancels_a_timer_after_init_is_not_repeatable() {
+fn task_that_sets_or_cancels_timer_after_init_is_not_repeatable() {
     let is_repeatable = |for_record: fn(&mut Context<'_>, Timer)| {
         let builder = StreamsBuilder::new();
         let rows = builder.table::<String, String>("old", "counts").to_stream();
@@ -197,13 +197,13 @@ fn a_task_that_sets_or_cancels_a_timer_after_init_is_not_repeatable() {
 }
 
 #[test]
-fn records_that_are_read_again_do_not_change_the_epoch_of_a_position() {
+fn reread_records_keep_position_epoch() {
     let mut task = restoring(&count("old"), &MemoryStores::new());
-    task.note_epoch(0, 7);
+    task.record_epoch(0, 7);
     task.loading[0].read_to = 10;
-    for (offset, epoch, wanted) in [(4, 3, (10, 7)), (10, 8, (11, 8))] {
+    for (offset, epoch, expected) in [(4, 3, (10, 7)), (10, 8, (11, 8))] {
         task.apply(0, [(offset, ("key".into(), None, 0), None)]).unwrap();
-        task.note_epoch(0, epoch);
-        assert_eq!(task.position(0), wanted);
+        task.record_epoch(0, epoch);
+        assert_eq!(task.position(0), expected);
     }
 }

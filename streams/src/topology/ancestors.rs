@@ -8,7 +8,7 @@ use protocol::Str;
 
 use super::split::split;
 use super::{GraphBuilder, Node, NodeDetails, NodeId, NodeKind, Sink, Source, Topic, Topology};
-use crate::processor::pass_on;
+use crate::processor::pass_through;
 use crate::record::Record;
 use crate::{Datum, Format};
 
@@ -133,7 +133,7 @@ impl GraphBuilder {
 
     /// Returns whether the task of `nodes` feeds one of them through a repartition topic. Such a
     /// topic has no watermarks.
-    pub(crate) fn has_cycle_above(&self, nodes: [NodeId; 2]) -> bool {
+    pub(crate) fn has_upstream_cycle(&self, nodes: [NodeId; 2]) -> bool {
         let [left, right] = nodes.map(|node| self.ancestors_in_task(node));
         let parts = split(&self.nodes).into_iter().map(|part| part.nodes);
         let task: BTreeSet<_> =
@@ -161,7 +161,7 @@ impl GraphBuilder {
 
     /// Lets records without a key pass the repartition topics above `node`, for a left or outer
     /// join.
-    pub(crate) fn keep_null_keys_above(&mut self, node: NodeId) {
+    pub(crate) fn allow_null_keys_upstream(&mut self, node: NodeId) {
         for id in self.ancestors(node) {
             let Some((node, details)) = self.nodes.get_mut(id.0).zip(self.details.get_mut(id.0))
             else {
@@ -169,7 +169,9 @@ impl GraphBuilder {
             };
             match node.kind {
                 NodeKind::Sink(_) => details.partitioner = Some(partition_without_key),
-                _ if self.key_filters.contains(&id) => node.kind = NodeKind::Processor(pass_on()),
+                _ if self.key_filters.contains(&id) => {
+                    node.kind = NodeKind::Processor(pass_through())
+                }
                 _ => {}
             }
         }

@@ -7,8 +7,8 @@ use protocol::Str;
 
 use super::split::split;
 use super::{
-    ChoosePartitions, DEFAULT_MAX_RECORD_BYTES, Node, NodeDetails, NodeId, NodeKind,
-    OwnPartitioner, Partitioner, Sink, Source, TimestampExtractor, Topic, Topology, Windowing,
+    ChoosePartitions, CustomPartitioner, DEFAULT_MAX_RECORD_BYTES, Node, NodeDetails, NodeId,
+    NodeKind, Partitioner, Sink, Source, TimestampExtractor, Topic, Topology, Windowing,
 };
 use crate::processor::{self, Supplier, TableView, ValueFn};
 use crate::store::{StoreDefinition, StoreKind, StoreSpec};
@@ -152,7 +152,7 @@ impl GraphBuilder {
     pub(crate) fn partition_last_sink(&mut self, choose: Arc<ChoosePartitions>) {
         let sink = self.nodes.iter().rposition(|node| matches!(node.kind, NodeKind::Sink(_)));
         if let Some(details) = sink.and_then(|sink| self.details.get_mut(sink)) {
-            details.own_partitioner = Some(OwnPartitioner { choose, partitions: 1 });
+            details.custom_partitioner = Some(CustomPartitioner { choose, partitions: 1 });
         }
     }
 
@@ -366,7 +366,7 @@ impl GraphBuilder {
     }
 
     /// Materializes the output of `parent` as a table in `store`. The node has the store's name.
-    pub(crate) fn keep_table_in(&mut self, store: StoreDefinition, parent: NodeId) -> NodeId {
+    pub(crate) fn materialize_in(&mut self, store: StoreDefinition, parent: NodeId) -> NodeId {
         let supplier = match store.kind {
             StoreKind::Versioned { .. } => processor::versioned_table_store(),
             _ => processor::table_store(),

@@ -19,13 +19,13 @@ pub(crate) type ChoosePartitions =
     dyn Fn(&Record, i32) -> Result<Option<Vec<i32>>, ProcessError> + Send + Sync;
 
 #[derive(Clone)]
-pub(crate) struct OwnPartitioner {
+pub(crate) struct CustomPartitioner {
     pub choose: Arc<ChoosePartitions>,
     /// The topic's partition count, set by the worker for each task.
     pub partitions: i32,
 }
 
-impl std::fmt::Debug for OwnPartitioner {
+impl std::fmt::Debug for CustomPartitioner {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "OwnPartitioner of {} partitions", self.partitions)
     }
@@ -48,7 +48,7 @@ pub(crate) struct NodeDetails {
     pub has_added_store: bool,
     pub partitioner: Option<Partitioner>,
     /// Takes precedence over `partitioner`.
-    pub own_partitioner: Option<OwnPartitioner>,
+    pub custom_partitioner: Option<CustomPartitioner>,
     /// Format of the partitioning key, if it differs from the upstream topic's key.
     pub partition_key: Option<Format>,
     /// Set if the node forwards a table that supports lookups.
@@ -70,7 +70,7 @@ impl NodeDetails {
             partitions: None,
             timestamp: None,
             partitioner: None,
-            own_partitioner: None,
+            custom_partitioner: None,
             partition_key: None,
             view: None,
             delay_ms: 0,

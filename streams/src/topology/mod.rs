@@ -31,7 +31,7 @@ pub use crate::store::{StoreDefinition, StoreKind, StoreSpec};
 pub(crate) use ancestors::{Windowing, partition_without_key};
 pub use builder::{GraphBuilder, TopologyError, check_name};
 pub use details::TimestampExtractor;
-pub(crate) use details::{ChoosePartitions, NodeDetails, OwnPartitioner, Partitioner};
+pub(crate) use details::{ChoosePartitions, CustomPartitioner, NodeDetails, Partitioner};
 pub(crate) use global::GlobalRows;
 pub use internal::{InternalTopic, InternalTopicKind};
 pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};

@@ -20,24 +20,24 @@ impl GraphBuilder {
 
     /// Materializes `source` as a table in `store`. First repartitions under the store's name if
     /// equal keys may be in different partitions.
-    pub(crate) fn keep_topic_in(&mut self, store: StoreDefinition, source: NodeId) -> NodeId {
+    pub(crate) fn materialize_source(&mut self, store: StoreDefinition, source: NodeId) -> NodeId {
         let mut parent = source;
         if self.details.get(source.0).is_some_and(|read| !read.key.keeps_partitions()) {
             let (keyed, formats) =
                 (self.keyed(&store.name, source), (store.key.clone(), store.value.clone()));
             parent = self.repartition_with(&store.name, keyed, formats, false);
         }
-        self.keep_table_in(store, parent)
+        self.materialize_in(store, parent)
     }
 
     /// Keeps the latest value of each key in the store `name`.
-    pub(crate) fn keep_table(
+    pub(crate) fn materialize(
         &mut self,
         name: &str,
         parent: NodeId,
         (key, value): (impl Into<Format>, impl Into<Format>),
     ) -> NodeId {
-        self.keep_table_in(StoreDefinition::key_value(name, key, value), parent)
+        self.materialize_in(StoreDefinition::key_value(name, key, value), parent)
     }
 
     /// Adds an unnamed stateless DSL step that forwards keys of type `K` and values of type `V`.

@@ -41,8 +41,8 @@ impl Topology {
     pub(super) fn with_projection(mut self) -> Topology {
         for id in (0..self.nodes.len()).map(NodeId) {
             if matches!(self.node(id).kind, NodeKind::Source(_)) {
-                let wanted = self.fields_read(id);
-                self.details[id.0].value.select(wanted);
+                let projection = self.fields_read(id);
+                self.details[id.0].value.select(projection);
             }
         }
         self
@@ -57,7 +57,7 @@ impl Topology {
         while let Some(id) = open.pop_first() {
             let (node, details) = (self.node(id), self.details(id));
             let is_partitioned_by_key =
-                details.partitioner.is_none() && details.own_partitioner.is_none();
+                details.partitioner.is_none() && details.custom_partitioner.is_none();
             match &node.kind {
                 NodeKind::Source(_) if details.timestamp.is_none() => open.extend(&node.children),
                 // The sink writes the text that was read.

@@ -129,7 +129,7 @@ impl Topology {
     /// Returns the guarantee that a worker starts with. If none is configured, it enables
     /// transactions before opening a task of a stateful app, or when a timer requires them.
     pub fn initial_guarantee(&self) -> Guarantee {
-        let of_part = |part| needs_transactions(part) || self.has_own_repartitioner(part);
+        let of_part = |part| needs_transactions(part) || self.has_custom_repartitioner(part);
         let needs_transactions =
             || !self.globals.readers.is_empty() || self.subtopologies.iter().any(of_part);
         match self.settings.guarantee {
@@ -140,9 +140,9 @@ impl Topology {
     }
 
     /// Returns whether one of the repartition topics of `part` has a custom partitioner.
-    pub(crate) fn has_own_repartitioner(&self, part: &Subtopology) -> bool {
+    pub(crate) fn has_custom_repartitioner(&self, part: &Subtopology) -> bool {
         part.nodes.iter().any(|id| {
-            self.details(*id).own_partitioner.is_some()
+            self.details(*id).custom_partitioner.is_some()
                 && matches!(&self.node(*id).kind, NodeKind::Sink(sink) if matches!(sink.topic, Topic::Repartition(_)))
         })
     }

@@ -29,10 +29,10 @@ impl Type {
         Type::Map(Box::new(value))
     }
 
-    /// Returns whether this type is assignable to `wanted`. `Dyn` on either side is checked at
+    /// Returns whether this type is assignable to `expected`. `Dyn` on either side is checked at
     /// runtime.
-    pub(crate) fn fits(&self, wanted: &Type) -> bool {
-        match (self, wanted) {
+    pub(crate) fn fits(&self, expected: &Type) -> bool {
+        match (self, expected) {
             (Type::Dyn | Type::Null, _) | (_, Type::Dyn) => true,
             (Type::List(a), Type::List(b)) | (Type::Map(a), Type::Map(b)) => a.fits(b),
             (a, b) => a == b,

@@ -32,10 +32,10 @@ impl Type {
         Type::Map(Box::new(value))
     }
 
-    /// Returns whether this type is assignable to `wanted`. `Dyn` on either side is checked at
+    /// Returns whether this type is assignable to `expected`. `Dyn` on either side is checked at
     /// runtime.
-    pub fn fits(&self, wanted: &Type) -> bool {
-        expression::Type::from(self).fits(&wanted.into())
+    pub fn fits(&self, expected: &Type) -> bool {
+        expression::Type::from(self).fits(&expected.into())
     }
 
     /// Returns the common supertype, or `None` if that is only `Dyn`.

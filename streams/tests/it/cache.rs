@@ -9,7 +9,7 @@ use streams::{Guarantee, StreamsBuilder, Topology};
 const GUARANTEES: [Guarantee; 2] = [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_last_update_of_each_key_is_written_whatever_the_size_of_the_cache() {
+async fn writes_last_update_per_key_at_any_cache_size() {
     let lines: Vec<String> = (0..1000).map(|i| format!("every word{}", i % 50)).collect();
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     for (guarantee, bytes) in GUARANTEES.into_iter().flat_map(|g| [(g, 2), (g, 5000), (g, 1 << 20)])

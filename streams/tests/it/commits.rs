@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 const LINES: usize = 200;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_time_of_a_commit_does_not_count_towards_the_next_interval() {
+async fn commit_duration_is_excluded_from_next_interval() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("copies", 1)]).await;
     cluster.produce_lines(&["line"; LINES]).await;

@@ -35,8 +35,15 @@ async fn counted_once(cluster: &Cluster, topic: &str) -> BTreeMap<String, i64> {
 
 /// Returns the total offsets of a two-partition topic, including uncommitted ones.
 async fn written(cluster: &Cluster, topic: &'static str) -> i64 {
-    let asked = [0, 1].map(|partition| (TopicPartition::new(topic, partition), OffsetSpec::Latest));
-    cluster.admin.list_offsets(&asked).await.into_iter().map(|(_, end)| end.unwrap().offset).sum()
+    let requests =
+        [0, 1].map(|partition| (TopicPartition::new(topic, partition), OffsetSpec::Latest));
+    cluster
+        .admin
+        .list_offsets(&requests)
+        .await
+        .into_iter()
+        .map(|(_, end)| end.unwrap().offset)
+        .sum()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,7 +101,7 @@ async fn join_and_windowed_count_survive_kills_state_loss_and_broker_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_app_changes_its_guarantee_in_both_directions_with_and_without_its_local_state() {
+async fn switches_guarantee_both_ways_with_and_without_local_state() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -144,7 +151,7 @@ async fn no_result_is_repeated_when_tasks_move_to_another_worker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restoration_waits_for_an_open_transaction_and_takes_only_what_is_committed() {
+async fn restoration_waits_for_open_transaction_and_reads_committed() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1), ("app-counts-changelog", 1)]).await;
     let identity = TransactionConfig::new("predecessor");

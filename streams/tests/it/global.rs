@@ -6,7 +6,7 @@ use std::sync::Arc;
 use streams::StreamsBuilder;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_global_table_is_complete_before_the_first_event_and_follows_its_topic() {
+async fn global_table_loads_before_processing_and_stays_updated() {
     let cluster = Cluster::start().await;
     cluster.create(&[("prices", 3), ("lines", 2), ("priced", 1)]).await;
     let builder = StreamsBuilder::new();

@@ -34,7 +34,7 @@ async fn turn_transactions_off(cluster: &Cluster) {
     assert_eq!(connection.call(&request).await.unwrap().error_code, 0);
 }
 
-async fn join_as_first_release(cluster: &Cluster) -> Consumer {
+async fn join_as_legacy_worker(cluster: &Cluster) -> Consumer {
     let config = ConsumerConfig {
         group_id: Some("app".to_owned()),
         group_instance_id: Some("app-Zk3vN0aQRhuX1cT5yLw8Pg-1c291ca3".to_owned()),
@@ -74,10 +74,10 @@ async fn uses_transactions_only_if_brokers_support_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn defers_transactions_until_last_first_release_worker_leaves() {
+async fn defers_transactions_until_last_legacy_worker_leaves() {
     let cluster = Cluster::start_with(&[("group.min.session.timeout.ms", "1000")]).await;
     cluster.create(&[("lines", 1), ("word-counts", 1), ("other", 1)]).await;
-    let old = join_as_first_release(&cluster).await;
+    let old = join_as_legacy_worker(&cluster).await;
     cluster.produce_lines(&["a b a"]).await;
     let dir = tempfile::tempdir().unwrap();
     let worker = cluster.worker("app", &word_count(), dir.path()).await;
@@ -97,7 +97,7 @@ async fn defers_transactions_until_last_first_release_worker_leaves() {
     assert_eq!(cluster.latest("word-counts").await, (words(&["a b a a"]), 4));
     assert_eq!(worker.status().restarts, 0);
 
-    let old = join_as_first_release(&cluster).await;
+    let old = join_as_legacy_worker(&cluster).await;
     wait_for(&worker, |s| s.message.as_ref().is_some_and(|text| text.contains("release 0.1")))
         .await;
     old.close().await;

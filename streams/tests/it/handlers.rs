@@ -10,9 +10,9 @@ use streams::{
     WorkerState,
 };
 
-struct Picky;
+struct RejectingProcessor;
 
-impl Processor for Picky {
+impl Processor for RejectingProcessor {
     fn process(&mut self, context: &mut Context<'_>, record: Record) -> Result<(), ProcessError> {
         if record.value == Value::Int(-1) {
             return Err(ProcessError::Record("it is negative".to_owned()));
@@ -25,11 +25,13 @@ impl Processor for Picky {
 fn copy(guarantee: Guarantee, handlers: ErrorHandlers) -> Arc<Topology> {
     let builder = StreamsBuilder::new();
     let numbers = builder.stream::<Option<String>, i64>("numbers");
-    numbers.process::<Option<String>, i64>("picky", Arc::new(|| Box::new(Picky)), &[]).to("copies");
+    numbers
+        .process::<Option<String>, i64>("picky", Arc::new(|| Box::new(RejectingProcessor)), &[])
+        .to("copies");
     Arc::new(builder.build().unwrap().with_guarantee(guarantee).with_error_handlers(handlers))
 }
 
-async fn each_kind_of_failure_stops_the_worker_until_it_is_skipped(guarantee: Guarantee) {
+async fn assert_each_failure_stops_worker_until_skipped(guarantee: Guarantee) {
     let cluster = Cluster::start().await;
     cluster.create(&[("numbers", 1), ("copies", 1)]).await;
     let compacted = vec![("cleanup.policy".to_owned(), ConfigOp::Set("compact".to_owned()))];
@@ -73,10 +75,10 @@ async fn each_kind_of_failure_stops_the_worker_until_it_is_skipped(guarantee: Gu
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_stop_the_worker_or_are_skipped_without_transactions() {
-    each_kind_of_failure_stops_the_worker_until_it_is_skipped(Guarantee::AtLeastOnce).await;
+    assert_each_failure_stops_worker_until_skipped(Guarantee::AtLeastOnce).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_stop_the_worker_or_are_skipped_in_transactions() {
-    each_kind_of_failure_stops_the_worker_until_it_is_skipped(Guarantee::ExactlyOnceV2).await;
+    assert_each_failure_stops_worker_until_skipped(Guarantee::ExactlyOnceV2).await;
 }

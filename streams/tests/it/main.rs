@@ -1,29 +1,29 @@
 //! The worker against a real broker in this process.
 
+mod added_partitions;
 mod cache;
 mod commit_steps;
 mod commits;
 mod crash;
 mod engine;
 mod exactly_once;
+mod fencing;
 mod global;
-mod grown;
 mod guarantee;
 mod handlers;
-mod lost;
-mod outdated;
+mod lost_logs;
 mod partitions;
 mod positions;
 mod program;
-mod purged;
+mod purge;
 mod queries;
-mod refused;
-mod released;
-mod removed;
+mod rejected;
+mod released_api;
+mod removed_member;
 mod repartition;
-mod replaced;
 mod reset;
 mod restoring;
+mod stale_state;
 mod standby;
 mod streams_group;
 mod support;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use streams::StreamsBuilder;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn partitioners_get_the_numbers_of_partitions_and_may_choose_several() {
+async fn partitioners_receive_partition_count_and_may_multicast() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("copies", 5)]).await;
     let builder = StreamsBuilder::new();
@@ -34,8 +34,8 @@ async fn validates_edit_against_existing_internal_topics() {
     builder.stream::<String, String>("lines").group_by_key("g").count("counts");
     let by_key = builder.build().unwrap();
     let found = by_key.describe_partitions(&cluster.admin, "app").await.unwrap();
-    let refusal = by_key.check_partitions("app", &found).unwrap_err().to_string();
-    assert!(refusal.contains("`app-counts-changelog` has 1 partitions and the app needs 2"));
+    let error_message = by_key.check_partitions("app", &found).unwrap_err().to_string();
+    assert!(error_message.contains("`app-counts-changelog` has 1 partitions and the app needs 2"));
 
     let found = word_count().describe_partitions(&cluster.admin, "other").await.unwrap();
     assert_eq!(found, [("lines".to_owned(), 2)].into());

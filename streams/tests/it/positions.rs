@@ -1,6 +1,6 @@
 //! Start positions after edits and offset resets, and changelogs that have lost records.
 
-use crate::removed::remove;
+use crate::removed_member::remove;
 use crate::support::{Cluster, wait_for, word_count, word_count_with, words};
 use client::TopicPartition;
 use std::path::Path;

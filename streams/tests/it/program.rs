@@ -16,11 +16,11 @@ fn program(cluster: &Cluster, command: &str) -> Command {
     program
 }
 
-async fn wait_for_answer(url: &str, text: &str) {
+async fn wait_for_response(url: &str, text: &str) {
     let client = transport::http::plain().build().unwrap();
     loop {
-        let answer = client.get(url).send().await.unwrap().text().await.unwrap();
-        if answer.contains(text) {
+        let response = client.get(url).send().await.unwrap().text().await.unwrap();
+        if response.contains(text) {
             return;
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -28,7 +28,7 @@ async fn wait_for_answer(url: &str, text: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_template_runs_with_the_operators_flags_and_can_be_reset() {
+async fn template_accepts_operator_flags_and_can_be_reset() {
     in_time(async {
         let cluster = Cluster::start().await;
         cluster.create(&[("lines", 2), ("anagram-counts", 1)]).await;
@@ -46,13 +46,13 @@ async fn the_template_runs_with_the_operators_flags_and_can_be_reset() {
         }
         tokio::spawn(async move { while let Ok(Some(_)) = log.next_line().await {} });
         let address = |field| line.split_whitespace().find_map(|w| w.strip_prefix(field)).unwrap();
-        wait_for_answer(&format!("http://{}/readyz", address("admin=")), "ok\n").await;
+        wait_for_response(&format!("http://{}/readyz", address("admin=")), "ok\n").await;
         let row = format!("http://{}/stores/counts/keys/eilnst", address("queries="));
-        wait_for_answer(&row, "\"value\":2").await;
+        wait_for_response(&row, "\"value\":2").await;
 
-        let refused = program(&cluster, "reset").output().await.unwrap();
-        assert!(String::from_utf8_lossy(&refused.stderr).contains("still has members"));
-        assert_eq!(refused.status.code(), Some(1));
+        let failed_reset = program(&cluster, "reset").output().await.unwrap();
+        assert!(String::from_utf8_lossy(&failed_reset.stderr).contains("still has members"));
+        assert_eq!(failed_reset.status.code(), Some(1));
         let pid = worker.id().unwrap().to_string();
         assert!(
             Command::new("sh")
@@ -78,7 +78,7 @@ async fn the_template_runs_with_the_operators_flags_and_can_be_reset() {
 }
 
 #[test]
-fn the_templates_manifest_depends_on_this_crate() {
+fn template_manifest_depends_on_this_crate() {
     let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/custom-app/Cargo.toml");
     let arguments = ["metadata", "--no-deps", "--offline", "--format-version=1", "--manifest-path"];
     let output =

@@ -39,7 +39,7 @@ async fn get(addr: SocketAddr, path: &str) -> (u16, serde_json::Value) {
     (head[9..12].parse().unwrap(), serde_json::from_str(body).unwrap())
 }
 
-pub(crate) async fn answer<K: Datum + Clone, V: Datum>(
+pub(crate) async fn response<K: Datum + Clone, V: Datum>(
     worker: &WorkerHandle,
     store: &str,
     query: Query<K>,
@@ -47,7 +47,7 @@ pub(crate) async fn answer<K: Datum + Clone, V: Datum>(
     loop {
         match worker.query(store, query.clone()).await {
             Err(e) if e.is_retriable() => tokio::time::sleep(Duration::from_millis(20)).await,
-            answer => return answer.unwrap(),
+            response => return response.unwrap(),
         }
     }
 }
@@ -56,7 +56,7 @@ pub(crate) async fn answer<K: Datum + Clone, V: Datum>(
 async fn values<K: Datum + Clone>(worker: &WorkerHandle, store: &str, query: Query<K>) -> Vec<i64> {
     let (mut values, mut query) = (Vec::new(), query.with_limit(1));
     loop {
-        let page = answer::<K, i64>(worker, store, query.clone()).await;
+        let page = response::<K, i64>(worker, store, query.clone()).await;
         assert!(page.rows.len() <= 1);
         values.extend(page.rows.iter().map(|row| row.value));
         let Some(next) = page.next else { return values };
@@ -82,7 +82,7 @@ fn every_kind_of_store() -> Arc<Topology> {
 }
 
 /// Starts two workers with one partition each. Keys `a` to `f` have received 1, 2 and 4 times their
-/// number. `stray` is in the wrong partition.
+/// number. `misplaced` is in the wrong partition.
 async fn two_workers(cluster: &Cluster) -> [(WorkerHandle, TempDir); 2] {
     cluster.create(&[("events", 2), ("prices", 2)]).await;
     let event = |key: &str, value: i64, time_ms| ProducerRecord {
@@ -90,10 +90,10 @@ async fn two_workers(cluster: &Cluster) -> [(WorkerHandle, TempDir); 2] {
         ..ProducerRecord::new("events", value.to_be_bytes().to_vec()).with_key(key.to_owned())
     };
     let price = ProducerRecord::new("prices", 9_i64.to_be_bytes().to_vec());
-    let stray = Some(1 - partition_for_key(b"stray", 2));
+    let misplaced = Some(1 - partition_for_key(b"stray", 2));
     let mut records = vec![
         price.with_key(3_i64.to_be_bytes().to_vec()),
-        ProducerRecord { partition: stray, ..event("stray", 99, 0) },
+        ProducerRecord { partition: misplaced, ..event("stray", 99, 0) },
     ];
     for (times, time_ms) in [(1, 500), (2, 1_200), (4, 5_000)] {
         records.extend(KEYS.iter().zip(1..).map(|(key, n)| event(key, times * n, time_ms)));
@@ -131,13 +131,13 @@ async fn check_every_kind(worker: &WorkerHandle) {
     let range = Query::range("b".to_owned().."f".to_owned());
     assert_eq!(values(worker, "sums", range.clone()).await, [14, 21, 28, 35]);
     assert_eq!(values(worker, "sums", range.descending()).await, [35, 28, 21, 14]);
-    let all = answer::<String, i64>(worker, "sums", Query::range(..)).await;
+    let all = response::<String, i64>(worker, "sums", Query::range(..)).await;
     let included: i64 = all.positions.iter().map(|at| at.offset).sum();
     assert_eq!((all.rows.len(), all.positions.len(), included), (7, 2, 19));
-    let stray = Query::key("stray".to_owned());
-    assert!(values(worker, "sums", stray.clone()).await.is_empty());
-    let stray = stray.in_partition(1 - partition_for_key(b"stray", 2));
-    assert_eq!(values(worker, "sums", stray).await, [99]);
+    let misplaced = Query::key("stray".to_owned());
+    assert!(values(worker, "sums", misplaced.clone()).await.is_empty());
+    let misplaced = misplaced.in_partition(1 - partition_for_key(b"stray", 2));
+    assert_eq!(values(worker, "sums", misplaced).await, [99]);
     assert_eq!(values(worker, "prices", Query::key(3_i64)).await, [9]);
     assert_eq!(values(worker, "prices", Query::<i64>::range(..)).await, [9]);
 }
@@ -197,7 +197,7 @@ async fn queries_never_return_partial_results() {
     // The test does not wait for its session timeout.
     let members = cluster.admin.describe_group("app").await.unwrap().members;
     let stopped = members.iter().find(|m| m.client_id == format!("app@{addr}")).unwrap();
-    crate::removed::remove(&cluster, &stopped.member_id).await;
+    crate::removed_member::remove(&cluster, &stopped.member_id).await;
     check_every_kind(&first).await;
     first.shutdown().await;
     cluster.shutdown().await;
@@ -215,8 +215,8 @@ async fn manual_example_returns_documented_result() {
     cluster.produce(vec![ProducerRecord { timestamp_ms: Some(60_000), ..click }; 2]).await;
     let (worker, _dir) = worker(&cluster, &topology).await;
     worker.caught_up().await.unwrap();
-    let answer = get(worker.query_addr().unwrap(), "/stores/counts/keys/anna").await;
-    assert_eq!(answer, (200, serde_json::from_str(block("```json")).unwrap()));
+    let response = get(worker.query_addr().unwrap(), "/stores/counts/keys/anna").await;
+    assert_eq!(response, (200, serde_json::from_str(block("```json")).unwrap()));
     worker.shutdown().await;
     cluster.shutdown().await;
 }

@@ -27,8 +27,9 @@ async fn partition_count_sets_downstream_tasks_and_cannot_change() {
     worker.shutdown().await;
 
     let worker = cluster.worker("app", &count(2), dir.path()).await;
-    let refusal = "`app-spread-repartition` has 3 partitions and its step asks for 2";
-    wait_for(&worker, |s| s.message.as_ref().is_some_and(|text| text.contains(refusal))).await;
+    let error_message = "`app-spread-repartition` has 3 partitions and its step asks for 2";
+    wait_for(&worker, |s| s.message.as_ref().is_some_and(|text| text.contains(error_message)))
+        .await;
     worker.shutdown().await;
     cluster.shutdown().await;
 }

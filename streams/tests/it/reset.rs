@@ -1,6 +1,6 @@
 //! Application reset.
 
-use crate::removed::remove;
+use crate::removed_member::remove;
 use crate::support::{Cluster, wait_for, word_count, words};
 use client::ProducerRecord;
 use std::sync::Arc;
@@ -63,7 +63,7 @@ async fn reprocesses_input_and_discards_local_state() {
 
 /// Simulates a worker that was disconnected while its changelog was recreated.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_that_joins_again_does_not_write_its_state_to_a_new_changelog() {
+async fn rejoining_worker_does_not_write_state_to_new_changelog() {
     in_time(async {
         let cluster = Cluster::start().await;
         cluster.create(&[("clicks", 1), ("totals", 1)]).await;

@@ -9,7 +9,7 @@ fn has_tasks(count: usize) -> impl Fn(&WorkerStatus) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_joins_a_classic_group_while_another_one_restores() {
+async fn worker_joins_classic_group_while_another_one_restores() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 2), ("word-counts", 1), ("app-counts-changelog", 2)]).await;
     // The restoration of one task lasts as long as this transaction.

@@ -59,7 +59,7 @@ async fn promote(guarantee: Guarantee) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_promoted_standby_task_restores_only_the_tail() {
+async fn promoted_standby_task_restores_only_tail() {
     promote(Guarantee::AtLeastOnce).await;
 }
 

@@ -65,8 +65,8 @@ pub(crate) async fn produce(cluster: &Cluster) {
 pub(crate) async fn assert_counts(cluster: &Cluster) -> bool {
     let lines = cluster.read("lines").await;
     let text = lines.iter().map(|line| str::from_utf8(line.value.as_ref().unwrap()).unwrap());
-    let wanted = words(&text.collect::<Vec<_>>());
-    assert_eq!(cluster.latest("word-counts").await.0, wanted);
+    let expected = words(&text.collect::<Vec<_>>());
+    assert_eq!(cluster.latest("word-counts").await.0, expected);
     let mut results = cluster.read("word-counts").await;
     let written = results.len();
     results.sort_by_key(|result| (result.key.clone(), result.value.clone()));
@@ -142,7 +142,7 @@ async fn counts_are_exact_while_workers_join_leave_and_are_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_transactions_each_result_is_written_once_too() {
+async fn results_are_written_once_with_transactions() {
     assert!(join_leave_and_kill(Guarantee::ExactlyOnceV2).await);
 }
 
@@ -176,7 +176,7 @@ async fn worker_paused_past_session_timeout_loses_tasks_and_rejoins() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_tasks_that_move_stop_and_queries_follow_them() {
+async fn rebalance_stops_only_moved_tasks_and_reroutes_queries() {
     let cluster = cluster(ENDLESS_MS).await;
     let topology = word_count_with(|of| {
         of.with_group_protocol(GroupProtocol::Streams).with_queryable_store("counts").unwrap()
@@ -196,7 +196,7 @@ async fn only_the_tasks_that_move_stop_and_queries_follow_them() {
     let kept = processed(wait_for(&first, runs(2)).await);
     assert!(kept.iter().all(|(id, count)| before[id] == *count), "{before:?} {kept:?}");
     for worker in [&first, &second] {
-        let all = queries::answer::<String, i64>(worker, "counts", Query::range(..));
+        let all = queries::response::<String, i64>(worker, "counts", Query::range(..));
         let all = tokio::time::timeout(TIMEOUT, all).await.unwrap();
         assert_eq!(all.rows.iter().map(|row| row.value).collect::<Vec<_>>(), [2; 20]);
     }
@@ -227,7 +227,7 @@ async fn failed_worker_leaves_the_group() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_app_changes_its_protocol_and_keeps_its_state_and_offsets() {
+async fn app_changes_its_protocol_and_keeps_its_state_and_offsets() {
     let cluster = cluster(ENDLESS_MS).await;
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let (classic, streams) = (word_count(), in_streams_group(Guarantee::AtLeastOnce));
@@ -237,11 +237,11 @@ async fn an_app_changes_its_protocol_and_keeps_its_state_and_offsets() {
         catch_up(&worker).await;
         assert!(assert_counts(&cluster).await, "no line is read again");
         assert_eq!(worker.status().restored, 0);
-        let refused = cluster.worker("app", other, dirs[1].path()).await;
+        let rejected = cluster.worker("app", other, dirs[1].path()).await;
         let advice = "stop all workers that use it";
-        wait_for(&refused, |status| status.message.as_ref().is_some_and(|m| m.contains(advice)))
+        wait_for(&rejected, |status| status.message.as_ref().is_some_and(|m| m.contains(advice)))
             .await;
-        refused.shutdown().await;
+        rejected.shutdown().await;
         worker.shutdown().await;
     }
     cluster.shutdown().await;

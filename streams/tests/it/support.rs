@@ -16,7 +16,7 @@ use streams::{Serde, Topology, Value, Worker, WorkerConfig, WorkerHandle, Worker
 pub(crate) const NEVER_MS: u64 = 3_600_000;
 
 /// Timeout for waiting on a worker. On expiry the test fails with the worker's status.
-const LONGEST_WAIT: Duration = Duration::from_secs(180);
+const MAX_WAIT: Duration = Duration::from_secs(180);
 
 pub(crate) struct Cluster {
     broker: TestBroker,
@@ -91,9 +91,9 @@ impl Cluster {
             .iter()
             .map(|p| TopicPartition::new(topic.to_owned(), p.id))
             .collect();
-        let asked: Vec<_> = partitions.iter().map(|p| (p.clone(), OffsetSpec::Latest)).collect();
+        let requests: Vec<_> = partitions.iter().map(|p| (p.clone(), OffsetSpec::Latest)).collect();
         let mut left: BTreeMap<TopicPartition, i64> = BTreeMap::new();
-        for (id, listed) in self.admin.list_offsets(&asked).await {
+        for (id, listed) in self.admin.list_offsets(&requests).await {
             left.insert(id, listed.unwrap().offset);
         }
         let config = ConsumerConfig {
@@ -164,15 +164,15 @@ impl Cluster {
 
 pub(crate) async fn wait_for(
     worker: &WorkerHandle,
-    wanted: impl Fn(&WorkerStatus) -> bool,
+    expected: impl Fn(&WorkerStatus) -> bool,
 ) -> WorkerStatus {
     let began = Instant::now();
     loop {
         let status = worker.status();
-        if wanted(&status) {
+        if expected(&status) {
             return status;
         }
-        assert!(began.elapsed() < LONGEST_WAIT, "the status stays {status:?}");
+        assert!(began.elapsed() < MAX_WAIT, "the status stays {status:?}");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }

@@ -52,9 +52,9 @@ async fn keeps_timestamp_order_with_full_queue_and_aborted_records() {
     let mut status = tokio::net::TcpStream::connect(worker.admin_addr().unwrap()).await.unwrap();
     let request = b"GET /status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     status.write_all(request).await.unwrap();
-    let mut answer = String::new();
-    status.read_to_string(&mut answer).await.unwrap();
-    assert!(answer.contains(r#""guarantee":"exactly_once_v2""#), "{answer}");
+    let mut response = String::new();
+    status.read_to_string(&mut response).await.unwrap();
+    assert!(response.contains(r#""guarantee":"exactly_once_v2""#), "{response}");
     worker.shutdown().await;
     drop(producer);
     cluster.shutdown().await;
@@ -201,7 +201,7 @@ impl Processor for Ticker {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_timer_on_the_wall_clock_fires_without_input_and_makes_the_worker_use_transactions() {
+async fn wall_clock_timer_fires_without_input_and_enables_transactions() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("ticks", 1)]).await;
     let builder = StreamsBuilder::new();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use streams::{SessionWindows, StreamsBuilder, TimeWindows};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_windows_of_a_key_go_to_the_partition_of_that_key() {
+async fn windowed_keys_are_partitioned_by_inner_key() {
     let cluster = Cluster::start().await;
     cluster.create(&[("clicks", 1), ("hopping", 5), ("sessions", 3)]).await;
     let (builder, ms) = (StreamsBuilder::new(), Duration::from_millis);

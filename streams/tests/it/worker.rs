@@ -55,7 +55,7 @@ async fn counts_continue_after_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offsets_that_were_not_committed_are_committed_without_new_input() {
+async fn commits_pending_offsets_without_new_input() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (topology, dir) = (word_count(), tempfile::tempdir().unwrap());
@@ -169,7 +169,7 @@ async fn users_per_region_follows_moves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broken_record_becomes_a_dead_letter_and_the_next_is_processed() {
+async fn dead_letters_invalid_record_and_continues() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let mut spec = app("wordcount/app.yaml");
@@ -313,7 +313,7 @@ async fn survives_broker_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_stops_though_the_broker_is_gone() {
+async fn worker_stops_while_broker_is_unavailable() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();

@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 pub(crate) struct Kafka {
     java: Child,
-    answers: Lines<BufReader<ChildStdout>>,
+    responses: Lines<BufReader<ChildStdout>>,
     _state: TempDir,
 }
 
@@ -25,17 +25,17 @@ impl Kafka {
             .stdout(Stdio::piped())
             .spawn()
             .expect("a JDK must be installed, with `java` on the PATH");
-        let answers = BufReader::new(java.stdout.take().unwrap()).lines();
-        Kafka { java, answers, _state: state }
+        let responses = BufReader::new(java.stdout.take().unwrap()).lines();
+        Kafka { java, responses, _state: state }
     }
 
     pub(crate) fn run(&mut self, case: &Case) -> Result<Results, String> {
         let line = serde_json::to_string(case).unwrap() + "\n";
         self.java.stdin.as_mut().unwrap().write_all(line.as_bytes()).unwrap();
-        let answer = self.answers.find_map(|line| {
+        let response = self.responses.find_map(|line| {
             line.unwrap().strip_prefix("answer ").map(|json| serde_json::from_str(json).unwrap())
         });
-        answer.expect("Topologies.java has ended")
+        response.expect("Topologies.java has ended")
     }
 }
 

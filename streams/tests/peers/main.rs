@@ -21,7 +21,7 @@ const MAX_SHRUNK_CASES: usize = 3;
 const SEEDS_WITH_ALL_OPERATORS: u64 = 2_000;
 
 #[test]
-fn random_topologies_have_the_results_of_kafka_streams() {
+fn random_topologies_match_kafka_streams() {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| FIXED_SEEDS.to_owned());
     let (first, count) = seeds.split_once('+').expect("SEEDS is first+count, such as 1000+500");
     let (first, count): (u64, u64) = (first.parse().unwrap(), count.parse().unwrap());

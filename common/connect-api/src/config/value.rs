@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_do_not_print() {
+    fn passwords_are_redacted() {
         assert_eq!(format!("{:?}", ConfigValue::Password("s3cret".into())), "[hidden]");
     }
 }

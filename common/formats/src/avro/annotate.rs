@@ -5,7 +5,7 @@ use connect_api::{SchemaBuilder, Type, logical};
 use serde_json::Value as Json;
 
 use super::binary::Input;
-use super::decode::{Reading, Step};
+use super::decode::{ReadPlan, Step};
 use super::interpret::Interpreter;
 use super::types::{Field, Id, Kind, Node};
 use super::{defaults, names};
@@ -15,7 +15,7 @@ use crate::model;
 
 /// Attributes contributed by a type's use site.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Place<'a> {
+pub(super) struct UseSite<'a> {
     pub(super) optional: bool,
     pub(super) field: Option<&'a Field>,
     pub(super) default: Option<&'a Json>,
@@ -26,10 +26,10 @@ impl Interpreter<'_> {
     pub(super) fn annotate(
         &mut self,
         id: Id,
-        place: Place<'_>,
+        site: UseSite<'_>,
         mut builder: SchemaBuilder,
         step: Step,
-    ) -> Result<Reading, FormatError> {
+    ) -> Result<ReadPlan, FormatError> {
         let node = &self.types[id];
         let logical = logical_name(node);
         let name = logical.or(node.text("connect.name")).or(node.name.as_deref());
@@ -37,21 +37,21 @@ impl Interpreter<'_> {
             builder = builder.name(name);
         }
         let version = model::int(&node.attributes, "connect.version");
-        if let Some(version) = version.or(logical.map(|_| 1)).or(place.version) {
+        if let Some(version) = version.or(logical.map(|_| 1)).or(site.version) {
             builder = builder.version(version);
         }
         if self.avro.meta_data {
-            builder = meta_data(node, place, builder);
+            builder = meta_data(node, site, builder);
         }
         builder = parameters(node, logical, builder);
-        if place.optional {
+        if site.optional {
             builder = builder.optional();
         }
-        let Some(default) = place.default.or(node.attributes.get("connect.default")) else {
-            return Ok(Reading { schema: builder.build(), step });
+        let Some(default) = site.default.or(node.attributes.get("connect.default")) else {
+            return Ok(ReadPlan { schema: builder.build(), step });
         };
         // Ignore a default that does not match its type, as Avro readers do.
-        let mut reading = Reading { schema: builder.clone().build(), step };
+        let mut reading = ReadPlan { schema: builder.clone().build(), step };
         let bytes = defaults::to_bytes(self.types, id, default, &mut self.visited).map(Bytes::from);
         let value = bytes.and_then(|bytes| reading.read(&mut Input::new(&bytes)));
         if let Some(value) = value.ok().filter(|value| !value.is_null()) {
@@ -68,13 +68,15 @@ fn logical_name(node: &Node) -> Option<&'static str> {
         Kind::Bytes | Kind::Fixed(_) => Type::Bytes,
         _ => return None,
     };
-    let stated = node.text("logicalType")?;
+    let declared = node.text("logicalType")?;
     let mut known = names::LOGICAL_TYPES.into_iter();
-    Some(known.find(|(_, type_, avro)| *type_ == physical && avro.eq_ignore_ascii_case(stated))?.0)
+    Some(
+        known.find(|(_, type_, avro)| *type_ == physical && avro.eq_ignore_ascii_case(declared))?.0,
+    )
 }
 
 /// Applies the attributes enabled by `connect.meta.data`.
-fn meta_data(node: &Node, place: Place<'_>, mut builder: SchemaBuilder) -> SchemaBuilder {
+fn meta_data(node: &Node, site: UseSite<'_>, mut builder: SchemaBuilder) -> SchemaBuilder {
     let mut texts = Vec::new();
     match &node.kind {
         Kind::Record(fields) => {
@@ -91,14 +93,14 @@ fn meta_data(node: &Node, place: Place<'_>, mut builder: SchemaBuilder) -> Schem
         }
         _ => {}
     }
-    if place.default.is_some() && !node.attributes.contains_key("connect.default") {
+    if site.default.is_some() && !node.attributes.contains_key("connect.default") {
         texts.push((names::FIELD_DEFAULT.to_owned(), Some("true")));
     }
     for (name, text) in texts.into_iter().filter_map(|(name, text)| Some((name, text?))) {
         builder = builder.parameter(name, text);
     }
-    let holders = [&node.attributes].into_iter().chain(place.field.map(|field| &field.attributes));
-    for (name, value) in holders.flat_map(model::stated_parameters) {
+    let holders = [&node.attributes].into_iter().chain(site.field.map(|field| &field.attributes));
+    for (name, value) in holders.flat_map(model::declared_parameters) {
         builder = builder.parameter(name, value);
     }
     match node.text("connect.doc") {

@@ -5,7 +5,7 @@ use connect_api::Value;
 use protocol::Str;
 
 use crate::format::FormatError;
-use crate::limits::Allowance;
+use crate::limits::ValueBudget;
 use crate::varint;
 
 const MAX_RESERVED_ITEMS: usize = 1024;
@@ -52,12 +52,12 @@ pub(super) fn put_items<T>(
 pub(super) struct Input<'a> {
     whole: &'a Bytes,
     rest: &'a [u8],
-    pub(super) allowance: Allowance,
+    pub(super) budget: ValueBudget,
 }
 
 impl<'a> Input<'a> {
     pub(super) fn new(whole: &'a Bytes) -> Input<'a> {
-        Input { whole, rest: whole, allowance: Allowance::for_bytes(whole.len()) }
+        Input { whole, rest: whole, budget: ValueBudget::for_bytes(whole.len()) }
     }
 
     pub(super) fn long(&mut self) -> Result<i64, FormatError> {
@@ -130,7 +130,7 @@ impl<'a> Input<'a> {
                 self.long()?;
             }
             let count = count.unsigned_abs().try_into().unwrap_or(usize::MAX);
-            self.allowance.take(count)?;
+            self.budget.take(count)?;
             items.reserve(count.min(MAX_RESERVED_ITEMS));
             for _ in 0..count {
                 items.push(item(self)?);

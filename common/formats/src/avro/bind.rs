@@ -5,12 +5,12 @@ use std::collections::HashMap;
 use connect_api::{Schema, Type};
 
 use super::binary::put_size;
-use super::encode::{Source, Step, Writing};
+use super::encode::{Source, Step, WritePlan};
 use super::matching::{label, matching};
 use super::types::{self, Field, Id, Kind, Types};
 use super::{Avro, defaults, names};
 use crate::format::{Encoder, Fit, FormatError};
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::{identifier, model};
 
 pub(super) fn bind(
@@ -18,8 +18,8 @@ pub(super) fn bind(
     schema: &Schema,
     types: &Types,
     fit: Fit,
-) -> Result<Writing, FormatError> {
-    let mut walk = Binder { avro, types, fit, visited: Visited::default() };
+) -> Result<WritePlan, FormatError> {
+    let mut walk = Binder { avro, types, fit, visited: TypeCounter::default() };
     // A null key or value has no payload, so the schema need not allow it.
     let mut writing = walk.present(schema, None, types.root, 0)?;
     if types[types.root].kind == Kind::Bytes && matches!(writing.step, Step::Sized) {
@@ -32,14 +32,20 @@ pub(super) struct Binder<'a> {
     pub(super) avro: &'a Avro,
     pub(super) types: &'a Types,
     pub(super) fit: Fit,
-    pub(super) visited: Visited,
+    pub(super) visited: TypeCounter,
 }
 
-pub(super) type Bound<T = Writing> = Result<T, FormatError>;
+pub(super) type BindResult<T = WritePlan> = Result<T, FormatError>;
 
 impl Binder<'_> {
     /// Binds a nullable value.
-    pub(super) fn any(&mut self, schema: &Schema, id: Id, in_field: bool, depth: usize) -> Bound {
+    pub(super) fn any(
+        &mut self,
+        schema: &Schema,
+        id: Id,
+        in_field: bool,
+        depth: usize,
+    ) -> BindResult {
         let mut writing = self.present(schema, None, id, depth)?;
         let replaced = !schema.is_optional() || (in_field && !self.avro.keep_nulls);
         if let Some(default) = schema.default_value().filter(|_| replaced) {
@@ -64,7 +70,7 @@ impl Binder<'_> {
         member: Option<(usize, &str)>,
         id: Id,
         depth: usize,
-    ) -> Bound {
+    ) -> BindResult {
         self.visited.enter(depth)?;
         let types = self.types;
         let (branches, in_union) = match &types[id].kind {
@@ -78,11 +84,11 @@ impl Binder<'_> {
             bytes
         });
         if names::is_union(schema) {
-            return Ok(Writing { null, branch: None, step: self.union(schema, id, depth + 1)? });
+            return Ok(WritePlan { null, branch: None, step: self.union(schema, id, depth + 1)? });
         }
         let mut others = branches.iter().copied().enumerate().filter(|(_, id)| !is_null(id));
         let chosen = if self.fit == Fit::Own {
-            others.nth(member.map_or(0, |(place, _)| place))
+            others.nth(member.map_or(0, |(site, _)| site))
         } else {
             let name = member.map(|(_, name)| name);
             let found =
@@ -94,22 +100,22 @@ impl Binder<'_> {
             FormatError::schema(format!("{} cannot be written as its {theirs}", label(schema)))
         })?;
         let step = self.step(schema, id, depth + 1)?;
-        Ok(Writing { null, branch: in_union.then_some(branch), step })
+        Ok(WritePlan { null, branch: in_union.then_some(branch), step })
     }
 
-    fn union(&mut self, schema: &Schema, id: Id, depth: usize) -> Bound<Step> {
+    fn union(&mut self, schema: &Schema, id: Id, depth: usize) -> BindResult<Step> {
         let mut members = Vec::new();
-        for (place, field) in schema.fields().iter().enumerate() {
-            let bound = self.present(&field.schema, Some((place, &field.name)), id, depth);
+        for (site, field) in schema.fields().iter().enumerate() {
+            let bound = self.present(&field.schema, Some((site, &field.name)), id, depth);
             members.push(match bound.map_err(|error| error.in_field(&field.name)) {
-                Err(error) if self.fit == Fit::Lenient => Step::Refused(error).into(),
+                Err(error) if self.fit == Fit::Lenient => Step::Rejected(error).into(),
                 bound => bound?,
             });
         }
         Ok(Step::Union(members))
     }
 
-    fn step(&mut self, schema: &Schema, id: Id, depth: usize) -> Bound<Step> {
+    fn step(&mut self, schema: &Schema, id: Id, depth: usize) -> BindResult<Step> {
         let types = self.types;
         let mut part = |schema, id| self.any(schema, id, false, depth);
         Ok(match &types[id].kind {
@@ -145,7 +151,7 @@ impl Binder<'_> {
         schema: &Schema,
         fields: &[Field],
         depth: usize,
-    ) -> Bound<Step> {
+    ) -> BindResult<Step> {
         let name =
             |own: &str| if self.avro.scrub_names { identifier::scrub(own) } else { own.to_owned() };
         let ours: HashMap<_, _> = schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();

@@ -11,7 +11,7 @@ use crate::recursion::{self, Unrolled};
 
 /// The read plan and resulting schema for one type.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(super) struct ReadPlan {
     pub(super) schema: Schema,
     pub(super) step: Step,
 }
@@ -31,23 +31,23 @@ pub(super) enum Step {
     Rest,
     Fixed(usize),
     Enum(Vec<Str>),
-    Array(Box<Reading>),
+    Array(Box<ReadPlan>),
     /// A map or an array of pairs, which have the same encoding.
-    Map(Box<(Reading, Reading)>),
-    Record(Vec<Reading>),
+    Map(Box<(ReadPlan, ReadPlan)>),
+    Record(Vec<ReadPlan>),
     /// A union read as its only non-null type. `None` is the null branch.
-    Optional(Vec<Option<Reading>>),
+    Optional(Vec<Option<ReadPlan>>),
     /// A union that is read as a struct. Each branch but null has the index of its field.
-    Union(Vec<Option<(usize, Reading)>>),
+    Union(Vec<Option<(usize, ReadPlan)>>),
 }
 
-impl AsRef<Schema> for Reading {
+impl AsRef<Schema> for ReadPlan {
     fn as_ref(&self) -> &Schema {
         &self.schema
     }
 }
 
-impl Reading {
+impl ReadPlan {
     pub(super) fn read(&self, input: &mut Input<'_>) -> Result<Value, FormatError> {
         Ok(match &self.step {
             Step::Placeholder => return Err(recursion::too_shallow()),
@@ -65,7 +65,7 @@ impl Reading {
                 Value::Map(input.items(|input| Ok((pair.0.read(input)?, pair.1.read(input)?)))?)
             }
             Step::Record(fields) => {
-                input.allowance.take(fields.len())?;
+                input.budget.take(fields.len())?;
                 let mut values = Vec::with_capacity(fields.len());
                 for (reading, field) in fields.iter().zip(self.schema.fields()) {
                     values.push(reading.read(input).map_err(|e| e.in_field(&field.name))?);
@@ -78,7 +78,7 @@ impl Reading {
             },
             Step::Union(branches) => match input.one_of(branches)? {
                 Some((member, reading)) => {
-                    input.allowance.take_sparse(branches.len())?;
+                    input.budget.take_sparse(branches.len())?;
                     model::union_of(&self.schema, *member, reading.read(input)?)?
                 }
                 None => Value::Null,
@@ -87,7 +87,7 @@ impl Reading {
     }
 }
 
-impl Decoder for Unrolled<Reading> {
+impl Decoder for Unrolled<ReadPlan> {
     fn schema(&self) -> Result<Schema, FormatError> {
         self.fixed_schema().cloned()
     }

@@ -7,7 +7,7 @@ use super::binary::{put_bytes, put_items, put_long, put_size};
 use super::types::{Id, Kind, Types};
 use super::{Avro, encode, names};
 use crate::format::FormatError;
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::{deadline, identifier, model};
 
 /// Returns the schema's default as JSON, or `None` if it is absent or not representable.
@@ -60,7 +60,7 @@ pub(super) fn to_bytes(
     types: &Types,
     id: Id,
     json: &Json,
-    visited: &mut Visited,
+    visited: &mut TypeCounter,
 ) -> Result<Vec<u8>, FormatError> {
     let mut out = Vec::new();
     Writer { types, visited }.put(id, json, 0, &mut out)?;
@@ -69,7 +69,7 @@ pub(super) fn to_bytes(
 
 struct Writer<'a> {
     types: &'a Types,
-    visited: &'a mut Visited,
+    visited: &'a mut TypeCounter,
 }
 
 impl Writer<'_> {

@@ -6,21 +6,22 @@ use connect_api::{Schema, Type};
 use serde_json::{Map, Value as Json, json};
 
 use super::attributes::{self, attributes, object};
-use super::named::{Defined, Use};
+use super::named::{DefinedTypes, Use};
 use super::{Avro, defaults, names};
 use crate::format::FormatError;
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::{identifier, model};
 
 pub(super) fn describe(avro: &Avro, schema: &Schema) -> Result<Json, FormatError> {
-    let mut walk = Describer { avro, defined: Defined::default(), visited: Visited::default() };
+    let mut walk =
+        Describer { avro, defined: DefinedTypes::default(), visited: TypeCounter::default() };
     walk.any(schema, "", 0)
 }
 
 pub(super) struct Describer<'a> {
     pub(super) avro: &'a Avro,
-    pub(super) defined: Defined,
-    pub(super) visited: Visited,
+    pub(super) defined: DefinedTypes,
+    pub(super) visited: TypeCounter,
 }
 
 pub(super) type Described = Result<Json, FormatError>;
@@ -103,12 +104,12 @@ impl Describer<'_> {
             schema,
         )?;
         let (namespace, short) = identifier::split(&name);
-        if use_ == Use::Again {
+        if use_ == Use::Reference {
             return Ok(json!(if namespace == space { short } else { &name }));
         }
-        let stated = json!((namespace != space).then_some(namespace));
+        let declared = json!((namespace != space).then_some(namespace));
         let mut type_ =
-            object([("type", json!(kind)), ("name", json!(short)), ("namespace", stated)]);
+            object([("type", json!(kind)), ("name", json!(short)), ("namespace", declared)]);
         type_.extend(body(self, namespace)?);
         if schema.type_() != Type::Map {
             type_.extend(attributes(self.avro, schema)?);
@@ -153,8 +154,8 @@ impl Describer<'_> {
                 let described = walk.field(&name, &field.schema, doc, space, depth);
                 fields.push(described.map_err(|error| error.in_field(&field.name))?);
                 if let Some(name) = taken.replace(name) {
-                    let why = format!("two fields would be called {name}; rename one");
-                    return Err(FormatError::schema(why));
+                    let reason = format!("two fields would be called {name}; rename one");
+                    return Err(FormatError::schema(reason));
                 }
             }
             let doc = json!(schema.parameters().get(names::RECORD_DOC));

@@ -11,7 +11,7 @@ use crate::model;
 
 /// The write plan for one schema.
 #[derive(Debug)]
-pub(super) struct Writing {
+pub(super) struct WritePlan {
     /// The encoding of null: a union branch or a default.
     pub(super) null: Option<Vec<u8>>,
     /// The branch of a union that other values are written in.
@@ -34,29 +34,29 @@ pub(super) enum Step {
         decimal: bool,
     },
     Enum(HashMap<String, usize>),
-    Array(Box<Writing>),
+    Array(Box<WritePlan>),
     /// A map or an array of pairs, which have the same encoding.
-    Map(Box<(Writing, Writing)>),
+    Map(Box<(WritePlan, WritePlan)>),
     Record(Vec<Source>),
     /// A struct representing a union, with one plan per field.
-    Union(Vec<Writing>),
+    Union(Vec<WritePlan>),
     /// A member of a union that the schema has no branch for.
-    Refused(FormatError),
+    Rejected(FormatError),
 }
 
 #[derive(Debug)]
 pub(super) enum Source {
-    Field(usize, Writing),
+    Field(usize, WritePlan),
     Default(Vec<u8>),
 }
 
-impl From<Step> for Writing {
-    fn from(step: Step) -> Writing {
-        Writing { null: None, branch: None, step }
+impl From<Step> for WritePlan {
+    fn from(step: Step) -> WritePlan {
+        WritePlan { null: None, branch: None, step }
     }
 }
 
-impl Encoder for Writing {
+impl Encoder for WritePlan {
     fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Result<(), FormatError> {
         let unexpected = || FormatError::unexpected(value);
         if value.is_null() {
@@ -107,7 +107,7 @@ impl Encoder for Writing {
                 Some((at, value)) => members.get(at).ok_or_else(unexpected)?.encode(value, out)?,
                 None => self.encode(&Value::Null, out)?,
             },
-            (Step::Refused(error), _) => return Err(error.clone()),
+            (Step::Rejected(error), _) => return Err(error.clone()),
             _ => return Err(unexpected()),
         }
         Ok(())
@@ -128,8 +128,8 @@ pub(super) fn put_fixed(
             out.extend(std::iter::repeat_n(if negative { 0xff } else { 0 }, missing));
         }
         _ => {
-            let why = format!("{} bytes do not fit a fixed of {size}", bytes.len());
-            return Err(FormatError::data(why));
+            let reason = format!("{} bytes do not fit a fixed of {size}", bytes.len());
+            return Err(FormatError::data(reason));
         }
     }
     out.extend_from_slice(bytes);

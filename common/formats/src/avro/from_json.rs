@@ -10,7 +10,7 @@ use super::defaults::{self, latin1};
 use super::types::{self, Field, Id, Kind, Types};
 use crate::embedded::{self, JsonCodec, float, integer};
 use crate::format::{Definition, FormatError};
-use crate::limits::{Visited, check_depth};
+use crate::limits::{TypeCounter, check_depth};
 use crate::{deadline, identifier};
 
 #[derive(Debug)]
@@ -24,7 +24,7 @@ impl JsonEncoding {
 
 impl JsonCodec for JsonEncoding {
     fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), FormatError> {
-        let mut writer = Writer { types: &self.0, defaults: Visited::default() };
+        let mut writer = Writer { types: &self.0, defaults: TypeCounter::default() };
         writer.put(self.0.root, &embedded::parse(json)?, 0, out)
     }
 
@@ -36,7 +36,7 @@ impl JsonCodec for JsonEncoding {
 struct Writer<'a> {
     types: &'a Types,
     /// Counts the values that come from the schema.
-    defaults: Visited,
+    defaults: TypeCounter,
 }
 
 type Written = Result<(), FormatError>;

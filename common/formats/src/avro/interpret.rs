@@ -3,24 +3,24 @@
 use connect_api::{Schema, SchemaBuilder, Type};
 use protocol::Str;
 
-use super::annotate::Place;
-use super::decode::{Reading, Step};
+use super::annotate::UseSite;
+use super::decode::{ReadPlan, Step};
 use super::types::{self, Field, Id, Kind, Types};
 use super::{Avro, names};
 use crate::format::FormatError;
 use crate::identifier;
-use crate::limits::Visited;
-use crate::recursion::{self, Repeats};
+use crate::limits::TypeCounter;
+use crate::recursion::{self, RecursionLimit};
 
 pub(super) fn interpret(
     avro: &Avro,
     types: &Types,
     version: Option<i32>,
-    repeats: Repeats,
-) -> Result<Reading, FormatError> {
+    repeats: RecursionLimit,
+) -> Result<ReadPlan, FormatError> {
     let mut walk =
-        Interpreter { avro, types, path: Vec::new(), repeats, visited: Visited::default() };
-    let mut reading = walk.any(types.root, Place { version, ..Place::default() })?;
+        Interpreter { avro, types, path: Vec::new(), repeats, visited: TypeCounter::default() };
+    let mut reading = walk.any(types.root, UseSite { version, ..UseSite::default() })?;
     if let Step::Bytes = reading.step {
         reading.step = Step::Rest;
     }
@@ -32,34 +32,34 @@ pub(super) struct Interpreter<'a> {
     pub(super) types: &'a Types,
     /// The types enclosing the current one.
     path: Vec<Id>,
-    repeats: Repeats,
-    pub(super) visited: Visited,
+    repeats: RecursionLimit,
+    pub(super) visited: TypeCounter,
 }
 
 type Shape = (SchemaBuilder, Step);
 
 impl Interpreter<'_> {
-    fn any(&mut self, id: Id, place: Place<'_>) -> Result<Reading, FormatError> {
+    fn any(&mut self, id: Id, site: UseSite<'_>) -> Result<ReadPlan, FormatError> {
         let node = &self.types[id];
         self.visited.enter(self.path.len())?;
         self.visited.add_text(node.text_bytes)?;
         self.path.push(id);
         let reading = match &node.kind {
-            Kind::Union(branches) if self.is_one_type(branches) => self.optional(branches, place),
-            _ => self.shape(id).and_then(|(builder, step)| self.annotate(id, place, builder, step)),
+            Kind::Union(branches) if self.is_one_type(branches) => self.optional(branches, site),
+            _ => self.shape(id).and_then(|(builder, step)| self.annotate(id, site, builder, step)),
         };
         self.path.pop();
         reading
     }
 
-    fn part(&mut self, id: Id) -> Result<Reading, FormatError> {
-        self.any(id, Place::default())
+    fn part(&mut self, id: Id) -> Result<ReadPlan, FormatError> {
+        self.any(id, UseSite::default())
     }
 
     fn shape(&mut self, id: Id) -> Result<Shape, FormatError> {
         let node = &self.types[id];
         let (type_, step) = match &node.kind {
-            Kind::Null => return Err(only_null()),
+            Kind::Null => return Err(null_only_error()),
             Kind::Boolean => (Type::Boolean, Step::Boolean),
             Kind::Int => match node.text("connect.type") {
                 Some("int8") => (Type::Int8, Step::Integer),
@@ -84,7 +84,7 @@ impl Interpreter<'_> {
                 return Ok((SchemaBuilder::array(item.schema.clone()), Step::Array(item.into())));
             }
             Kind::Map(value) => {
-                let key = Reading { schema: Schema::string(), step: Step::String };
+                let key = ReadPlan { schema: Schema::string(), step: Step::String };
                 return Ok(map(key, self.part(*value)?));
             }
             Kind::Record(_) if self.repeats.ends(&self.path, Id::eq) => {
@@ -100,8 +100,8 @@ impl Interpreter<'_> {
         let (mut builder, mut readings) = (SchemaBuilder::structure(), Vec::new());
         for field in fields {
             let default = field.attributes.get("default");
-            let place = Place { field: Some(field), default, ..Place::default() };
-            let reading = self.any(field.type_, place).map_err(|e| e.in_field(&field.name))?;
+            let site = UseSite { field: Some(field), default, ..UseSite::default() };
+            let reading = self.any(field.type_, site).map_err(|e| e.in_field(&field.name))?;
             builder = builder.field(&field.name, reading.schema.clone());
             readings.push(reading);
         }
@@ -112,18 +112,18 @@ impl Interpreter<'_> {
         self.types.optional(branches).is_some() || (branches.len() == 1 && self.avro.flatten_unions)
     }
 
-    fn optional(&mut self, branches: &[Id], place: Place<'_>) -> Result<Reading, FormatError> {
+    fn optional(&mut self, branches: &[Id], site: UseSite<'_>) -> Result<ReadPlan, FormatError> {
         // As in Confluent's converter, the field's default is not passed on. If it were, sinks
         // would see it in place of null.
-        let optional = place.optional || branches.len() == 2;
-        let place = Place { optional, field: place.field, ..Place::default() };
+        let optional = site.optional || branches.len() == 2;
+        let site = UseSite { optional, field: site.field, ..UseSite::default() };
         let mut readings = Vec::new();
         for id in branches {
             let is_null = self.types[*id].kind == Kind::Null;
-            readings.push(if is_null { None } else { Some(self.any(*id, place)?) });
+            readings.push(if is_null { None } else { Some(self.any(*id, site)?) });
         }
-        let schema = readings.iter().flatten().next().ok_or_else(only_null)?.schema.clone();
-        Ok(Reading { schema, step: Step::Optional(readings) })
+        let schema = readings.iter().flatten().next().ok_or_else(null_only_error)?.schema.clone();
+        Ok(ReadPlan { schema, step: Step::Optional(readings) })
     }
 
     fn union(&mut self, branches: &[Id]) -> Result<Shape, FormatError> {
@@ -143,7 +143,7 @@ impl Interpreter<'_> {
                     "two members of a union are called {name}; set enhanced.avro.schema.support=true"
                 )));
             }
-            let reading = self.any(*id, Place { optional: true, ..Place::default() })?;
+            let reading = self.any(*id, UseSite { optional: true, ..UseSite::default() })?;
             builder = builder.field(name, reading.schema.clone());
             readings.push(Some((members.len() - 1, reading)));
         }
@@ -151,11 +151,11 @@ impl Interpreter<'_> {
     }
 }
 
-fn map(key: Reading, value: Reading) -> Shape {
+fn map(key: ReadPlan, value: ReadPlan) -> Shape {
     let builder = SchemaBuilder::map(key.schema.clone(), value.schema.clone());
     (builder, Step::Map(Box::new((key, value))))
 }
 
-fn only_null() -> FormatError {
+fn null_only_error() -> FormatError {
     FormatError::schema("Connect has no type whose only value is null")
 }

@@ -13,7 +13,7 @@ pub(super) enum Match {
     SameName,
     SameType,
     /// One of Avro's promotions, such as int to long.
-    Wider,
+    Promotion,
 }
 
 /// Looks at the type itself, and not at its fields or items. `member` is the name that the schema
@@ -45,7 +45,7 @@ pub(super) fn matching(
         | (Type::Int64, Kind::Float | Kind::Double)
         | (Type::Float32, Kind::Double)
         | (Type::String, Kind::Enum(_) | Kind::Bytes)
-        | (Type::Bytes, Kind::Fixed(_)) => Match::Wider,
+        | (Type::Bytes, Kind::Fixed(_)) => Match::Promotion,
         _ => return None,
     };
     // A different unit or scale would change the value.
@@ -58,8 +58,8 @@ pub(super) fn matching(
     }
     // Dropping a decimal's scale would change the value.
     if let (Some(scale), None) = (logical::decimal_scale(schema), node.text("logicalType")) {
-        let mut stated = model::stated_parameters(&node.attributes);
-        if !stated.any(|(name, value)| name == logical::SCALE && value.parse() == Ok(scale)) {
+        let mut declared = model::declared_parameters(&node.attributes);
+        if !declared.any(|(name, value)| name == logical::SCALE && value.parse() == Ok(scale)) {
             return None;
         }
     }

@@ -12,32 +12,32 @@ use crate::{model, recursion};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Use {
     First,
-    Again,
+    Reference,
 }
 
 /// The first schema defined under each name.
 #[derive(Default)]
-pub(super) struct Defined(HashMap<String, Schema>);
+pub(super) struct DefinedTypes(HashMap<String, Schema>);
 
-impl Defined {
+impl DefinedTypes {
     /// Assigns a type name. Generated names and the levels of an unrolled recursive type get a
     /// numeric suffix to make them unique.
     pub(super) fn name(
         &mut self,
-        wanted: String,
+        base_name: String,
         schema: &Schema,
     ) -> Result<(String, Use), FormatError> {
-        let numbered = [names::UNNAMED, names::MAP_ENTRY, logical::DECIMAL].contains(&&*wanted);
-        let (mut name, mut number) = (wanted.clone(), 1);
+        let numbered = [names::UNNAMED, names::MAP_ENTRY, logical::DECIMAL].contains(&&*base_name);
+        let (mut name, mut number) = (base_name.clone(), 1);
         while let Some(first) = self.0.get(&name) {
             if same_shape(first, schema) && (!numbered || same_attributes(first, schema)) {
-                return Ok((name, Use::Again));
+                return Ok((name, Use::Reference));
             }
             if !numbered && !recursion::is_unrolled(schema) {
                 return Err(FormatError::name_taken(&name));
             }
             number += 1;
-            name = format!("{wanted}{number}");
+            name = format!("{base_name}{number}");
         }
         self.0.insert(name.clone(), schema.clone());
         Ok((name, Use::First))

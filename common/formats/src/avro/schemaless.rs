@@ -42,9 +42,10 @@ pub(super) fn schema() -> String {
 }
 
 pub(super) fn is_schema(types: &Types) -> bool {
-    static OURS: LazyLock<Types> =
+    static SCHEMALESS_TYPES: LazyLock<Types> =
         LazyLock::new(|| types::parse(&Definition::new(schema())).unwrap_or_default());
-    let [ours, theirs] = [&*OURS, types].map(|all| all.nodes.iter().map(|n| (&n.name, &n.kind)));
+    let [ours, theirs] =
+        [&*SCHEMALESS_TYPES, types].map(|all| all.nodes.iter().map(|n| (&n.name, &n.kind)));
     ours.eq(theirs)
 }
 

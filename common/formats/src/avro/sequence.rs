@@ -8,17 +8,17 @@ use connect_api::{Schema, SchemaAndValue};
 
 use super::binary::Input;
 use super::bind::Binder;
-use super::decode::{Reading, Step};
+use super::decode::{ReadPlan, Step};
 use super::schemaless::{self, Schemaless};
 use super::types;
 use super::{Avro, interpret};
 use crate::format::{Definition, Encoder, Fit, Format, FormatError};
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::recursion::Unrolled;
 
 /// A decoder for consecutive values.
 #[derive(Debug)]
-pub struct SequenceDecoder(Option<AssertUnwindSafe<Unrolled<Reading>>>);
+pub struct SequenceDecoder(Option<AssertUnwindSafe<Unrolled<ReadPlan>>>);
 
 impl Avro {
     /// Returns the Avro schema text for `schema` and an encoder for consecutive values.
@@ -33,7 +33,7 @@ impl Avro {
         let Some(schema) = schema else { return Ok((definition.text, Box::new(Schemaless))) };
         let types = types::parse(&definition)?;
         let mut walk =
-            Binder { avro: self, types: &types, fit: Fit::Own, visited: Visited::default() };
+            Binder { avro: self, types: &types, fit: Fit::Own, visited: TypeCounter::default() };
         Ok((definition.text, Box::new(walk.any(schema, types.root, false, 0)?)))
     }
 
@@ -69,7 +69,7 @@ impl SequenceDecoder {
     /// # Errors
     /// When the bytes do not begin with a value of the schema.
     pub fn take(&self, bytes: &mut Bytes) -> Result<SchemaAndValue, FormatError> {
-        let read = |plan: Option<&Reading>| {
+        let read = |plan: Option<&ReadPlan>| {
             let mut input = Input::new(bytes);
             let value = match plan {
                 Some(plan) => plan.read(&mut input)?,

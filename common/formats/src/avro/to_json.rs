@@ -41,7 +41,7 @@ pub(super) fn put(
             put(types, *item, input, depth, out)
         }),
         Kind::Record(fields) => {
-            input.allowance.take(fields.len())?;
+            input.budget.take(fields.len())?;
             put_list(out, *b"{}", fields, |field, out| {
                 put_name(out, &field.name)?;
                 put(types, field.type_, input, depth, out).map_err(|it| it.in_field(&field.name))

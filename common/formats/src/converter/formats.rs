@@ -16,7 +16,8 @@ use crate::protobuf::Protobuf;
 
 /// Returns the converters, under Confluent's class names.
 pub fn plugins() -> Vec<Plugin> {
-    let plugin = |class, keys, format| Plugin::Converter(class, Arc::new(Offer { keys, format }));
+    let plugin =
+        |class, keys, format| Plugin::Converter(class, Arc::new(FormatPlugin { keys, format }));
     vec![
         plugin("io.confluent.connect.avro.AvroConverter", avro_keys(), avro),
         plugin("io.confluent.connect.json.JsonSchemaConverter", json_keys(), json),
@@ -24,12 +25,12 @@ pub fn plugins() -> Vec<Plugin> {
     ]
 }
 
-struct Offer {
+struct FormatPlugin {
     keys: Vec<ConfigKey>,
     format: fn(&Parsed) -> Box<dyn Format>,
 }
 
-impl ConverterPlugin for Offer {
+impl ConverterPlugin for FormatPlugin {
     fn config_def(&self) -> ConfigDef {
         self.keys.iter().cloned().fold(keys::common(), ConfigDef::define)
     }

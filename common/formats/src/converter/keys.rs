@@ -8,7 +8,7 @@ use crate::subject::Strategy;
 pub(super) const URL: &str = "schema.registry.url";
 pub(super) const CREDENTIALS_SOURCE: &str = "basic.auth.credentials.source";
 pub(super) const USER_INFO: &str = "basic.auth.user.info";
-pub(super) const OLD_USER_INFO: &str = "schema.registry.basic.auth.user.info";
+pub(super) const LEGACY_USER_INFO: &str = "schema.registry.basic.auth.user.info";
 pub(super) const TRUST_TYPE: &str = "schema.registry.ssl.truststore.type";
 pub(super) const TRUST_LOCATION: &str = "schema.registry.ssl.truststore.location";
 pub(super) const TRUST_CERTIFICATES: &str = "schema.registry.ssl.truststore.certificates";
@@ -66,11 +66,11 @@ pub(super) fn reject_unsupported(config: &Config) -> Result<(), DataError> {
         let value = value.trim().to_ascii_lowercase();
         // Confluent's client also reads its keys with this prefix.
         let short = key.strip_prefix("schema.registry.").unwrap_or(key);
-        let refused = UNSUPPORTED.iter().any(|(beginning, ours)| {
+        let rejected = UNSUPPORTED.iter().any(|(beginning, ours)| {
             (key.starts_with(beginning) || short.starts_with(beginning))
                 && !ours.is_some_and(|ours| value.ends_with(&ours.to_ascii_lowercase()))
         });
-        if refused && !value.is_empty() && !is_supported_for_tls(key, &value) {
+        if rejected && !value.is_empty() && !is_supported_for_tls(key, &value) {
             let is_trust_store = short.starts_with("ssl.truststore.");
             let hint = if is_trust_store { ", and convert the trust store to PEM" } else { "" };
             return Err(DataError::new(format!("{key} is not supported; remove it{hint}")));
@@ -127,7 +127,7 @@ pub(super) fn common() -> ConfigDef {
         ConfigKey::with_default(CREDENTIALS_SOURCE, ConfigType::String, "URL")
             .doc(Importance::Medium, "Where the user and the password are: URL or USER_INFO."),
         secret(USER_INFO, "user:password, for USER_INFO."),
-        secret(OLD_USER_INFO, "The former name of basic.auth.user.info."),
+        secret(LEGACY_USER_INFO, "The former name of basic.auth.user.info."),
         ConfigKey::with_default(TRUST_TYPE, ConfigType::String, "PEM")
             .doc(Importance::Low, "The format of the trust store; only PEM is read."),
         ConfigKey::optional(TRUST_LOCATION, ConfigType::String).doc(

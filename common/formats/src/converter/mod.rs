@@ -1,6 +1,6 @@
 //! A Connect converter built from a format and a registry.
 //!
-//! A conversion never waits. When it has no plan for a schema, it fails with a [`Need`]; the worker
+//! A conversion never waits. When it has no plan for a schema, it fails with a [`Dependency`]; the worker
 //! passes that to [`Converter::fetch`] and converts again.
 
 mod formats;
@@ -26,19 +26,19 @@ use crate::format::Format;
 use crate::registry::{RegistryClient, RegistryError};
 use crate::wire::{self, SchemaId};
 
-const REFUSAL_LIFETIME: Duration = Duration::from_secs(1);
+const REJECTION_TTL: Duration = Duration::from_secs(1);
 
 /// Registry data that a conversion needs.
 #[derive(Serialize, Deserialize)]
-enum Need {
+enum Dependency {
     /// The schema that a record names.
     Schema { topic: String, id: SchemaId },
     /// The id and schema to write with, for values whose own schema is `text`.
     Target { subject: String, text: String },
 }
 
-impl From<Need> for DataError {
-    fn from(need: Need) -> DataError {
+impl From<Dependency> for DataError {
+    fn from(need: Dependency) -> DataError {
         let what = serde_json::to_string(&need).unwrap_or_default();
         DataError::lacking("the schema registry has to be asked first", what)
     }
@@ -51,13 +51,13 @@ struct RegistryConverter {
     settings: Settings,
     registry: RegistryClient,
     /// Keyed by topic. Failures are cached too, to avoid a fetch per record.
-    decoders: Mutex<Cache<SchemaId, reading::Planned>>,
+    decoders: Mutex<Cache<SchemaId, reading::DecoderResult>>,
     /// By topic.
     writers: Mutex<Cache<Option<Schema>, Arc<writing::Writer>>>,
     /// Keyed by subject and schema text. Held from the fetch until the conversion is retried.
     targets: Mutex<Cache<String, writing::Target>>,
-    /// Rejections and their times, keyed by the text of the [`Need`].
-    refusals: Mutex<Cache<(), (Instant, DataError)>>,
+    /// Rejections and their times, keyed by the text of the [`Dependency`].
+    rejections: Mutex<Cache<(), (Instant, DataError)>>,
 }
 
 impl RegistryConverter {
@@ -71,7 +71,7 @@ impl RegistryConverter {
             decoders: Mutex::new(Cache::new(settings.cache_size)),
             writers: Mutex::new(Cache::new(settings.cache_size)),
             targets: Mutex::new(Cache::new(settings.cache_size)),
-            refusals: Mutex::new(Cache::new(settings.cache_size)),
+            rejections: Mutex::new(Cache::new(settings.cache_size)),
             format,
             role,
             settings,
@@ -120,18 +120,18 @@ impl Converter for RegistryConverter {
 
     fn fetch<'a>(&'a self, what: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
         Box::pin(async move {
-            let refusal = self.refusals.lock().get(what, |()| true).map(|(_, it)| it.clone());
-            if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < REFUSAL_LIFETIME) {
+            let refusal = self.rejections.lock().get(what, |()| true).map(|(_, it)| it.clone());
+            if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < REJECTION_TTL) {
                 return Err(error);
             }
             let fetched = match serde_json::from_str(what) {
-                Ok(Need::Schema { topic, id }) => self.fetch_schema(&topic, id).await,
-                Ok(Need::Target { subject, text }) => self.fetch_target(&subject, text).await,
+                Ok(Dependency::Schema { topic, id }) => self.fetch_schema(&topic, id).await,
+                Ok(Dependency::Target { subject, text }) => self.fetch_target(&subject, text).await,
                 Err(_) => Err(DataError::new("the converter did not ask for this")),
             };
             fetched.inspect_err(|error| {
                 if !ConnectError::from(error.clone()).is_retriable() {
-                    self.refusals.lock().insert(what, (), (Instant::now(), error.clone()));
+                    self.rejections.lock().insert(what, (), (Instant::now(), error.clone()));
                 }
             })
         })

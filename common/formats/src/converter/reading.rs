@@ -7,11 +7,11 @@ use bytes::Bytes;
 use connect_api::converter::RawHeader;
 use connect_api::{DataError, SchemaAndValue};
 
-use super::{Need, RegistryConverter, registry_failure};
+use super::{Dependency, RegistryConverter, registry_failure};
 use crate::format::Decoder;
 use crate::wire::{self, SchemaId};
 
-pub(super) type Planned = Result<Arc<dyn Decoder>, DataError>;
+pub(super) type DecoderResult = Result<Arc<dyn Decoder>, DataError>;
 
 impl RegistryConverter {
     pub(super) fn read(
@@ -24,7 +24,7 @@ impl RegistryConverter {
             DataError::new(format!("failed to read a record of topic {topic}: {error}"))
         })?;
         let known = self.decoders.lock().get(topic, |key| *key == id).map(|(_, plan)| plan.clone());
-        let decoder = known.ok_or_else(|| Need::Schema { topic: topic.to_owned(), id })??;
+        let decoder = known.ok_or_else(|| Dependency::Schema { topic: topic.to_owned(), id })??;
         decoder.decode(&payload).map_err(|error| unreadable(topic, id, error))
     }
 
@@ -43,6 +43,6 @@ impl RegistryConverter {
     }
 }
 
-fn unreadable(topic: &str, id: SchemaId, why: impl Display) -> DataError {
-    DataError::new(format!("failed to read a record of topic {topic} with schema {id}: {why}"))
+fn unreadable(topic: &str, id: SchemaId, reason: impl Display) -> DataError {
+    DataError::new(format!("failed to read a record of topic {topic} with schema {id}: {reason}"))
 }

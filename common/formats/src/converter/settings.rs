@@ -12,7 +12,7 @@ use crate::subject::Strategy;
 
 /// Selection of the writer schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Choice {
+pub(super) enum SchemaSelection {
     /// The value's schema, registered if it is new.
     Register,
     /// The value's schema, which must already be registered.
@@ -29,7 +29,7 @@ pub(super) enum Choice {
 
 #[derive(Debug)]
 pub(super) struct Settings {
-    pub(super) choice: Choice,
+    pub(super) choice: SchemaSelection,
     pub(super) writes_header: bool,
     pub(super) normalize: bool,
     pub(super) strategy: Strategy,
@@ -49,23 +49,24 @@ impl Settings {
             choice: choice(config),
             normalize: config.is_true(keys::NORMALIZE),
             strategy: strategy.and_then(Strategy::of_class).unwrap_or(Strategy::Topic),
-            cache_size: natural(config, keys::CACHE_SIZE).unwrap_or(1) as usize,
+            cache_size: non_negative(config, keys::CACHE_SIZE).unwrap_or(1) as usize,
         }
     }
 }
 
 /// The first applicable key wins, in Confluent's order of precedence.
-fn choice(config: &Parsed) -> Choice {
+fn choice(config: &Parsed) -> SchemaSelection {
     let fit = |key| if config.is_true(key) { Fit::Strict } else { Fit::Lenient };
     if config.is_true(keys::AUTO_REGISTER) {
-        Choice::Register
-    } else if let Some(id) = natural(config, keys::USE_ID) {
-        Choice::Id { id: id.cast_signed(), fit: fit(keys::ID_STRICT) }
+        SchemaSelection::Register
+    } else if let Some(id) = non_negative(config, keys::USE_ID) {
+        SchemaSelection::Id { id: id.cast_signed(), fit: fit(keys::ID_STRICT) }
     } else if config.is_true(keys::USE_LATEST) {
-        let lifetime = natural(config, keys::LATEST_TTL).map(|s| Duration::from_secs(s.into()));
-        Choice::Latest { fit: fit(keys::LATEST_STRICT), lifetime }
+        let lifetime =
+            non_negative(config, keys::LATEST_TTL).map(|s| Duration::from_secs(s.into()));
+        SchemaSelection::Latest { fit: fit(keys::LATEST_STRICT), lifetime }
     } else {
-        Choice::LookUp
+        SchemaSelection::LookUp
     }
 }
 
@@ -83,16 +84,16 @@ pub(super) fn client(
             None => endpoint,
         });
     }
-    let time = |key| Duration::from_millis(natural(config, key).unwrap_or_default().into());
-    let patience = Patience {
+    let time = |key| Duration::from_millis(non_negative(config, key).unwrap_or_default().into());
+    let timeouts = Patience {
         connect_timeout: time(keys::CONNECT_TIMEOUT),
         read_timeout: time(keys::READ_TIMEOUT),
-        retries: natural(config, keys::RETRIES).unwrap_or_default(),
+        retries: non_negative(config, keys::RETRIES).unwrap_or_default(),
         wait: time(keys::WAIT),
         max_wait: time(keys::MAX_WAIT),
     };
     let trust = trust_store(config, &endpoints)?;
-    RegistryClient::new(endpoints, trust, patience, schema_type).map_err(invalid)
+    RegistryClient::new(endpoints, trust, timeouts, schema_type).map_err(invalid)
 }
 
 fn trust_store(config: &Parsed, endpoints: &[Endpoint]) -> Result<TrustStore, DataError> {
@@ -121,7 +122,7 @@ fn trust_store(config: &Parsed, endpoints: &[Endpoint]) -> Result<TrustStore, Da
 fn credentials(config: &Parsed) -> Result<Option<Credentials>, DataError> {
     let (source, info) = (keys::CREDENTIALS_SOURCE, keys::USER_INFO);
     let given = |key| config.text(key).filter(|text| !text.is_empty());
-    let user_info = given(info).or_else(|| given(keys::OLD_USER_INFO));
+    let user_info = given(info).or_else(|| given(keys::LEGACY_USER_INFO));
     let problem = match given(source).unwrap_or("URL").to_ascii_uppercase().as_str() {
         "URL" if user_info.is_none() => return Ok(None),
         "URL" => format!("{info} is only used with {source}=USER_INFO; set that too"),
@@ -135,6 +136,6 @@ fn credentials(config: &Parsed) -> Result<Option<Credentials>, DataError> {
 }
 
 /// None for -1.
-fn natural(config: &Parsed, key: &str) -> Option<u32> {
+fn non_negative(config: &Parsed, key: &str) -> Option<u32> {
     config.int(key)?.try_into().ok()
 }

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use connect_api::converter::RawHeader;
 use connect_api::{DataError, Schema, SchemaAndValue, Value};
 
-use super::settings::Choice;
-use super::{Need, RegistryConverter, registry_failure};
+use super::settings::SchemaSelection;
+use super::{Dependency, RegistryConverter, registry_failure};
 use crate::format::{Definition, Encoder, Fit, FormatError};
 use crate::wire::{self, SchemaId};
 
@@ -56,7 +56,7 @@ impl RegistryConverter {
         if data.value.is_null() {
             return Ok(None);
         }
-        let writer = match self.known_writer(topic, schema) {
+        let writer = match self.cached_writer(topic, schema) {
             Some(writer) => writer,
             None => self.new_writer(topic, schema)?,
         };
@@ -79,7 +79,7 @@ impl RegistryConverter {
         Ok(Some(payload))
     }
 
-    fn known_writer(&self, topic: &str, schema: Option<&Schema>) -> Option<Arc<Writer>> {
+    fn cached_writer(&self, topic: &str, schema: Option<&Schema>) -> Option<Arc<Writer>> {
         let mut writers = self.writers.lock();
         let (key, writer) = writers.get(topic, |key| key.as_ref() == schema)?;
         // Store the new instance of an equal schema, so the next lookup matches by pointer.
@@ -92,14 +92,14 @@ impl RegistryConverter {
         let own = Definition::new(own);
         let name = || self.format.record_name(&own);
         let Some(subject) = self.settings.strategy.subject(topic, self.role, name) else {
-            let why = "the subject name strategy needs the name of a record, and the schema has \
+            let reason = "the subject name strategy needs the name of a record, and the schema has \
                        none; use TopicNameStrategy";
-            return Err(unwritable(topic, why));
+            return Err(unwritable(topic, reason));
         };
         let target = self.targets.lock().remove(&subject, |text| *text == own.text);
-        let target = target.ok_or(Need::Target { subject, text: own.text })?;
+        let target = target.ok_or(Dependency::Target { subject, text: own.text })?;
         let lifetime = match self.settings.choice {
-            Choice::Latest { lifetime, .. } => lifetime,
+            SchemaSelection::Latest { lifetime, .. } => lifetime,
             _ => None,
         };
         let writer = Arc::new(Writer {
@@ -118,20 +118,20 @@ impl RegistryConverter {
         let own =
             |id| Target { id, guid: None, definition: Definition::new(&*text), fit: Fit::Own };
         let (what, target) = match self.settings.choice {
-            Choice::Register => {
+            SchemaSelection::Register => {
                 ("register the schema", registry.register(subject, &text, normalize).await.map(own))
             }
-            Choice::LookUp => (
+            SchemaSelection::LookUp => (
                 "find the schema, which auto.register.schemas=false does not let be registered,",
                 registry.look_up(subject, &text, normalize).await.map(own),
             ),
-            Choice::Id { id, fit } => {
+            SchemaSelection::Id { id, fit } => {
                 let found = registry.schema(SchemaId::Id(id)).await;
                 let target =
                     found.map(|found| Target { id, guid: None, definition: found.definition, fit });
                 ("fetch the schema of use.schema.id", target)
             }
-            Choice::Latest { fit, .. } => {
+            SchemaSelection::Latest { fit, .. } => {
                 let found = registry.latest(subject).await;
                 let target =
                     found.map(|(id, it)| Target { id, guid: None, definition: it.definition, fit });
@@ -148,6 +148,6 @@ impl RegistryConverter {
     }
 }
 
-fn unwritable(topic: &str, why: impl Display) -> DataError {
-    DataError::new(format!("failed to write a record for topic {topic}: {why}"))
+fn unwritable(topic: &str, reason: impl Display) -> DataError {
+    DataError::new(format!("failed to write a record for topic {topic}: {reason}"))
 }

@@ -4,15 +4,15 @@
 use connect_api::{SchemaBuilder, Type, Value};
 use serde_json::Value as Json;
 
-use super::decode::{Reading, Step};
+use super::decode::{ReadPlan, Step};
 use super::{ENUM, JSON_TEXT, JsonSchema, UNION};
 use crate::format::FormatError;
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::model;
 
 /// Attributes contributed by a schema's use site.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Place {
+pub(super) struct UseSite {
     pub(super) optional: bool,
     /// The schema lists several types, so its default is not applied to the individual types.
     pub(super) no_default: bool,
@@ -47,10 +47,10 @@ pub(super) fn primitive(json: &Json, type_: Option<&str>) -> Option<SchemaBuilde
 pub(super) fn annotate(
     format: &JsonSchema,
     json: &Json,
-    place: Place,
+    site: UseSite,
     (mut builder, step): (SchemaBuilder, Step),
-    visited: &mut Visited,
-) -> Result<Reading, FormatError> {
+    visited: &mut TypeCounter,
+) -> Result<ReadPlan, FormatError> {
     for copied in ["title", "description", "connect.parameters", "default", "enum", "const"] {
         visited.add_text(json.get(copied).map_or(0, |value| value.to_string().len()))?;
     }
@@ -66,18 +66,18 @@ pub(super) fn annotate(
     if let Some(doc) = json["description"].as_str() {
         builder = builder.doc(doc);
     }
-    let stated = json.as_object().and_then(|json| model::int(json, "connect.version"));
-    if let Some(version) = stated.or(place.version) {
+    let declared = json.as_object().and_then(|json| model::int(json, "connect.version"));
+    if let Some(version) = declared.or(site.version) {
         builder = builder.version(version);
     }
-    for (name, value) in json.as_object().into_iter().flat_map(model::stated_parameters) {
+    for (name, value) in json.as_object().into_iter().flat_map(model::declared_parameters) {
         builder = builder.parameter(name, value);
     }
-    if place.optional {
+    if site.optional {
         builder = builder.optional();
     }
-    let mut reading = Reading::new(builder.clone().build(), step);
-    let default = json.get("default").filter(|_| !place.no_default);
+    let mut reading = ReadPlan::new(builder.clone().build(), step);
+    let default = json.get("default").filter(|_| !site.no_default);
     let default = default.and_then(|json| reading.decode(&json.to_string().into()).ok());
     // A struct cannot be the default of its own schema: the schema would have to exist before it.
     let default =

@@ -14,7 +14,7 @@ use crate::recursion::{self, Unrolled};
 
 /// The read plan for one schema.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(super) struct ReadPlan {
     pub(super) schema: Schema,
     /// Null stays null although there is a default.
     pub(super) keeps_null: bool,
@@ -31,32 +31,32 @@ pub(super) enum Step {
     AnyValue,
     /// An object without declared properties, read as JSON text.
     AnyObject,
-    Array(Box<Reading>),
-    Object(Box<Reading>),
+    Array(Box<ReadPlan>),
+    Object(Box<ReadPlan>),
     /// A map, from an array of objects with a key and a value.
-    Pairs(Box<(Reading, Reading)>),
+    Pairs(Box<(ReadPlan, ReadPlan)>),
     Struct {
-        fields: Vec<Reading>,
+        fields: Vec<ReadPlan>,
         places: HashMap<String, usize>,
         /// For each field, whether the schema lists it as `required`.
         required: Vec<bool>,
         /// The schema forbids other properties.
         closed: bool,
     },
-    Union(Vec<Reading>),
+    Union(Vec<ReadPlan>),
 }
 
 pub(super) type Read<T = Value> = Result<T, FormatError>;
 
-impl AsRef<Schema> for Reading {
+impl AsRef<Schema> for ReadPlan {
     fn as_ref(&self) -> &Schema {
         &self.schema
     }
 }
 
-impl Reading {
-    pub(super) fn new(schema: Schema, step: Step) -> Reading {
-        Reading { keeps_null: false, scale: logical::decimal_scale(&schema), schema, step }
+impl ReadPlan {
+    pub(super) fn new(schema: Schema, step: Step) -> ReadPlan {
+        ReadPlan { keeps_null: false, scale: logical::decimal_scale(&schema), schema, step }
     }
 
     pub(super) fn decode(&self, payload: &Bytes) -> Result<SchemaAndValue, FormatError> {
@@ -86,7 +86,7 @@ impl Reading {
             Step::Pairs(pair) => {
                 let pairs = text.items()?.map(|text| {
                     let members = text.members()?;
-                    let part = |name, reading: &Reading| {
+                    let part = |name, reading: &ReadPlan| {
                         let found =
                             members.iter().rfind(|(key, _)| key.string().is_ok_and(|k| k == name));
                         reading.read(found.map_or(Text("null"), |(_, value)| *value), payload)
@@ -108,26 +108,26 @@ impl Reading {
         let Some(default) = self.schema.default_value() else {
             return Ok(self.schema.is_optional().then_some(Value::Null));
         };
-        payload.allowance.take(model::count(default) - 1)?;
+        payload.budget.take(model::count(default) - 1)?;
         Ok(Some(default.clone()))
     }
 
     fn structure(
         &self,
-        fields: &[Reading],
+        fields: &[ReadPlan],
         places: &HashMap<String, usize>,
         text: Text<'_>,
         payload: &Payload<'_>,
     ) -> Read {
-        payload.allowance.take(fields.len())?;
+        payload.budget.take(fields.len())?;
         let names = self.schema.fields();
         let mut given = vec![None; fields.len()];
         for (at, (key, value)) in text.members()?.into_iter().enumerate() {
             let key = key.string()?;
             // Most writers keep the schema's order, which saves the hashing.
             let in_order = names.get(at).is_some_and(|field| field.name == key);
-            if let Some(place) = if in_order { Some(at) } else { places.get(&*key).copied() } {
-                given[place] = Some(value);
+            if let Some(site) = if in_order { Some(at) } else { places.get(&*key).copied() } {
+                given[site] = Some(value);
             }
         }
         let missing = "it is missing; if it may be, set use.optional.for.nonrequired=true";
@@ -143,7 +143,7 @@ impl Reading {
     }
 }
 
-impl Decoder for Unrolled<Reading> {
+impl Decoder for Unrolled<ReadPlan> {
     fn schema(&self) -> Result<Schema, FormatError> {
         self.fixed_schema().cloned()
     }

@@ -3,19 +3,19 @@
 use connect_api::{Schema, Type, logical};
 use serde_json::{Map, Value as Json, json};
 
-use super::encode::Writing;
+use super::encode::WritePlan;
 use super::{ENUM, JsonSchema, NAMESPACE, is_union};
 use crate::format::{Encoder, FormatError};
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::model;
 
 pub(super) fn describe(format: &JsonSchema, schema: &Schema) -> Result<Json, FormatError> {
-    Describer { format, visited: Visited::default() }.any(schema, 0)
+    Describer { format, visited: TypeCounter::default() }.any(schema, 0)
 }
 
 struct Describer<'a> {
     format: &'a JsonSchema,
-    visited: Visited,
+    visited: TypeCounter,
 }
 
 type Described = Result<Json, FormatError>;
@@ -102,7 +102,7 @@ impl Describer<'_> {
     fn default(&self, schema: &Schema) -> Described {
         let Some(default) = schema.default_value() else { return Ok(Json::Null) };
         let mut text = Vec::new();
-        Writing::new(self.format, schema, 0)?.encode(default, &mut text)?;
+        WritePlan::new(self.format, schema, 0)?.encode(default, &mut text)?;
         serde_json::from_slice(&text).map_err(FormatError::schema)
     }
 }

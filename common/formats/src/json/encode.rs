@@ -12,7 +12,7 @@ use crate::model;
 
 /// The write plan for one schema.
 #[derive(Debug)]
-pub(super) struct Writing {
+pub(super) struct WritePlan {
     /// The encoding of null: `null` or a default.
     null: Option<Vec<u8>>,
     step: Step,
@@ -23,25 +23,25 @@ enum Step {
     Primitive,
     /// A decimal of this scale, as a number.
     Numeric(i32),
-    Array(Box<Writing>),
-    Object(Box<Writing>),
+    Array(Box<WritePlan>),
+    Object(Box<WritePlan>),
     /// A map whose keys are not all text, as an array of objects with a key and a value.
-    Pairs(Box<(Writing, Writing)>),
+    Pairs(Box<(WritePlan, WritePlan)>),
     /// Each field with the text before its value: `"name":`.
-    Struct(Vec<(Vec<u8>, Writing)>),
-    Union(Vec<Writing>),
+    Struct(Vec<(Vec<u8>, WritePlan)>),
+    Union(Vec<WritePlan>),
 }
 
 type Written = Result<(), FormatError>;
 
-impl Writing {
+impl WritePlan {
     pub(super) fn new(
         format: &JsonSchema,
         schema: &Schema,
         depth: usize,
-    ) -> Result<Writing, FormatError> {
+    ) -> Result<WritePlan, FormatError> {
         check_depth(depth)?;
-        let part = |schema| Writing::new(format, schema, depth + 1);
+        let part = |schema| WritePlan::new(format, schema, depth + 1);
         let fields = || schema.fields().iter();
         let step = match (schema.type_(), logical::decimal_scale(schema)) {
             (_, Some(scale)) if format.numeric_decimals => Step::Numeric(scale),
@@ -60,7 +60,7 @@ impl Writing {
             }
             _ => Step::Primitive,
         };
-        let mut writing = Writing { null: schema.is_optional().then(|| b"null".to_vec()), step };
+        let mut writing = WritePlan { null: schema.is_optional().then(|| b"null".to_vec()), step };
         let replaced = !(schema.is_optional() && format.keep_nulls);
         if let Some(default) = schema.default_value().filter(|_| replaced) {
             let mut text = Vec::new();
@@ -71,7 +71,7 @@ impl Writing {
     }
 }
 
-impl Encoder for Writing {
+impl Encoder for WritePlan {
     fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Written {
         let unexpected = || FormatError::unexpected(value);
         match (&self.step, value) {
@@ -79,8 +79,8 @@ impl Encoder for Writing {
             (Step::Primitive, _) => primitive(value, out),
             (Step::Numeric(scale), Value::Bytes(unscaled)) => {
                 let digits = logical::decimal_to_string(unscaled, *scale);
-                let unfit = || FormatError::data("the decimal is empty or too long");
-                append(out, digits.ok_or_else(unfit)?.as_bytes())
+                let incompatible = || FormatError::data("the decimal is empty or too long");
+                append(out, digits.ok_or_else(incompatible)?.as_bytes())
             }
             (Step::Array(item), Value::Array(items)) => {
                 put_list(out, *b"[]", items, |value, out| item.encode(value, out))

@@ -5,23 +5,28 @@ use std::collections::HashSet;
 use connect_api::{SchemaBuilder, Type};
 use serde_json::Value as Json;
 
-use super::annotate::{Place, annotate, primitive};
-use super::decode::{Reading, Step};
+use super::annotate::{UseSite, annotate, primitive};
+use super::decode::{ReadPlan, Step};
 use super::documents::{Documents, Part};
 use super::{JsonSchema, UNION};
 use crate::format::FormatError;
-use crate::limits::Visited;
-use crate::recursion::{self, Repeats};
+use crate::limits::TypeCounter;
+use crate::recursion::{self, RecursionLimit};
 
 pub(super) fn interpret(
     format: &JsonSchema,
     documents: &Documents,
     version: Option<i32>,
-    repeats: Repeats,
-) -> Result<Reading, FormatError> {
-    let mut walk =
-        Interpreter { format, documents, path: Vec::new(), repeats, visited: Visited::default() };
-    walk.any(documents.root(), Place { version, ..Place::default() })
+    repeats: RecursionLimit,
+) -> Result<ReadPlan, FormatError> {
+    let mut walk = Interpreter {
+        format,
+        documents,
+        path: Vec::new(),
+        repeats,
+        visited: TypeCounter::default(),
+    };
+    walk.any(documents.root(), UseSite { version, ..UseSite::default() })
 }
 
 pub(super) struct Interpreter<'a> {
@@ -29,53 +34,53 @@ pub(super) struct Interpreter<'a> {
     pub(super) documents: &'a Documents,
     /// The schemas enclosing the current one.
     pub(super) path: Vec<&'a Json>,
-    repeats: Repeats,
-    pub(super) visited: Visited,
+    repeats: RecursionLimit,
+    pub(super) visited: TypeCounter,
 }
 
 /// A member of a union, and one of its types if it lists several.
 type Member<'a> = (Part<'a>, Option<&'a str>);
-pub(super) type Read<T = Reading> = Result<T, FormatError>;
+pub(super) type Read<T = ReadPlan> = Result<T, FormatError>;
 
 impl<'a> Interpreter<'a> {
-    pub(super) fn any(&mut self, part: Part<'a>, place: Place) -> Read {
+    pub(super) fn any(&mut self, part: Part<'a>, site: UseSite) -> Read {
         self.visited.enter(self.path.len())?;
         self.path.push(part.json);
-        let reading = self.choose(part, place);
+        let reading = self.choose(part, site);
         self.path.pop();
         reading
     }
 
-    fn choose(&mut self, part: Part<'a>, place: Place) -> Read {
+    fn choose(&mut self, part: Part<'a>, site: UseSite) -> Read {
         if let Some(target) = self.documents.follow(part)? {
-            return self.any(target, place);
+            return self.any(target, site);
         }
         if let Some(types) = part.json["type"].as_array() {
-            return self.union(part, types.iter().map(|t| (part, t.as_str())).collect(), place);
+            return self.union(part, types.iter().map(|t| (part, t.as_str())).collect(), site);
         }
         if !self.properties(part, 0)?.is_empty() {
-            return self.typed(part, Some("object"), place);
+            return self.typed(part, Some("object"), site);
         }
         let members = [part.list("oneOf"), part.list("anyOf")].concat();
         match (part.json["type"].as_str(), part.list("allOf").first()) {
             (None | Some("object"), _) if !members.is_empty() => {
-                self.union(part, members.into_iter().map(|member| (member, None)).collect(), place)
+                self.union(part, members.into_iter().map(|member| (member, None)).collect(), site)
             }
             (None, Some(first)) => {
                 for other in part.list("allOf").into_iter().skip(1) {
                     self.check_members(other, &HashSet::new(), false, 0)?;
                 }
-                self.any(*first, place)
+                self.any(*first, site)
             }
-            (type_, _) => self.typed(part, type_, place),
+            (type_, _) => self.typed(part, type_, site),
         }
     }
 
-    fn typed(&mut self, part: Part<'a>, type_: Option<&str>, place: Place) -> Read {
+    fn typed(&mut self, part: Part<'a>, type_: Option<&str>, site: UseSite) -> Read {
         let json = part.json;
         let is_map = json["connect.type"] == "map";
         let ends = self.repeats.ends(&self.path, |a, b| std::ptr::eq(*a, *b));
-        let mut inner = |json| self.any(part.inner(json), Place::default());
+        let mut inner = |json| self.any(part.inner(json), UseSite::default());
         let (builder, step) = match type_ {
             Some("array" | "object") if ends => (recursion::placeholder(), Step::Placeholder),
             Some("array") if is_map => {
@@ -106,22 +111,22 @@ impl<'a> Interpreter<'a> {
                 None => (SchemaBuilder::new(Type::String).optional(), Step::AnyValue),
             },
         };
-        annotate(self.format, json, place, (builder, step), &mut self.visited)
+        annotate(self.format, json, site, (builder, step), &mut self.visited)
     }
 
-    fn union(&mut self, part: Part<'a>, mut members: Vec<Member<'a>>, place: Place) -> Read {
+    fn union(&mut self, part: Part<'a>, mut members: Vec<Member<'a>>, site: UseSite) -> Read {
         let count = members.len();
         self.visited.add(count)?;
         members.retain(|(part, type_)| type_.or(part.json["type"].as_str()) != Some("null"));
         let nullable = members.len() < count;
-        let place = Place { optional: place.optional || nullable, ..place };
+        let site = UseSite { optional: site.optional || nullable, ..site };
         let flat = members.len() == 1 && (nullable || self.format.flatten_unions);
-        let inner = if flat { place } else { Place { optional: true, ..Place::default() } };
+        let inner = if flat { site } else { UseSite { optional: true, ..UseSite::default() } };
         let mut readings = Vec::new();
         for member in members {
             readings.push(match member {
                 (part, None) => self.any(part, inner)?,
-                (part, type_) => self.typed(part, type_, Place { no_default: true, ..inner })?,
+                (part, type_) => self.typed(part, type_, UseSite { no_default: true, ..inner })?,
             });
         }
         if let Some(only) = readings.pop_if(|_| flat) {
@@ -131,6 +136,6 @@ impl<'a> Interpreter<'a> {
         for (at, member) in readings.iter().enumerate() {
             builder = builder.field(format!("{UNION}.field.{at}"), member.schema.clone());
         }
-        annotate(self.format, part.json, place, (builder, Step::Union(readings)), &mut self.visited)
+        annotate(self.format, part.json, site, (builder, Step::Union(readings)), &mut self.visited)
     }
 }

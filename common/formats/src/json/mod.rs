@@ -3,18 +3,18 @@
 //! | from | to | file |
 //! |---|---|---|
 //! | Connect's schema | text | `describe` |
-//! | Connect's schema | a plan for writing | `encode`; `holds` checks it against an external schema |
+//! | Connect's schema | a plan for writing | `encode`; `compatibility` checks it against an external schema |
 //! | text | Connect's schema and a plan for reading | `documents`, `interpret`, `objects`, `annotate`, `decode`, `unions`, `primitives`, `text` |
 //!
 //! A schema gives values their types. Its other conditions, such as `minimum` or `pattern`, are
 //! checked by `validator` alone, which no converter uses.
 
 mod annotate;
+mod compatibility;
 mod decode;
 mod describe;
 mod documents;
 mod encode;
-mod holds;
 mod interpret;
 mod objects;
 mod primitives;
@@ -69,7 +69,7 @@ impl JsonSchema {
         self,
         definition: &Definition,
         version: Option<i32>,
-    ) -> Result<Unrolled<decode::Reading>, FormatError> {
+    ) -> Result<Unrolled<decode::ReadPlan>, FormatError> {
         let documents = documents::Documents::parse(definition)?;
         Unrolled::new(move |repeats| interpret::interpret(&self, &documents, version, repeats))
     }
@@ -97,10 +97,12 @@ impl Format for JsonSchema {
         fit: Fit,
     ) -> Result<Box<dyn Encoder>, FormatError> {
         let schema = crate::model::required(schema)?;
-        let writing = encode::Writing::new(self, schema, 0)?;
+        let writing = encode::WritePlan::new(self, schema, 0)?;
         if fit == Fit::Strict {
             let reader = JsonSchema { optional_unless_required: false, ..*self };
-            reader.plan(target, None)?.with(|theirs| holds::holds(self, theirs, schema))?;
+            reader
+                .plan(target, None)?
+                .with(|theirs| compatibility::check_compatible(self, theirs, schema))?;
         }
         Ok(Box::new(writing))
     }

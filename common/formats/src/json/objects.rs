@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use connect_api::{SchemaBuilder, Type};
 
-use super::annotate::Place;
+use super::annotate::UseSite;
 use super::decode::Step;
 use super::documents::Part;
 use super::interpret::{Interpreter, Read};
@@ -28,7 +28,7 @@ impl<'a> Interpreter<'a> {
             }
             self.visited.add_text(name.len())?;
             let optional = !required && self.format.optional_unless_required;
-            let reading = self.any(part, Place { optional, ..Place::default() });
+            let reading = self.any(part, UseSite { optional, ..UseSite::default() });
             let reading = reading.map_err(|error| error.in_field(name))?;
             builder = builder.field(name, reading.schema.clone());
             places.insert(name.to_owned(), fields.len());
@@ -55,9 +55,9 @@ impl<'a> Interpreter<'a> {
         let own = part.json["properties"].as_object().filter(|_| in_member);
         for (name, json) in own.into_iter().flatten() {
             if !known.contains(name.as_str()) || !self.properties(part.inner(json), 0)?.is_empty() {
-                let why = "a oneOf or anyOf next to properties or in allOf cannot add properties; declare \
+                let reason = "a oneOf or anyOf next to properties or in allOf cannot add properties; declare \
                  them in the object itself, or all of them in each member";
-                return Err(FormatError::schema(why).in_field(name));
+                return Err(FormatError::schema(reason).in_field(name));
             }
         }
         for other in part.list("allOf").into_iter().chain(self.documents.follow(part)?) {

@@ -10,7 +10,7 @@ use protocol::Str;
 
 use super::text::{BOOLEAN, NUMBER, Text};
 use crate::format::FormatError;
-use crate::limits::Allowance;
+use crate::limits::ValueBudget;
 use crate::model;
 
 /// An `f64` represents all integers up to this value exactly.
@@ -19,12 +19,12 @@ const MAX_EXACT_INTEGER: f64 = (1u64 << 53) as f64;
 /// The bytes that every [`Text`] of a record is a part of.
 pub(super) struct Payload<'a> {
     bytes: &'a Bytes,
-    pub(super) allowance: Allowance,
+    pub(super) budget: ValueBudget,
 }
 
 impl Payload<'_> {
     pub(super) fn new(bytes: &Bytes) -> Payload<'_> {
-        Payload { bytes, allowance: Allowance::for_bytes(bytes.len()) }
+        Payload { bytes, budget: ValueBudget::for_bytes(bytes.len()) }
     }
 
     pub(super) fn primitive(
@@ -57,9 +57,10 @@ impl Payload<'_> {
     }
 
     fn decimal(&self, digits: &str, scale: i32) -> Result<Value, FormatError> {
-        let unfit = || FormatError::data(format!("the number is not a decimal of scale {scale}"));
-        let unscaled = logical::decimal_from_str(digits, scale).ok_or_else(unfit)?;
-        self.allowance.take_for_decimal(unscaled.len())?;
+        let incompatible =
+            || FormatError::data(format!("the number is not a decimal of scale {scale}"));
+        let unscaled = logical::decimal_from_str(digits, scale).ok_or_else(incompatible)?;
+        self.budget.take_for_decimal(unscaled.len())?;
         Ok(Value::Bytes(unscaled.into()))
     }
 }

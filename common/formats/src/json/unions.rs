@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use connect_api::{Type, Value};
 
 use super::ENUM;
-use super::decode::{Read, Reading, Step};
+use super::decode::{Read, ReadPlan, Step};
 use super::primitives::Payload;
 use super::text::{ARRAY, OBJECT, Text};
 use crate::format::FormatError;
@@ -26,7 +26,7 @@ enum Score {
 
 /// Returns the index of the best member that can decode the value, and the result.
 pub(super) fn read(
-    members: &[Reading],
+    members: &[ReadPlan],
     text: Text<'_>,
     payload: &Payload<'_>,
 ) -> Read<(usize, Value)> {
@@ -37,15 +37,19 @@ pub(super) fn read(
             Err(error) if recursion::is_too_shallow(&error) => return Err(error),
             Err(error) => first_error = first_error.or(Some(error)),
         }
-        payload.allowance.take(1 + text.0.len() / BYTES_PER_VALUE)?;
+        payload.budget.take(1 + text.0.len() / BYTES_PER_VALUE)?;
     }
     let none = || FormatError::data(format!("{} fits no member of the union", text.kind()));
     Err(first_error.unwrap_or_else(none))
 }
 
 /// Returns the scores and indexes of candidate members, best first.
-fn ranked(members: &[Reading], text: Text<'_>, payload: &Payload<'_>) -> Read<Vec<(Score, usize)>> {
-    payload.allowance.take_sparse(members.len())?;
+fn ranked(
+    members: &[ReadPlan],
+    text: Text<'_>,
+    payload: &Payload<'_>,
+) -> Read<Vec<(Score, usize)>> {
+    payload.budget.take_sparse(members.len())?;
     let mut ranked = Vec::new();
     for (at, member) in members.iter().enumerate() {
         ranked.extend(score(member, text, payload)?.map(|score| (score, at)));
@@ -54,7 +58,7 @@ fn ranked(members: &[Reading], text: Text<'_>, payload: &Payload<'_>) -> Read<Ve
     Ok(ranked)
 }
 
-fn score(member: &Reading, text: Text<'_>, payload: &Payload<'_>) -> Read<Option<Score>> {
+fn score(member: &ReadPlan, text: Text<'_>, payload: &Payload<'_>) -> Read<Option<Score>> {
     Ok(match &member.step {
         Step::Primitive if excludes(member, text) || member.read(text, payload).is_err() => None,
         Step::Primitive if member.schema.type_() == Type::Bytes => Some(Score::Possible),
@@ -69,11 +73,11 @@ fn score(member: &Reading, text: Text<'_>, payload: &Payload<'_>) -> Read<Option
         _ if text.kind() != OBJECT => None,
         Step::Object(_) | Step::AnyObject => Some(Score::Possible),
         Step::Struct { fields, places, .. } => {
-            payload.allowance.take(text.0.len() / BYTES_PER_VALUE)?;
+            payload.budget.take(text.0.len() / BYTES_PER_VALUE)?;
             let (given, mut known) = (text.members()?, 0);
             for (key, value) in &given {
                 match places.get(&*key.string()?) {
-                    Some(place) if excludes(&fields[*place], *value) => return Ok(None),
+                    Some(site) if excludes(&fields[*site], *value) => return Ok(None),
                     Some(_) => known += 1,
                     None => {}
                 }
@@ -84,7 +88,7 @@ fn score(member: &Reading, text: Text<'_>, payload: &Payload<'_>) -> Read<Option
 }
 
 /// Whether the value is a string that the `enum` or `const` of a schema does not have.
-fn excludes(reading: &Reading, text: Text<'_>) -> bool {
+fn excludes(reading: &ReadPlan, text: Text<'_>) -> bool {
     let parameters = reading.schema.parameters();
     parameters.contains_key(ENUM)
         && text.string().is_ok_and(|symbol| !parameters.contains_key(&format!("{ENUM}.{symbol}")))

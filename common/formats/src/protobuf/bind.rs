@@ -11,7 +11,7 @@ use super::encode::{Field, Source, Step};
 use super::logical::Logical;
 use super::{Protobuf, compile, names, scalars};
 use crate::format::{Fit, FormatError};
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::model;
 
 pub(super) fn bind(
@@ -20,7 +20,7 @@ pub(super) fn bind(
     message: &MessageDescriptor,
     fit: Fit,
 ) -> Result<Step, FormatError> {
-    Binder { format, fit, visited: Visited::default() }.step(
+    Binder { format, fit, visited: TypeCounter::default() }.step(
         schema,
         &Kind::Message(message.clone()),
         0,
@@ -30,13 +30,13 @@ pub(super) fn bind(
 struct Binder<'a> {
     format: &'a Protobuf,
     fit: Fit,
-    visited: Visited,
+    visited: TypeCounter,
 }
 
-type Bound<T> = Result<T, FormatError>;
+type BindResult<T> = Result<T, FormatError>;
 
 impl Binder<'_> {
-    fn step(&mut self, schema: &Schema, kind: &Kind, depth: usize) -> Bound<Step> {
+    fn step(&mut self, schema: &Schema, kind: &Kind, depth: usize) -> BindResult<Step> {
         self.visited.enter(depth)?;
         Ok(match (schema.type_(), kind, kind.as_message().and_then(scalars::wrapped)) {
             (Type::Struct, Kind::Message(message), _) => {
@@ -50,8 +50,8 @@ impl Binder<'_> {
                 values.values().map(|one| (one.name().to_owned(), one.number())).collect(),
             ),
             (Type::Int32, Kind::Enum(_), _) => Step::Scalar(Kind::Int32),
-            (type_, ..) if scalars::holds(kind, type_) => Step::Scalar(kind.clone()),
-            _ => return Err(unfit(schema)),
+            (type_, ..) if scalars::can_represent(kind, type_) => Step::Scalar(kind.clone()),
+            _ => return Err(incompatible(schema)),
         })
     }
 
@@ -61,17 +61,17 @@ impl Binder<'_> {
         schema: &Schema,
         message: &MessageDescriptor,
         depth: usize,
-    ) -> Bound<Step> {
+    ) -> BindResult<Step> {
         let (mut sources, mut written) = (Vec::new(), HashSet::new());
         for (index, own) in schema.fields().iter().enumerate() {
             let field = if names::is_union(&own.schema) {
                 let members = own.schema.fields().iter().map(|member| {
                     let lacking =
-                        || Field::Refused(FormatError::data("the message lacks the member"));
+                        || Field::Rejected(FormatError::data("the message lacks the member"));
                     let bound = self.named(member, message, &mut written, depth)?;
                     Ok(bound.unwrap_or_else(lacking))
                 });
-                Some(Field::Oneof(members.collect::<Bound<_>>()?))
+                Some(Field::Oneof(members.collect::<BindResult<_>>()?))
             } else {
                 self.named(own, message, &mut written, depth)?
             };
@@ -94,7 +94,7 @@ impl Binder<'_> {
         message: &MessageDescriptor,
         written: &mut HashSet<u32>,
         depth: usize,
-    ) -> Bound<Option<Field>> {
+    ) -> BindResult<Option<Field>> {
         let Some(field) = message.get_field_by_name(&self.format.name(&own.name)?) else {
             return Ok(None);
         };
@@ -106,12 +106,17 @@ impl Binder<'_> {
             None => bound,
         });
         match bound {
-            Err(error) if self.fit == Fit::Lenient => Ok(Some(Field::Refused(error))),
+            Err(error) if self.fit == Fit::Lenient => Ok(Some(Field::Rejected(error))),
             bound => bound.map(Some).map_err(|error| error.in_field(&own.name)),
         }
     }
 
-    fn field(&mut self, schema: &Schema, field: &FieldDescriptor, depth: usize) -> Bound<Field> {
+    fn field(
+        &mut self,
+        schema: &Schema,
+        field: &FieldDescriptor,
+        depth: usize,
+    ) -> BindResult<Field> {
         let sized = key(field.number(), WireType::LengthDelimited);
         let plain = key(field.number(), field.kind().wire_type());
         let repeated = field.is_list() || field.is_map();
@@ -132,7 +137,7 @@ impl Binder<'_> {
                     Field::List(plain, step)
                 }
             }
-            _ if repeated => return Err(unfit(schema)),
+            _ if repeated => return Err(incompatible(schema)),
             _ if field.is_required() => Field::Required(plain, self.value(schema, field, depth)?),
             _ if field.supports_presence() => {
                 Field::Explicit(plain, self.value(schema, field, depth)?)
@@ -141,25 +146,30 @@ impl Binder<'_> {
         })
     }
 
-    fn value(&mut self, schema: &Schema, field: &FieldDescriptor, depth: usize) -> Bound<Step> {
+    fn value(
+        &mut self,
+        schema: &Schema,
+        field: &FieldDescriptor,
+        depth: usize,
+    ) -> BindResult<Step> {
         match (Logical::of_schema(schema), Logical::of_field(field)) {
             (Some(Logical::Decimal(ours)), Some(Logical::Decimal(theirs)))
                 if ours > theirs && compile::meta(field, logical::SCALE).is_some() =>
             {
-                let why = format!("a decimal of scale {ours} does not fit scale {theirs}");
-                Err(FormatError::schema(why))
+                let reason = format!("a decimal of scale {ours} does not fit scale {theirs}");
+                Err(FormatError::schema(reason))
             }
             (Some(ours), Some(theirs)) if ours.message() == theirs.message() => {
                 Ok(Step::Logical(ours))
             }
             // Dropping the scale would change the value.
-            (Some(Logical::Decimal(_)), _) => Err(unfit(schema)),
+            (Some(Logical::Decimal(_)), _) => Err(incompatible(schema)),
             _ => self.step(schema, &field.kind(), depth),
         }
     }
 }
 
-fn unfit(schema: &Schema) -> FormatError {
+fn incompatible(schema: &Schema) -> FormatError {
     FormatError::schema(format!(
         "{} cannot be written as the type that it has there",
         schema.type_()

@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn days_and_dates_correspond() {
+    fn days_and_dates_round_trip() {
         assert_eq!([0, 19_782, -719_162].map(date), [[1970, 1, 1], [2024, 2, 29], [1, 1, 1]]);
         assert_eq!([[1900, 2, 29], [0, 0, 0], [2024, 4, 31]].map(days), [None; 3]);
         for day in (-75_000..75_000).chain([i32::MIN.into(), i32::MAX.into()]) {

@@ -12,7 +12,8 @@ pub(super) fn compile(definition: &Definition) -> Result<FileDescriptor, FormatE
     // The first of several imports with the same name applies.
     let imports = definition.imports.iter().rev().cloned();
     let texts = imports.chain([(ROOT.to_owned(), definition.text.clone())]);
-    let invalid = |why| FormatError::schema(format!("the Protobuf schema is not valid: {why}"));
+    let invalid =
+        |reason| FormatError::schema(format!("the Protobuf schema is not valid: {reason}"));
     let compiler = protobuf::compile(ROOT, texts.map(|(name, text)| (name, Source::Text(text))))
         .map_err(|error| invalid(error.to_string()))?;
     compiler.descriptor_pool().get_file_by_name(ROOT).ok_or_else(|| invalid("it is empty".into()))

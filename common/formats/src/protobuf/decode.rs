@@ -11,12 +11,12 @@ use protox::prost_reflect::Kind;
 use super::binary::{self, Raw};
 use super::logical::Logical;
 use crate::format::FormatError;
-use crate::limits::Allowance;
+use crate::limits::ValueBudget;
 use crate::{model, recursion};
 
 /// The read plan and resulting schema for one value.
 #[derive(Debug)]
-pub(super) struct Reading {
+pub(super) struct ReadPlan {
     pub(super) schema: Schema,
     pub(super) step: Step,
 }
@@ -44,11 +44,11 @@ pub(super) struct Message {
 #[derive(Debug)]
 pub(super) enum Slot {
     /// A singular field and its value when absent.
-    One(Reading, Value),
+    One(ReadPlan, Value),
     /// A repeated field and the wire type of its items, which may be packed.
-    List(Reading, WireType),
+    List(ReadPlan, WireType),
     Map(Message),
-    Oneof(Schema, Vec<Reading>),
+    Oneof(Schema, Vec<ReadPlan>),
 }
 
 /// Data decoded for a slot so far.
@@ -64,14 +64,14 @@ enum Seen {
 
 type Read<T = Value> = Result<T, FormatError>;
 
-impl AsRef<Schema> for Reading {
+impl AsRef<Schema> for ReadPlan {
     fn as_ref(&self) -> &Schema {
         &self.schema
     }
 }
 
-impl Reading {
-    pub(super) fn read(&self, raw: Raw, allowance: &Allowance) -> Read {
+impl ReadPlan {
+    pub(super) fn read(&self, raw: Raw, budget: &ValueBudget) -> Read {
         match (&self.step, raw) {
             (Step::Placeholder, _) => Err(recursion::too_shallow()),
             (Step::Scalar(kind), raw) => binary::read_scalar(kind, self.schema.type_(), raw),
@@ -79,12 +79,12 @@ impl Reading {
                 let unknown = || FormatError::data("the number is not one of the enum's values");
                 symbols.get(&(bits as i32)).cloned().map(Value::String).ok_or_else(unknown)
             }
-            (Step::Logical(logical), Raw::Bytes(bytes)) => logical.read(&bytes, allowance),
+            (Step::Logical(logical), Raw::Bytes(bytes)) => logical.read(&bytes, budget),
             (Step::Wrapper(message), Raw::Bytes(bytes)) => {
-                Ok(message.read(&bytes, allowance)?.into_iter().next().unwrap_or_default())
+                Ok(message.read(&bytes, budget)?.into_iter().next().unwrap_or_default())
             }
             (Step::Struct(message), Raw::Bytes(bytes)) => {
-                model::structure(&self.schema, message.read(&bytes, allowance)?)
+                model::structure(&self.schema, message.read(&bytes, budget)?)
             }
             _ => Err(binary::mismatch()),
         }
@@ -92,9 +92,9 @@ impl Reading {
 }
 
 impl Message {
-    fn read(&self, bytes: &Bytes, allowance: &Allowance) -> Read<Vec<Value>> {
+    fn read(&self, bytes: &Bytes, budget: &ValueBudget) -> Read<Vec<Value>> {
         // Fields that are not set take no bytes, so a wide message may well be short.
-        allowance.take_sparse(self.numbers.len())?;
+        budget.take_sparse(self.numbers.len())?;
         let mut seen = vec![Seen::Nothing; self.slots.len()];
         binary::fields(bytes, |number, raw| {
             let Ok(at) = self.numbers.binary_search_by_key(&number, |(known, ..)| *known) else {
@@ -102,17 +102,17 @@ impl Message {
             };
             let (_, at, member) = self.numbers[at];
             let (name, slot) = &self.slots[at];
-            slot.add(&mut seen[at], member, raw, allowance).map_err(|error| error.in_field(name))
+            slot.add(&mut seen[at], member, raw, budget).map_err(|error| error.in_field(name))
         })?;
         let values = self.slots.iter().zip(seen).map(|((name, slot), seen)| {
-            slot.finish(seen, allowance).map_err(|error| error.in_field(name))
+            slot.finish(seen, budget).map_err(|error| error.in_field(name))
         });
         values.collect()
     }
 }
 
 impl Slot {
-    fn add(&self, seen: &mut Seen, member: usize, raw: Raw, allowance: &Allowance) -> Read<()> {
+    fn add(&self, seen: &mut Seen, member: usize, raw: Raw, budget: &ValueBudget) -> Read<()> {
         *seen = match (self, std::mem::replace(seen, Seen::Nothing), raw) {
             (Slot::List(item, wire), before, raw) => {
                 let mut items = if let Seen::Items(items) = before { items } else { Vec::new() };
@@ -120,18 +120,17 @@ impl Slot {
                     Raw::Bytes(packed) if *wire != WireType::LengthDelimited => {
                         let mut rest = &packed[..];
                         while !rest.is_empty() {
-                            items.push(
-                                item.read(binary::take(&packed, &mut rest, *wire)?, allowance)?,
-                            );
+                            items
+                                .push(item.read(binary::take(&packed, &mut rest, *wire)?, budget)?);
                         }
                     }
-                    raw => items.push(item.read(raw, allowance)?),
+                    raw => items.push(item.read(raw, budget)?),
                 }
                 Seen::Items(items)
             }
             (Slot::Map(pair), before, Raw::Bytes(bytes)) => {
                 let mut pairs = if let Seen::Pairs(pairs) = before { pairs } else { Vec::new() };
-                let mut parts = pair.read(&bytes, allowance)?.into_iter();
+                let mut parts = pair.read(&bytes, budget)?.into_iter();
                 pairs.extend(parts.next().zip(parts.next()));
                 Seen::Pairs(pairs)
             }
@@ -159,16 +158,16 @@ impl Slot {
         !matches!(reading.step, Step::Scalar(_) | Step::Enum(_))
     }
 
-    fn finish(&self, seen: Seen, allowance: &Allowance) -> Read {
+    fn finish(&self, seen: Seen, budget: &ValueBudget) -> Read {
         match (self, seen) {
             (_, Seen::Items(items)) => Ok(Value::Array(items)),
             (_, Seen::Pairs(pairs)) => Ok(Value::Map(pairs)),
             (_, Seen::Parts(at, parts)) => {
-                self.finish(Seen::One(at, Raw::Bytes(parts.into())), allowance)
+                self.finish(Seen::One(at, Raw::Bytes(parts.into())), budget)
             }
-            (Slot::One(reading, _), Seen::One(_, raw)) => reading.read(raw, allowance),
+            (Slot::One(reading, _), Seen::One(_, raw)) => reading.read(raw, budget),
             (Slot::Oneof(schema, members), Seen::One(at, raw)) => {
-                model::union_of(schema, at, members[at].read(raw, allowance)?)
+                model::union_of(schema, at, members[at].read(raw, budget)?)
             }
             (Slot::One(_, absent), _) => Ok(absent.clone()),
             (Slot::List(..), _) => Ok(Value::Array(Vec::new())),

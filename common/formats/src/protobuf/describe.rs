@@ -8,7 +8,7 @@ use super::logical::Logical;
 use super::print::{self, Body};
 use super::{Protobuf, names, scalars};
 use crate::format::FormatError;
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::{identifier, model};
 
 type Described<T = String> = Result<T, FormatError>;
@@ -18,11 +18,11 @@ pub(super) fn describe(format: &Protobuf, schema: &Schema) -> Described {
         return Ok(print::wrappers());
     }
     if schema.type_() != Type::Struct || names::is_union(schema) {
-        let why = "Protobuf needs a struct or a plain primitive; wrap the value with HoistField";
-        return Err(FormatError::schema(why));
+        let reason = "Protobuf needs a struct or a plain primitive; wrap the value with HoistField";
+        return Err(FormatError::schema(reason));
     }
     let mut walk =
-        Describer { format, imports: BTreeSet::new(), unnamed: 0, visited: Visited::default() };
+        Describer { format, imports: BTreeSet::new(), unnamed: 0, visited: TypeCounter::default() };
     let name = match schema.name() {
         Some(name) => identifier::dotted(name, |part| format.name(part))?,
         None => walk.short_name(schema)?,
@@ -37,7 +37,7 @@ struct Describer<'a> {
     imports: BTreeSet<&'static str>,
     /// Number of generated names.
     unnamed: usize,
-    visited: Visited,
+    visited: TypeCounter,
 }
 
 impl Describer<'_> {

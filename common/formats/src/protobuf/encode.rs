@@ -50,7 +50,7 @@ pub(super) enum Field {
     /// A field in a `oneof`, with the number of the first field there.
     Member(u32, Box<Field>),
     /// The message has a field of that name that cannot hold its values.
-    Refused(FormatError),
+    Rejected(FormatError),
 }
 
 type Written = Result<(), FormatError>;
@@ -96,8 +96,8 @@ impl Step {
                     if let Some(oneof) = source.field.oneof(own) {
                         // Readers would keep only the last.
                         if oneofs.contains(&oneof) {
-                            let why = "another field of its oneof is set too; one must be null";
-                            return Err(FormatError::data(why).in_field(name()));
+                            let reason = "another field of its oneof is set too; one must be null";
+                            return Err(FormatError::data(reason).in_field(name()));
                         }
                         oneofs.push(oneof);
                     }
@@ -160,7 +160,7 @@ impl Field {
                 set.map_or(Ok(()), |(member, value)| member.put(value, out))
             }
             (Field::Member(_, field), _) => field.put(value, out),
-            (Field::Refused(error), _) => Err(error.clone()),
+            (Field::Rejected(error), _) => Err(error.clone()),
             _ => Err(FormatError::unexpected(value)),
         }
     }

@@ -3,21 +3,22 @@
 use connect_api::{Schema, SchemaBuilder, Value};
 use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
 
-use super::decode::{Message, Reading, Slot, Step};
+use super::decode::{Message, ReadPlan, Slot, Step};
 use super::logical::Logical;
 use super::{Protobuf, compile, leaves, names, scalars};
 use crate::format::FormatError;
-use crate::limits::Visited;
+use crate::limits::TypeCounter;
 use crate::model;
-use crate::recursion::{self, Repeats};
+use crate::recursion::{self, RecursionLimit};
 
 pub(super) fn interpret(
     format: &Protobuf,
     message: &MessageDescriptor,
     version: Option<i32>,
-    repeats: Repeats,
-) -> Result<Reading, FormatError> {
-    let mut walk = Interpreter { format, path: Vec::new(), repeats, visited: Visited::default() };
+    repeats: RecursionLimit,
+) -> Result<ReadPlan, FormatError> {
+    let mut walk =
+        Interpreter { format, path: Vec::new(), repeats, visited: TypeCounter::default() };
     let (mut builder, step) = match scalars::wrapped(message) {
         Some(kind) => leaves::wrapper(&kind, None)?,
         None => walk.message(message)?,
@@ -25,22 +26,22 @@ pub(super) fn interpret(
     if let Some(version) = version {
         builder = builder.version(version);
     }
-    Ok(Reading { schema: builder.build(), step })
+    Ok(ReadPlan { schema: builder.build(), step })
 }
 
 pub(super) struct Interpreter<'a> {
     pub(super) format: &'a Protobuf,
     /// The messages enclosing the current field.
     pub(super) path: Vec<MessageDescriptor>,
-    repeats: Repeats,
-    pub(super) visited: Visited,
+    repeats: RecursionLimit,
+    pub(super) visited: TypeCounter,
 }
 
 pub(super) type Read<T> = Result<T, FormatError>;
 
 impl Interpreter<'_> {
     pub(super) fn message(&mut self, message: &MessageDescriptor) -> Read<(SchemaBuilder, Step)> {
-        let name = self.format.shown(message.full_name());
+        let name = self.format.display_name(message.full_name());
         if self.repeats.ends(&Vec::from_iter(self.path.iter().chain([message])), PartialEq::eq) {
             return Ok((recursion::placeholder().name(name), Step::Placeholder));
         }
@@ -87,7 +88,7 @@ impl Interpreter<'_> {
     }
 
     fn oneof(&mut self, oneof: &OneofDescriptor) -> Read<(Schema, Slot)> {
-        let name = format!("{}{}", names::UNION, self.format.shown(oneof.full_name()));
+        let name = format!("{}{}", names::UNION, self.format.display_name(oneof.full_name()));
         self.visited.add_text(name.len())?;
         let (mut union, mut members) = (SchemaBuilder::structure().name(name), Vec::new());
         for field in oneof.fields() {
@@ -97,7 +98,7 @@ impl Interpreter<'_> {
             }
             let schema = tagged(builder.optional(), &field);
             union = union.field(field.name(), schema.clone());
-            members.push(Reading { schema, step });
+            members.push(ReadPlan { schema, step });
         }
         let schema = union.optional().build();
         Ok((schema.clone(), Slot::Oneof(schema, members)))
@@ -108,13 +109,13 @@ impl Interpreter<'_> {
             self.visited.enter(self.path.len())?;
             let (schemas, plan) = self.fields(&pair, parts.into())?;
             let builder = SchemaBuilder::map(schemas[0].clone(), schemas[1].clone());
-            let builder = builder.name(names::map_name(self.format.shown(pair.full_name())));
+            let builder = builder.name(names::map_name(self.format.display_name(pair.full_name())));
             return Ok((tagged(builder.optional(), field), Slot::Map(plan)));
         }
         let (builder, step) = self.value(field)?;
         let kind = field.kind();
         if field.is_list() {
-            let item = Reading { schema: builder.optional().build(), step };
+            let item = ReadPlan { schema: builder.optional().build(), step };
             let schema = tagged(SchemaBuilder::array(item.schema.clone()).optional(), field);
             return Ok((schema, Slot::List(item, kind.wire_type())));
         }
@@ -122,7 +123,7 @@ impl Interpreter<'_> {
         let exact = self.format.optional_labels || self.format.wrappers;
         let optional = nullable || !exact || matches!(kind, Kind::Enum(_) | Kind::Message(_));
         let schema = tagged(if optional { builder.optional() } else { builder }, field);
-        let reading = Reading { schema: schema.clone(), step };
+        let reading = ReadPlan { schema: schema.clone(), step };
         let absent =
             if field.supports_presence() { Value::Null } else { leaves::zero(&reading, &kind) };
         Ok((schema, Slot::One(reading, absent)))

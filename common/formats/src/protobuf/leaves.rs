@@ -7,10 +7,10 @@ use protox::prost::encoding::WireType;
 use protox::prost_reflect::{EnumDescriptor, FieldDescriptor, Kind};
 
 use super::binary::Raw;
-use super::decode::{Message, Reading, Slot, Step};
+use super::decode::{Message, ReadPlan, Slot, Step};
 use super::{Protobuf, compile, names, scalars};
 use crate::format::FormatError;
-use crate::limits::Allowance;
+use crate::limits::ValueBudget;
 
 pub(super) fn scalar(
     kind: &Kind,
@@ -18,8 +18,8 @@ pub(super) fn scalar(
 ) -> Result<SchemaBuilder, FormatError> {
     let (type_, name) =
         scalars::connect_type(kind).ok_or_else(|| FormatError::schema("it is not a scalar"))?;
-    let stated = field.and_then(|field| compile::meta(field, "connect.type"));
-    Ok(match (type_, stated.as_deref(), name) {
+    let declared = field.and_then(|field| compile::meta(field, "connect.type"));
+    Ok(match (type_, declared.as_deref(), name) {
         (Type::Int32, Some("int8"), _) => SchemaBuilder::new(Type::Int8),
         (Type::Int32, Some("int16"), _) => SchemaBuilder::new(Type::Int16),
         (_, _, Some(name)) => SchemaBuilder::new(type_).parameter(names::TYPE, name),
@@ -32,7 +32,7 @@ pub(super) fn wrapper(
     field: Option<&FieldDescriptor>,
 ) -> Result<(SchemaBuilder, Step), FormatError> {
     let builder = scalar(kind, field)?;
-    let value = Reading { schema: builder.clone().build(), step: Step::Scalar(kind.clone()) };
+    let value = ReadPlan { schema: builder.clone().build(), step: Step::Scalar(kind.clone()) };
     let absent = zero(&value, kind);
     let slots = vec![("value".to_owned(), Slot::One(value, absent))];
     Ok((builder, Step::Wrapper(Message { slots, numbers: vec![(1, 0, 0)] })))
@@ -40,7 +40,7 @@ pub(super) fn wrapper(
 
 pub(super) fn enumeration(format: &Protobuf, values: &EnumDescriptor) -> (SchemaBuilder, Step) {
     let mut builder = SchemaBuilder::new(if format.int_enums { Type::Int32 } else { Type::String })
-        .name(format.shown(values.full_name()))
+        .name(format.display_name(values.full_name()))
         .parameter(names::ENUM, values.name());
     let mut symbols = std::collections::HashMap::new();
     for value in &values.enum_descriptor_proto().value {
@@ -53,10 +53,10 @@ pub(super) fn enumeration(format: &Protobuf, values: &EnumDescriptor) -> (Schema
 }
 
 /// Returns the implicit default: 0, false, empty, or the first enum value.
-pub(super) fn zero(reading: &Reading, kind: &Kind) -> Value {
+pub(super) fn zero(reading: &ReadPlan, kind: &Kind) -> Value {
     let raw = match kind.wire_type() {
         WireType::LengthDelimited => Raw::Bytes(Bytes::new()),
         wire => Raw::Number(wire, 0),
     };
-    reading.read(raw, &Allowance::for_bytes(0)).unwrap_or_default()
+    reading.read(raw, &ValueBudget::for_bytes(0)).unwrap_or_default()
 }

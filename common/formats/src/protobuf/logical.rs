@@ -8,7 +8,7 @@ use protox::prost_reflect::FieldDescriptor;
 use super::binary::{self, Raw};
 use super::{calendar, compile};
 use crate::format::FormatError;
-use crate::limits::Allowance;
+use crate::limits::ValueBudget;
 use crate::{model, varint};
 
 const DAY_MS: i64 = 86_400_000;
@@ -100,7 +100,7 @@ impl Logical {
         Ok(())
     }
 
-    pub(super) fn read(self, message: &Bytes, allowance: &Allowance) -> Result<Value, FormatError> {
+    pub(super) fn read(self, message: &Bytes, budget: &ValueBudget) -> Result<Value, FormatError> {
         let (mut numbers, mut unscaled) = ([0i64; 4], Bytes::from_static(&[0]));
         binary::fields(message, |field, raw| {
             match (field, raw) {
@@ -112,7 +112,7 @@ impl Logical {
         })?;
         let number = match (self, numbers) {
             (Logical::Decimal(scale), [_, _, own, _]) => {
-                return rescale(unscaled, own, scale, allowance).map(Value::Bytes);
+                return rescale(unscaled, own, scale, budget).map(Value::Bytes);
             }
             (Logical::Date, [year, month, day, _]) => calendar::days([year, month, day]),
             (Logical::Time, [h @ 0..=24, m @ 0..60, s @ 0..=60, nanos @ 0..1_000_000_000]) => {
@@ -136,15 +136,16 @@ fn rescale(
     unscaled: Bytes,
     from: i64,
     to: i32,
-    allowance: &Allowance,
+    budget: &ValueBudget,
 ) -> Result<Bytes, FormatError> {
     if from == i64::from(to) {
         return Ok(unscaled);
     }
-    let unfit = || FormatError::data(format!("a decimal of scale {from} does not fit scale {to}"));
-    let from = i16::try_from(from).map_err(|_| unfit())?;
-    let digits = logical::decimal_to_string(&unscaled, from.into()).ok_or_else(unfit)?;
-    let rescaled = logical::decimal_from_str(&digits, to).ok_or_else(unfit)?;
-    allowance.take_for_decimal(rescaled.len().max(unscaled.len()))?;
+    let incompatible =
+        || FormatError::data(format!("a decimal of scale {from} does not fit scale {to}"));
+    let from = i16::try_from(from).map_err(|_| incompatible())?;
+    let digits = logical::decimal_to_string(&unscaled, from.into()).ok_or_else(incompatible)?;
+    let rescaled = logical::decimal_from_str(&digits, to).ok_or_else(incompatible)?;
+    budget.take_for_decimal(rescaled.len().max(unscaled.len()))?;
     Ok(rescaled.into())
 }

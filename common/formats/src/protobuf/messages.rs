@@ -12,10 +12,10 @@ use parking_lot::Mutex;
 use protox::prost_reflect::{FileDescriptor, MessageDescriptor};
 
 use super::binary::Raw;
-use super::decode::Reading;
+use super::decode::ReadPlan;
 use super::{Protobuf, interpret, scalars};
 use crate::format::{Decoder, FormatError};
-use crate::limits::{Allowance, check_depth};
+use crate::limits::{ValueBudget, check_depth};
 use crate::recursion::Unrolled;
 use crate::varint;
 
@@ -26,7 +26,7 @@ pub(super) fn choose(
     file: &FileDescriptor,
     schema: &Schema,
 ) -> Result<(Vec<u8>, MessageDescriptor), FormatError> {
-    let wanted = scalars::wrapper(schema).or(schema.name());
+    let expected = scalars::wrapper(schema).or(schema.name());
     let mut all: Vec<_> = file.messages().zip(0..).map(|(one, at)| (vec![at], one)).collect();
     let mut next = 0;
     while let Some((path, message)) = all.get(next).cloned() {
@@ -34,7 +34,7 @@ pub(super) fn choose(
         next += 1;
     }
     let named =
-        all.iter().find(|(_, one)| [Some(one.full_name()), Some(one.name())].contains(&wanted));
+        all.iter().find(|(_, one)| [Some(one.full_name()), Some(one.name())].contains(&expected));
     let (path, message) =
         named.or(all.first()).ok_or_else(|| FormatError::schema("it has no message"))?;
     let path: &[i64] = if *path == [0] { &[] } else { path };
@@ -66,7 +66,7 @@ pub(super) fn at(file: &FileDescriptor, path: &[usize]) -> Result<MessageDescrip
     message.ok_or_else(|| FormatError::data(format!("the schema has no message at {path:?}")))
 }
 
-type Plan = Result<Unrolled<Reading>, FormatError>;
+type Plan = Result<Unrolled<ReadPlan>, FormatError>;
 
 /// A decoder for any message of a file. Plans are built lazily, so an unsupported message does not
 /// affect the others.
@@ -110,7 +110,7 @@ impl Decoder for Messages {
         let plan = other.as_deref().unwrap_or_else(|| self.first.get_or_init(|| self.plan(&[])));
         plan.as_ref().map_err(Clone::clone)?.with(|reading| {
             let message = Raw::Bytes(payload.slice_ref(rest));
-            let value = reading.read(message, &Allowance::for_bytes(payload.len()))?;
+            let value = reading.read(message, &ValueBudget::for_bytes(payload.len()))?;
             Ok(SchemaAndValue::new(reading.schema.clone(), value))
         })
     }

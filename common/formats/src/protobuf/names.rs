@@ -32,7 +32,7 @@ impl Protobuf {
         Ok(if self.scrub_names && simple.starts_with('_') { format!("x{simple}") } else { simple })
     }
 
-    pub(super) fn shown<'a>(&self, full_name: &'a str) -> &'a str {
+    pub(super) fn display_name<'a>(&self, full_name: &'a str) -> &'a str {
         if self.full_names { full_name } else { identifier::split(full_name).1 }
     }
 }

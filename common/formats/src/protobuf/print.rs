@@ -21,11 +21,11 @@ pub(super) struct Body {
 impl Body {
     /// Returns the field's original Protobuf number, or assigns the next one.
     pub(super) fn number(&mut self, schema: &Schema) -> Result<u32, FormatError> {
-        let Some(stated) = schema.parameters().get(names::TAG) else {
+        let Some(declared) = schema.parameters().get(names::TAG) else {
             self.numbered += 1;
             return Ok(self.numbered);
         };
-        stated.trim().parse().map_err(|_| FormatError::schema("its tag must be a number"))
+        declared.trim().parse().map_err(|_| FormatError::schema("its tag must be a number"))
     }
 
     pub(super) fn define(

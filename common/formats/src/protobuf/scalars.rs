@@ -50,8 +50,8 @@ pub(super) fn name(schema: &Schema) -> Option<&'static str> {
         other => other,
     };
     let all = || SCALARS.iter().filter(|(.., type_)| *type_ == own).map(|(_, name, _)| *name);
-    let stated = schema.parameters().get(names::TYPE);
-    all().find(|name| stated.is_some_and(|stated| stated == name)).or_else(|| all().next())
+    let declared = schema.parameters().get(names::TYPE);
+    all().find(|name| declared.is_some_and(|declared| declared == name)).or_else(|| all().next())
 }
 
 /// The short name of the wrapper for a primitive schema.
@@ -75,7 +75,7 @@ pub(super) fn wrapped(message: &MessageDescriptor) -> Option<Kind> {
 
 /// Returns whether a type can be written as this scalar. Out-of-range values are rejected
 /// individually.
-pub(super) fn holds(kind: &Kind, own: Type) -> bool {
+pub(super) fn can_represent(kind: &Kind, own: Type) -> bool {
     use Type::{Float32, Float64, Int8, Int16, Int32, Int64};
     connect_type(kind).is_some_and(|(theirs, _)| {
         matches!((own, theirs), (Int8 | Int16 | Int32, Int32 | Int64) | (Float32, Float64))

@@ -35,7 +35,7 @@ struct Reference {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Stored {
+struct SchemaResponse {
     id: Option<i32>,
     guid: Option<String>,
     version: Option<i32>,
@@ -46,12 +46,12 @@ struct Stored {
 }
 
 #[derive(Deserialize)]
-struct Identified {
+struct IdResponse {
     id: i32,
 }
 
 #[derive(Deserialize)]
-struct Versioned {
+struct VersionResponse {
     version: i32,
 }
 
@@ -68,10 +68,10 @@ impl RegistryClient {
     pub fn new(
         endpoints: Vec<Endpoint>,
         trust: TrustStore,
-        patience: Patience,
+        timeouts: Patience,
         schema_type: &'static str,
     ) -> Result<RegistryClient, RegistryError> {
-        Ok(RegistryClient { transport: Transport::new(endpoints, trust, patience)?, schema_type })
+        Ok(RegistryClient { transport: Transport::new(endpoints, trust, timeouts)?, schema_type })
     }
 
     /// Registers a schema under the subject unless it is already there, and returns its ID.
@@ -107,7 +107,7 @@ impl RegistryClient {
     ) -> Result<(i32, Registered), RegistryError> {
         let version = version.map_or("latest".to_owned(), |number| number.to_string());
         let path = format!("{}/versions/{version}", subject_path(subject)?);
-        let stored: Stored = self.transport.ask(&path, None).await?;
+        let stored: SchemaResponse = self.transport.request(&path, None).await?;
         let no_id = || RegistryError::Unusable("the registry's response has no id".to_owned());
         Ok((stored.id.ok_or_else(no_id)?, self.complete(stored).await?))
     }
@@ -117,11 +117,12 @@ impl RegistryClient {
             SchemaId::Id(_) => format!("/schemas/ids/{id}"),
             SchemaId::Guid(_) => format!("{GUIDS}{id}"),
         };
-        self.complete(self.transport.ask(&path, None).await?).await
+        self.complete(self.transport.request(&path, None).await?).await
     }
 
     pub(crate) async fn guid(&self, id: i32) -> Result<[u8; 16], RegistryError> {
-        let Stored { guid, .. } = self.transport.ask(&format!("/schemas/ids/{id}"), None).await?;
+        let SchemaResponse { guid, .. } =
+            self.transport.request(&format!("/schemas/ids/{id}"), None).await?;
         let guid = guid.and_then(|text| u128::from_str_radix(&text.replace('-', ""), 16).ok());
         let why = "the registry returns no GUID; upgrade it, or use PrefixSchemaIdSerializer";
         guid.map(u128::to_be_bytes).ok_or_else(|| RegistryError::Unusable(why.to_owned()))
@@ -136,8 +137,8 @@ impl RegistryClient {
     ) -> Result<Option<i32>, RegistryError> {
         let path = format!("{}?deleted=true", subject_path(subject)?);
         let body = body(&schema.schema_type, &schema.definition.text, &schema.references);
-        match self.transport.ask(&path, Some(&body)).await {
-            Ok(Versioned { version }) => Ok(Some(version)),
+        match self.transport.request(&path, Some(&body)).await {
+            Ok(VersionResponse { version }) => Ok(Some(version)),
             Err(RegistryError::Refused { .. }) => Ok(None),
             Err(error) => Err(error),
         }
@@ -145,11 +146,11 @@ impl RegistryClient {
 
     async fn id(&self, path: String, text: &str) -> Result<i32, RegistryError> {
         let body = body(self.schema_type, text, &[]);
-        let Identified { id } = self.transport.ask(&path, Some(&body)).await?;
+        let IdResponse { id } = self.transport.request(&path, Some(&body)).await?;
         Ok(id)
     }
 
-    async fn complete(&self, stored: Stored) -> Result<Registered, RegistryError> {
+    async fn complete(&self, stored: SchemaResponse) -> Result<Registered, RegistryError> {
         let found = stored.schema_type.as_deref().unwrap_or("AVRO");
         if ![found, ANY_TYPE].contains(&self.schema_type) {
             return Err(RegistryError::Unusable(format!(
@@ -192,7 +193,7 @@ impl RegistryClient {
             seen.push(reference.clone());
             let Reference { name, subject, version } = reference;
             let path = format!("{}/versions/{version}?deleted=true", subject_path(subject)?);
-            let stored: Stored = self.transport.ask(&path, None).await?;
+            let stored: SchemaResponse = self.transport.request(&path, None).await?;
             Box::pin(self.import(&stored.references.unwrap_or_default(), seen, imports)).await?;
             imports.push((name.clone(), stored.schema));
         }

@@ -60,8 +60,9 @@ impl Endpoint {
         };
         let mut url = Url::parse(text).map_err(|_| malformed())?;
         // A password with `/`, `?` or `#` in it would end up in these parts, which messages show.
-        let stray = url.path().contains('@') || url.query().is_some() || url.fragment().is_some();
-        if !matches!(url.scheme(), "http" | "https") || stray {
+        let has_extra_parts =
+            url.path().contains('@') || url.query().is_some() || url.fragment().is_some();
+        if !matches!(url.scheme(), "http" | "https") || has_extra_parts {
             return Err(malformed());
         }
         let decode = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
@@ -109,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn credentials_are_taken_out_of_a_url() {
+    fn extracts_credentials_from_url() {
         let endpoint = Endpoint::parse("HTTP://me:s3%2Fcret@registry:8081/api/").unwrap();
         assert_eq!(endpoint.url, "http://registry:8081/api");
         assert_eq!(endpoint.credentials, Credentials::parse("me:s3/cret"));
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subject_is_one_segment() {
+    fn subject_is_encoded_as_one_path_segment() {
         assert_eq!(subject_path("a/b c?%č").unwrap(), "/subjects/a%2Fb%20c%3F%25%C4%8D");
         assert!(subject_path("..").is_err());
     }

@@ -22,7 +22,7 @@ pub const MAX_ANSWER_BYTES: usize = 16 << 20;
 
 pub(super) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
-pub(super) type Exchanged = Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>>;
+pub(super) type ExchangeResult = Result<(StatusCode, Bytes), Box<dyn Error + Send + Sync>>;
 
 #[derive(Debug)]
 pub(super) struct Http {
@@ -33,16 +33,16 @@ pub(super) struct Http {
 }
 
 impl Http {
-    pub(super) fn new(trust: TrustStore, patience: Patience) -> Result<Http, RegistryError> {
+    pub(super) fn new(trust: TrustStore, timeouts: Patience) -> Result<Http, RegistryError> {
         let upgraded = Upgraded::new(trust.is_default);
         let tls = trust.client_config().map_err(|error| RegistryError::Unusable(cause(&error)))?;
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(patience.connect_timeout));
+        tcp.set_connect_timeout(Some(timeouts.connect_timeout));
         let mut builder = Client::builder(TokioExecutor::new());
         let client = builder.pool_timer(TokioTimer::new()).build((tcp, tls).into());
-        let timeout = patience.connect_timeout.saturating_add(patience.read_timeout);
+        let timeout = timeouts.connect_timeout.saturating_add(timeouts.read_timeout);
         Ok(Http { client, timeout, upgraded })
     }
 
@@ -58,7 +58,7 @@ impl Http {
         let unavailable = |why| RegistryError::Unavailable { url: url.clone(), why };
         let exchange = self.upgraded.exchange(endpoint, path, body, self.exchange(request));
         match tokio::time::timeout(self.timeout, exchange).await {
-            Ok(Ok(answer)) => Ok(answer),
+            Ok(Ok(response)) => Ok(response),
             Ok(Err(error)) if error.is::<LengthLimitError>() => Err(RegistryError::Unusable(
                 format!("the response from {url} is longer than {MAX_ANSWER_BYTES} bytes"),
             )),
@@ -67,7 +67,7 @@ impl Http {
         }
     }
 
-    async fn exchange(&self, request: Request<String>) -> Exchanged {
+    async fn exchange(&self, request: Request<String>) -> ExchangeResult {
         let (head, body) = self.client.request(request).await?.into_parts();
         Ok((head.status, Limited::new(body, MAX_ANSWER_BYTES).collect().await?.to_bytes()))
     }

@@ -34,45 +34,45 @@ pub(super) struct Transport {
     endpoints: Vec<Endpoint>,
     /// The last instance that responded successfully. It is tried first.
     preferred: AtomicUsize,
-    patience: Patience,
+    timeouts: Patience,
 }
 
 impl Transport {
     pub(super) fn new(
         endpoints: Vec<Endpoint>,
         trust: TrustStore,
-        patience: Patience,
+        timeouts: Patience,
     ) -> Result<Transport, RegistryError> {
         if endpoints.is_empty() {
             return Err(RegistryError::Unusable("at least one URL is needed".to_owned()));
         }
-        let http = Http::new(trust, patience)?;
-        Ok(Transport { http, endpoints, preferred: AtomicUsize::new(0), patience })
+        let http = Http::new(trust, timeouts)?;
+        Ok(Transport { http, endpoints, preferred: AtomicUsize::new(0), timeouts })
     }
 
     /// Sends a GET, or a POST of `body`. The request must be idempotent.
-    pub(super) async fn ask<T: DeserializeOwned>(
+    pub(super) async fn request<T: DeserializeOwned>(
         &self,
         path: &str,
         body: Option<&Json>,
     ) -> Result<T, RegistryError> {
         let count = self.endpoints.len();
         let first = self.preferred.load(Ordering::Relaxed);
-        let (mut at, mut retries) = (first, self.patience.retries);
-        let mut backoff = Backoff::new(self.patience.wait, self.patience.max_wait);
+        let (mut at, mut retries) = (first, self.timeouts.retries);
+        let mut backoff = Backoff::new(self.timeouts.wait, self.timeouts.max_wait);
         loop {
-            let answer = self.ask_one(&self.endpoints[at], path, body).await;
-            if answer.is_ok() {
+            let response = self.request_endpoint(&self.endpoints[at], path, body).await;
+            if response.is_ok() {
                 self.preferred.store(at, Ordering::Relaxed);
             }
-            if !answer.as_ref().is_err_and(RegistryError::is_retriable) {
-                return answer;
+            if !response.as_ref().is_err_and(RegistryError::is_retriable) {
+                return response;
             }
             at = (at + 1) % count;
             if at == first {
-                let forbidden = matches!(answer, Err(RegistryError::Refused { .. }));
+                let forbidden = matches!(response, Err(RegistryError::Refused { .. }));
                 let Some(left) = retries.checked_sub(1).filter(|_| !forbidden) else {
-                    return answer;
+                    return response;
                 };
                 tokio::time::sleep(backoff.next_delay()).await;
                 retries = left;
@@ -80,22 +80,22 @@ impl Transport {
         }
     }
 
-    async fn ask_one<T: DeserializeOwned>(
+    async fn request_endpoint<T: DeserializeOwned>(
         &self,
         endpoint: &Endpoint,
         path: &str,
         body: Option<&Json>,
     ) -> Result<T, RegistryError> {
-        let (status, answer) = self.http.send(endpoint, path, body).await?;
+        let (status, response) = self.http.send(endpoint, path, body).await?;
         let unavailable = |why| RegistryError::Unavailable { url: endpoint.url.clone(), why };
         if status.is_success() {
-            return serde_json::from_slice(&answer).map_err(|error| {
+            return serde_json::from_slice(&response).map_err(|error| {
                 unavailable(format!("the response is not from a schema registry: {error}"))
             });
         }
-        let answer: Json = serde_json::from_slice(&answer).unwrap_or_default();
-        let message = message(status, &answer);
-        if !is_refusal(path, status, &answer) {
+        let response: Json = serde_json::from_slice(&response).unwrap_or_default();
+        let message = message(status, &response);
+        if !is_rejection(path, status, &response) {
             return Err(unavailable(format!("status {}: {message}", status.as_u16())));
         }
         Err(RegistryError::Refused { status: status.as_u16(), message })
@@ -104,8 +104,8 @@ impl Transport {
 
 /// Returns whether the registry rejected the request itself. A proxy error or wrong URL must not
 /// fail a record.
-fn is_refusal(path: &str, status: StatusCode, answer: &Json) -> bool {
-    match (status.as_u16(), answer["error_code"].as_u64()) {
+fn is_rejection(path: &str, status: StatusCode, response: &Json) -> bool {
+    match (status.as_u16(), response["error_code"].as_u64()) {
         (403, _) => true,
         // Code 404 means an unknown path, whereas unknown subjects and IDs have codes like 40401.
         // Registries without GUID support lack that path, and any record starting with 1 refers to
@@ -116,11 +116,11 @@ fn is_refusal(path: &str, status: StatusCode, answer: &Json) -> bool {
     }
 }
 
-fn message(status: StatusCode, answer: &Json) -> String {
+fn message(status: StatusCode, response: &Json) -> String {
     // Omit the server's message, which may echo the credentials.
     if status == StatusCode::UNAUTHORIZED {
         return "the user or the password is missing or wrong".to_owned();
     }
-    let said = answer["message"].as_str().or(status.canonical_reason()).unwrap_or_default();
-    said.chars().take(MAX_MESSAGE_CHARS).collect()
+    let message = response["message"].as_str().or(status.canonical_reason()).unwrap_or_default();
+    message.chars().take(MAX_MESSAGE_CHARS).collect()
 }

@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 use url::Url;
 
 use super::Endpoint;
-use super::http::{Exchanged, MAX_ANSWER_BYTES, MEDIA_TYPE};
+use super::http::{ExchangeResult, MAX_ANSWER_BYTES, MEDIA_TYPE};
 
 #[derive(Debug)]
 pub(super) struct Upgraded {
@@ -37,8 +37,8 @@ impl Upgraded {
         endpoint: &Endpoint,
         path: &str,
         body: Option<&Json>,
-        plain: impl Future<Output = Exchanged>,
-    ) -> Exchanged {
+        plain: impl Future<Output = ExchangeResult>,
+    ) -> ExchangeResult {
         let is_https = endpoint.is_https();
         let may_upgrade = !is_https || (self.has_default_trust && endpoint.credentials.is_none());
         let Some(client) = ::transport::upgrade::client().filter(|_| may_upgrade) else {

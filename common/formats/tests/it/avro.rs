@@ -15,7 +15,7 @@ fn one_field(schema: Schema) -> Schema {
 #[test]
 fn schema_text_matches_java() {
     let price = logical::decimal(2).parameter("connect.decimal.precision", "9");
-    let place = SchemaBuilder::structure().name("shop.Place").field("x", Schema::int8());
+    let site = SchemaBuilder::structure().name("shop.Place").field("x", Schema::int8());
     let schema = SchemaBuilder::structure()
         .name("shop.Order")
         .field(
@@ -23,8 +23,8 @@ fn schema_text_matches_java() {
             SchemaBuilder::new(Type::String).optional().default_value(Value::string("-")).build(),
         )
         .field("price", price.build())
-        .field("from", place.clone().optional().build())
-        .field("to", place.build())
+        .field("from", site.clone().optional().build())
+        .field("to", site.build())
         .field("counts", SchemaBuilder::map(Schema::int32(), Schema::boolean()).build());
     let expected = concat!(
         r#"{"type":"record","name":"Order","namespace":"shop","fields":["#,
@@ -45,7 +45,7 @@ fn schema_text_matches_java() {
 }
 
 #[test]
-fn null_becomes_the_default_unless_told_otherwise() {
+fn null_becomes_default_unless_disabled() {
     let schema = one_field(
         SchemaBuilder::new(Type::Int32).optional().default_value(Value::Int32(5)).build(),
     );
@@ -75,7 +75,7 @@ fn invalid_names_are_rejected_or_scrubbed() {
 }
 
 #[test]
-fn enums_fixeds_and_unions_are_read_and_written_again() {
+fn enums_fixeds_and_unions_round_trip() {
     let text = json!({"type": "record", "name": "a.R", "doc": "Of a.", "fields": [
         {"name": "suit", "type": {"type": "enum", "name": "Suit", "symbols": ["B", "A"]}, "default": "A"},
         {"name": "sum", "type": {"type": "fixed", "name": "Sum", "size": 2,
@@ -102,7 +102,7 @@ fn enums_fixeds_and_unions_are_read_and_written_again() {
 }
 
 #[test]
-fn a_registered_schema_is_matched_by_name() {
+fn registered_schema_is_matched_by_name() {
     let schema = SchemaBuilder::structure()
         .field("old", Schema::optional_int32())
         .field("dropped", Schema::boolean())
@@ -130,8 +130,11 @@ fn a_registered_schema_is_matched_by_name() {
         write(Value::Int32(1), &target(2, extra()), Fit::Lenient),
         "decimal of scale 1",
     );
-    let needy = target(1, json!({"name": "extra", "type": "string"}));
-    assert_rejected(write(Value::Int32(1), &needy, Fit::Lenient), "it has no default");
+    let with_required_field = target(1, json!({"name": "extra", "type": "string"}));
+    assert_rejected(
+        write(Value::Int32(1), &with_required_field, Fit::Lenient),
+        "it has no default",
+    );
 }
 
 #[test]
@@ -160,7 +163,7 @@ fn schemaless_values_round_trip() {
 }
 
 #[test]
-fn a_decimal_is_not_written_without_its_scale() {
+fn decimal_is_not_written_without_its_scale() {
     let (schema, value) = (logical::decimal(2).build(), Value::Bytes(vec![5].into()));
     let written = write_as(&Avro::default(), &schema, &value, "\"bytes\"", Fit::Strict);
     assert_rejected(written, "decimal of scale 2 cannot be written as its bytes");

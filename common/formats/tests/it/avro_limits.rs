@@ -34,7 +34,7 @@ fn validates_lengths_counts_and_indexes() {
 }
 
 #[test]
-fn the_empty_fields_of_wide_unions_count() {
+fn empty_fields_of_wide_unions_count_towards_limit() {
     let branch = |at| json!({"type": "record", "name": format!("E{at}"), "fields": []});
     let schema = json!({"type": "array", "items": (0..1000).map(branch).collect::<Vec<_>>()});
     let read = |count: &[u8], length| {

@@ -40,7 +40,7 @@ fn rejects_unsupported_and_invalid_settings() {
 }
 
 #[test]
-fn the_manual_names_every_class_and_key() {
+fn every_class_and_key_is_documented() {
     for plugin in connect_formats::plugins() {
         let Plugin::Converter(class, plugin) = plugin else { panic!("{plugin:?}") };
         let keys = plugin.config_def();

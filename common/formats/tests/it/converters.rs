@@ -10,7 +10,7 @@ use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
 use crate::configuration::MANUAL;
-use crate::platform::{Platform, make};
+use crate::platform::{Fixture, make};
 use crate::support::{assert_rejected, plain, record};
 
 fn order(more: &[(&str, Schema, Value)]) -> SchemaAndValue {
@@ -22,7 +22,7 @@ fn order(more: &[(&str, Schema, Value)]) -> SchemaAndValue {
     SchemaAndValue::new(schema, value)
 }
 
-async fn ask(platform: &Platform, path: &str, body: Option<Json>) -> Json {
+async fn request(platform: &Fixture, path: &str, body: Option<Json>) -> Json {
     let (http, url) =
         (transport::http::plain().build().unwrap(), format!("{}{path}", platform.url));
     let request = body.map_or(http.get(&url), |body| http.post(&url).json(&body));
@@ -31,7 +31,7 @@ async fn ask(platform: &Platform, path: &str, body: Option<Json>) -> Json {
 
 #[tokio::test]
 async fn each_format_registers_writes_and_reads() {
-    let platform = Platform::start().await;
+    let platform = Fixture::start().await;
     let price = ("price", logical::decimal(2).build(), Value::Bytes(vec![1, 2].into()));
     let int = |name| SchemaBuilder::new(Type::Int32).name(name).version(1).build();
     let data = order(&[
@@ -72,8 +72,8 @@ async fn each_format_registers_writes_and_reads() {
 }
 
 #[tokio::test]
-async fn schemas_change_as_far_as_the_registry_allows() {
-    let platform = Platform::start().await;
+async fn schema_evolution_respects_compatibility_level() {
+    let platform = Fixture::start().await;
     let avro = platform.converter("Avro", "schemas.cache.config=1");
     let latest = "auto.register.schemas=false use.latest.version=true latest.cache.ttl.sec=0";
     let latest = platform.converter("Avro", latest);
@@ -90,22 +90,22 @@ async fn schemas_change_as_far_as_the_registry_allows() {
         .converter("Avro", &format!("auto.register.schemas=false use.schema.id={}", first[4]));
     assert_eq!(pinned.write("t", &new).await.unwrap(), first);
 
-    let refused = avro.write("t", &order(&[("must", Schema::int8(), Value::Int8(1))])).await;
+    let rejected = avro.write("t", &order(&[("must", Schema::int8(), Value::Int8(1))])).await;
     assert_rejected(
-        refused.clone(),
+        rejected.clone(),
         "for subject t-value: the schema registry answered with status 409",
     );
     let unknown = avro.read("t", &[], &Bytes::from_static(b"\0\0\0\x10\0")).await;
     assert_rejected(unknown.clone(), "failed to fetch schema 4096");
-    for error in [refused.unwrap_err(), unknown.unwrap_err()] {
+    for error in [rejected.unwrap_err(), unknown.unwrap_err()] {
         assert!(!ConnectError::from(error).is_retriable());
     }
     platform.stop().await;
 }
 
 #[tokio::test]
-async fn subjects_follow_the_strategy_and_the_manual() {
-    let platform = Platform::start().await;
+async fn subjects_match_documented_strategies() {
+    let platform = Fixture::start().await;
     let example =
         MANUAL.split("```").nth(1).unwrap().replace("http://localhost:8081", &platform.url);
     let settings: Vec<_> =
@@ -125,10 +125,10 @@ async fn subjects_follow_the_strategy_and_the_manual() {
         assert_rejected(avro.write("t", &text).await, "needs the name of a record");
     }
     assert_eq!(
-        ask(&platform, "/subjects", None).await,
+        request(&platform, "/subjects", None).await,
         json!(["a/b c?-key", "shop.Order", "t-shop.Order"])
     );
-    let registered = ask(&platform, "/subjects/shop.Order/versions/1/schema", None).await;
+    let registered = request(&platform, "/subjects/shop.Order/versions/1/schema", None).await;
     let shown = MANUAL.split("```json").nth(1).unwrap().split("```").next().unwrap();
     assert_eq!(registered, serde_json::from_str::<Json>(shown).unwrap());
     platform.stop().await;
@@ -136,19 +136,19 @@ async fn subjects_follow_the_strategy_and_the_manual() {
 
 #[tokio::test]
 async fn references_and_headers_are_followed() {
-    let platform = Platform::start().await;
+    let platform = Fixture::start().await;
     let mut inner = (json!("int"), json!([]));
     for name in ["C", "B", "A"] {
         let schema =
             json!({"type": "record", "name": name, "fields": [{"name": "f", "type": inner.0}]});
         let body = json!({"schema": schema.to_string(), "references": inner.1});
-        ask(&platform, &format!("/subjects/{name}%2F-value/versions"), Some(body)).await;
+        request(&platform, &format!("/subjects/{name}%2F-value/versions"), Some(body)).await;
         inner = (
             json!(name),
             json!([{"name": name, "subject": format!("{name}/-value"), "version": 1}]),
         );
     }
-    let id = ask(&platform, "/subjects/A%2F-value/versions/1", None).await["id"].take();
+    let id = request(&platform, "/subjects/A%2F-value/versions/1", None).await["id"].take();
     let id = wire::prefix(serde_json::from_value(id).unwrap()).to_vec();
     let avro = platform.converter("Avro", "");
     let prefixed = avro.read("A/", &[], &[&id[..], b"\x02"].concat().into()).await.unwrap();
@@ -192,7 +192,7 @@ async fn retries_failing_instance_then_fails_over() {
         assert!(requests.try_recv().unwrap().contains("Basic bWU6czNjcmV0"));
     }
 
-    let platform = Platform::start().await;
+    let platform = Fixture::start().await;
     let both = make("Avro", Role::Value, &format!("{broken},{}", platform.url)).unwrap();
     both.write("a", &order(&[])).await.unwrap();
     while requests.try_recv().is_ok() {}
@@ -213,7 +213,7 @@ async fn unresponsive_instance_times_out() {
 
 #[tokio::test]
 async fn writes_guid_and_message_indexes_to_header() {
-    let (platform, data) = (Platform::start().await, order(&[]));
+    let (platform, data) = (Fixture::start().await, order(&[]));
     for (name, length, payload) in
         [("Avro", 17, "\x0e"), ("JsonSchema", 17, r#"{"id":7}"#), ("Protobuf", 18, "\x08\x07")]
     {

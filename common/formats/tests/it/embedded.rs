@@ -85,8 +85,8 @@ fn protobuf_uses_json_mapping() {
 }
 
 #[test]
-fn a_document_is_checked_against_its_json_schema() {
-    for (schema, fits, misfit) in [
+fn document_is_checked_against_its_json_schema() {
+    for (schema, valid, violation) in [
         (json!({ "type": ["integer", "null"] }), json!(1.0), json!(1.5)),
         (json!({ "enum": [1, "a"] }), json!(1.0), json!("b")),
         (json!({ "minimum": 1, "exclusiveMinimum": true }), json!(2), json!(1)),
@@ -117,8 +117,8 @@ fn a_document_is_checked_against_its_json_schema() {
         ),
     ] {
         let codec = &*of("JSON", &schema.to_string());
-        assert_eq!(decode(codec, encode(codec, &fits).unwrap()), Some(fits), "{schema}");
-        assert!(encode(codec, &misfit).is_err(), "{schema}");
+        assert_eq!(decode(codec, encode(codec, &valid).unwrap()), Some(valid), "{schema}");
+        assert!(encode(codec, &violation).is_err(), "{schema}");
     }
     let endless = json!({ "not": { "anyOf": [{ "$ref": "#" }, { "$ref": "#" }] } });
     assert!(encode(&*of("JSON", &endless.to_string()), &json!(1)).is_err());

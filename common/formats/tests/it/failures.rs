@@ -11,24 +11,24 @@ use tokio::net::TcpListener;
 use crate::platform::{Driver, make};
 use crate::support::assert_rejected;
 
-type Answer = (u16, &'static str);
+type CannedResponse = (u16, &'static str);
 
-const GOOD: Answer = (200, r#"{"id":1,"version":1,"schema":"\"int\""}"#);
+const GOOD: CannedResponse = (200, r#"{"id":1,"version":1,"schema":"\"int\""}"#);
 
 /// Serves these responses, repeating the last. Returns the URL and a request counter.
-async fn serve(answers: &[Answer]) -> (String, Arc<AtomicUsize>) {
+async fn serve(responses: &[CannedResponse]) -> (String, Arc<AtomicUsize>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let (answers, count) = (answers.to_vec(), Arc::new(AtomicUsize::new(0)));
+    let (responses, count) = (responses.to_vec(), Arc::new(AtomicUsize::new(0)));
     let requests = Arc::clone(&count);
     tokio::spawn(async move {
         loop {
             let mut socket = listener.accept().await.unwrap().0;
             socket.read_u8().await.unwrap();
             let (status, body) =
-                answers[count.fetch_add(1, Ordering::Relaxed).min(answers.len() - 1)];
-            let answer = format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\n{body}");
-            socket.write_all(answer.as_bytes()).await.unwrap();
+                responses[count.fetch_add(1, Ordering::Relaxed).min(responses.len() - 1)];
+            let response = format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\n{body}");
+            socket.write_all(response.as_bytes()).await.unwrap();
             socket.shutdown().await.unwrap();
             // Closing with bytes unread would reset the connection.
             socket.read_to_end(&mut Vec::new()).await.ok();

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use crate::support::{assert_rejected, plain, read, record, write, write_as};
 
 #[test]
-fn a_struct_is_an_object_with_indexed_properties() {
+fn struct_is_object_with_indexed_properties() {
     let schema = SchemaBuilder::structure()
         .name("Order")
         .field("id", Schema::int32())

@@ -6,14 +6,14 @@ use connect_api::converter::RawHeader;
 use connect_api::{Converter, DataError, Plugin, Role, SchemaAndValue};
 use registry::{Registry, RegistryConfig, RegistryHandle};
 
-pub(crate) struct Platform {
+pub(crate) struct Fixture {
     pub(crate) url: String,
     registry: RegistryHandle,
     broker: TestBroker,
 }
 
-impl Platform {
-    pub(crate) async fn start() -> Platform {
+impl Fixture {
+    pub(crate) async fn start() -> Fixture {
         let broker = TestBroker::start(&[]).await;
         let mut config = RegistryConfig::new(&broker.bootstrap());
         config.listen = ([127, 0, 0, 1], 0).into();
@@ -34,7 +34,7 @@ impl Platform {
             }
         };
         tokio::time::timeout(std::time::Duration::from_secs(60), ready).await.unwrap();
-        Platform { url, registry, broker }
+        Fixture { url, registry, broker }
     }
 
     /// `settings` is a whitespace-separated list of `key=value`.

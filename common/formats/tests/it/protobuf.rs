@@ -32,7 +32,7 @@ impl FileResolver for Shop {
 }
 
 #[test]
-fn messages_are_exchanged_with_prost() {
+fn interoperates_with_prost() {
     let pool =
         protox::Compiler::with_file_resolver(Shop).open_file("shop").unwrap().descriptor_pool();
     let order = pool.get_message_by_name("shop.Outer.Order").unwrap();
@@ -71,7 +71,7 @@ fn parts_are_merged_and_unknown_fields_skipped() {
 }
 
 #[test]
-fn a_struct_is_a_message_numbered_in_order() {
+fn struct_is_message_numbered_in_order() {
     let schema = SchemaBuilder::structure()
         .name("shop.Order")
         .field("id", Schema::optional_int64())
@@ -108,7 +108,7 @@ message Order {
 }
 
 #[test]
-fn a_primitive_is_a_wrapper() {
+fn primitive_is_wrapper() {
     let (text, bytes) = write(&Protobuf::default(), &Schema::string(), &Value::string("k"));
     assert_eq!(bytes, b"\x02\x0e\x0a\x01k");
     assert_eq!(read(&Protobuf::default(), &text, &bytes).unwrap().value, Value::string("k"));

@@ -9,14 +9,14 @@ use rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 
-use crate::platform::{Driver, Platform, make_with};
+use crate::platform::{Driver, Fixture, make_with};
 use crate::support::assert_rejected;
 
 const LOCATION: &str = "schema.registry.ssl.truststore.location";
 const CERTIFICATES: &str = "schema.registry.ssl.truststore.certificates";
 
 /// Starts a TLS proxy for the registry. Returns its URL and its PEM certificate for `host`.
-async fn add_tls(platform: &Platform, host: &str) -> (String, String) {
+async fn add_tls(platform: &Fixture, host: &str) -> (String, String) {
     let own = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
     let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -52,7 +52,7 @@ fn certificate() -> String {
 
 #[tokio::test]
 async fn requires_trusted_certificate_matching_host() {
-    let platform = Platform::start().await;
+    let platform = Fixture::start().await;
     let (url, pem) = add_tls(&platform, "127.0.0.1").await;
     let file = tempfile::NamedTempFile::new().unwrap();
     let saved = format!("\u{feff}{}# ours\n{}", certificate(), pem.trim_end());

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use connect_api::{Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value, logical};
 use serde_json::{Value as Json, json};
 
-use crate::platform::Platform;
+use crate::platform::Fixture;
 
 const FORMATS: [&str; 3] = ["Avro", "JsonSchema", "Protobuf"];
 
@@ -45,7 +45,7 @@ fn values(data: &SchemaAndValue) -> &[Value] {
 async fn interoperates_with_python_serializers() {
     let python = std::env::var("LIBRDKAFKA_PYTHON")
         .expect("LIBRDKAFKA_PYTHON must name a Python with confluent-kafka[avro,json,protobuf]");
-    let platform = Platform::start().await;
+    let platform = Fixture::start().await;
     let mut ours = json!({});
     for name in FORMATS {
         ours[name] =

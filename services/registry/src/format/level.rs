@@ -22,7 +22,7 @@ pub(crate) enum Level {
 
 impl Level {
     /// Returns how many recent versions are checked.
-    pub(crate) fn reach(self) -> usize {
+    pub(crate) fn versions_to_check(self) -> usize {
         match self {
             Self::None => 0,
             Self::Backward | Self::Forward | Self::Full => 1,
@@ -31,16 +31,18 @@ impl Level {
     }
 
     /// Describes the incompatibilities of `new` with `old`, which is version `version`.
-    pub(crate) fn objections(self, new: &Parsed, old: &Parsed, version: i32) -> Vec<String> {
-        let mut objections = Vec::new();
+    pub(crate) fn incompatibilities(self, new: &Parsed, old: &Parsed, version: i32) -> Vec<String> {
+        let mut incompatibilities = Vec::new();
         if !matches!(self, Self::None | Self::Forward | Self::ForwardTransitive) {
-            let say = |why| format!("the new schema cannot read data of version {version}: {why}");
-            objections.extend(new.read(old).into_iter().map(say));
+            let describe =
+                |reason| format!("the new schema cannot read data of version {version}: {reason}");
+            incompatibilities.extend(new.read(old).into_iter().map(describe));
         }
         if !matches!(self, Self::None | Self::Backward | Self::BackwardTransitive) {
-            let say = |why| format!("version {version} cannot read data of the new schema: {why}");
-            objections.extend(old.read(new).into_iter().map(say));
+            let describe =
+                |reason| format!("version {version} cannot read data of the new schema: {reason}");
+            incompatibilities.extend(old.read(new).into_iter().map(describe));
         }
-        objections
+        incompatibilities
     }
 }

@@ -23,8 +23,8 @@ pub(crate) const PROTOBUF: &str = "PROTOBUF";
 pub(crate) struct InvalidSchema(String);
 
 impl InvalidSchema {
-    fn at(path: &str, what: impl std::fmt::Display) -> Self {
-        Self(format!("at {}: {what}", walk::shown(path)))
+    fn at(path: &str, message: impl std::fmt::Display) -> Self {
+        Self(format!("at {}: {message}", walk::display_path(path)))
     }
 
     fn in_import(self, name: &str) -> Self {
@@ -82,7 +82,7 @@ impl Parsed {
     }
 
     /// Returns a defect that is rejected in new schemas but tolerated in stored ones.
-    pub(crate) fn flaw(&self) -> Option<InvalidSchema> {
+    pub(crate) fn defect(&self) -> Option<InvalidSchema> {
         match &self.model {
             Model::Avro(schema) => schema.invalid_default(),
             Model::Json(schema) => schema.dangling_reference(),

@@ -7,11 +7,14 @@ use serde_json::Value;
 use super::{Parsed, walk};
 
 /// Returns the kind and path of each incompatibility.
-pub(super) fn verdict(schema_type: &str, reader: &str, writer: &str) -> Vec<String> {
+pub(super) fn incompatibilities(schema_type: &str, reader: &str, writer: &str) -> Vec<String> {
     let parse =
         |text| Parsed::new(schema_type, text, &[]).unwrap_or_else(|e| panic!("{text}: {e}"));
     let found = parse(reader).read(&parse(writer));
-    found.iter().map(|found| format!("{} {}", found.kind, walk::shown(&found.path))).collect()
+    found
+        .iter()
+        .map(|found| format!("{} {}", found.kind, walk::display_path(&found.path)))
+        .collect()
 }
 
 pub(super) fn seeded() -> ProptestConfig {

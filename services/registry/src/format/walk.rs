@@ -15,23 +15,23 @@ const MAX_FINDINGS: usize = 50;
 pub(crate) struct Incompatibility {
     pub(super) kind: &'static str,
     pub(super) path: String,
-    what: String,
+    message: String,
 }
 
 impl Incompatibility {
-    pub(super) fn new(kind: &'static str, path: &str, what: impl Into<String>) -> Self {
-        Self { kind, path: path.to_owned(), what: what.into() }
+    pub(super) fn new(kind: &'static str, path: &str, message: impl Into<String>) -> Self {
+        Self { kind, path: path.to_owned(), message: message.into() }
     }
 }
 
 impl fmt::Display for Incompatibility {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at {}: {}", self.kind, shown(&self.path), self.what)
+        write!(f, "{} at {}: {}", self.kind, display_path(&self.path), self.message)
     }
 }
 
 /// Formats a path for display, so that the root is not empty.
-pub(super) fn shown(path: &str) -> &str {
+pub(super) fn display_path(path: &str) -> &str {
     if path.is_empty() { "/" } else { path }
 }
 
@@ -49,33 +49,33 @@ pub(super) struct Walk<K, C = ()> {
     steps: usize,
     depth: usize,
     /// The limit that was exceeded.
-    gave_up: Option<String>,
+    exceeded_limit: Option<String>,
 }
 
 impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
     pub(super) fn new() -> Self {
         let (cache, seen, order, found) = Default::default();
-        Walk { cache, seen, order, found, failures: 0, steps: 0, depth: 0, gave_up: None }
+        Walk { cache, seen, order, found, failures: 0, steps: 0, depth: 0, exceeded_limit: None }
     }
 
-    pub(super) fn report(&mut self, kind: &'static str, path: &str, what: impl Into<String>) {
+    pub(super) fn report(&mut self, kind: &'static str, path: &str, message: impl Into<String>) {
         self.failures += 1;
         if self.found.len() < MAX_FINDINGS {
-            self.found.push(Incompatibility::new(kind, path, what));
+            self.found.push(Incompatibility::new(kind, path, message));
         }
     }
 
     /// Counts a step. Returns `false` once the limit is exceeded.
     pub(super) fn step(&mut self) -> bool {
         self.steps += 1;
-        if self.gave_up.is_none() && (self.steps > MAX_STEPS || self.depth >= MAX_DEPTH) {
-            self.give_up(format!("{MAX_STEPS} steps or {MAX_DEPTH} levels"));
+        if self.exceeded_limit.is_none() && (self.steps > MAX_STEPS || self.depth >= MAX_DEPTH) {
+            self.abort(format!("{MAX_STEPS} steps or {MAX_DEPTH} levels"));
         }
-        self.gave_up.is_none()
+        self.exceeded_limit.is_none()
     }
 
-    pub(super) fn give_up(&mut self, limit: String) {
-        self.gave_up = Some(limit);
+    pub(super) fn abort(&mut self, limit: String) {
+        self.exceeded_limit = Some(limit);
     }
 
     /// Compares a pair only on its first visit, which reports all of its incompatibilities.
@@ -104,11 +104,11 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
     }
 
     pub(super) fn finish(mut self) -> Vec<Incompatibility> {
-        if let Some(limit) = self.gave_up {
-            let what = format!(
+        if let Some(limit) = self.exceeded_limit {
+            let message = format!(
                 "the comparison takes more than {limit}; simplify the schema, or use the level NONE"
             );
-            self.found.push(Incompatibility::new("TOO_COMPLEX", "", what));
+            self.found.push(Incompatibility::new("TOO_COMPLEX", "", message));
         }
         self.found
     }

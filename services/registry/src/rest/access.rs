@@ -5,12 +5,12 @@ use axum::http::request::Parts;
 use http_login::{Access, Denied, Operation, ResourceType, User};
 
 use super::input::Input;
-use crate::error::Refusal;
+use crate::error::ApiError;
 
 const OPEN_PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
 
 #[derive(Clone, Debug)]
-pub(super) enum Sender {
+pub(super) enum Caller {
     User(User),
     /// A plaintext caller while authentication is optional. Has full access.
     Exempt,
@@ -25,21 +25,21 @@ pub(crate) struct TopicAccess {
 
 impl TopicAccess {
     /// Authenticates a request and attaches its sender.
-    pub(super) async fn log_in(&self, request: &mut Parts) -> Result<(), Refusal> {
+    pub(super) async fn log_in(&self, request: &mut Parts) -> Result<(), ApiError> {
         if self.access.exempts(request) {
-            request.extensions.insert(Sender::Exempt);
+            request.extensions.insert(Caller::Exempt);
         } else if !OPEN_PATHS.contains(&request.uri.path()) {
             let user = self.access.user(request).await?;
-            request.extensions.insert(Sender::User(user));
+            request.extensions.insert(Caller::User(user));
         }
         Ok(())
     }
 
     /// Authorizes a change. Write access to the schemas topic allows every change.
-    pub(super) async fn allow_change(&self, input: &Input) -> Result<(), Refusal> {
-        let user = match input.sender.as_ref().ok_or(Denied::NoLogin)? {
-            Sender::User(user) => user,
-            Sender::Exempt => return Ok(()),
+    pub(super) async fn authorize_write(&self, input: &Input) -> Result<(), ApiError> {
+        let user = match input.caller.as_ref().ok_or(Denied::NoLogin)? {
+            Caller::User(user) => user,
+            Caller::Exempt => return Ok(()),
         };
         let of_all = self.require(user, Operation::Write, &self.topic).await;
         // Without its schema, the records of a topic cannot be read.
@@ -54,7 +54,12 @@ impl TopicAccess {
         }
     }
 
-    async fn require(&self, user: &User, operation: Operation, topic: &str) -> Result<(), Refusal> {
+    async fn require(
+        &self,
+        user: &User,
+        operation: Operation,
+        topic: &str,
+    ) -> Result<(), ApiError> {
         Ok(self.access.require(user, operation, ResourceType::Topic, topic).await?)
     }
 }

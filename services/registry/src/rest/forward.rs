@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep};
 use transport::Properties;
 
 use super::input::Input;
-use super::{Answer, App, MEDIA_TYPE, ok, respond};
-use crate::error::Refusal;
+use super::{App, HandlerResult, MEDIA_TYPE, ok, respond};
+use crate::error::ApiError;
 use crate::state::{Decision, State};
 use crate::store::Leader;
 
@@ -22,13 +22,13 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(25);
 /// Delay between leader lookups.
 const PAUSE: Duration = Duration::from_millis(50);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Builds a client that connects only to the given URL.
 pub(crate) fn forwarder(properties: &Properties) -> Result<PeerClient, SettingsError> {
     PeerClient::new(properties, |client| {
         // A pooled connection may close mid-request, leaving the outcome unknown.
-        client.pool_max_idle_per_host(0).connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT)
+        client.pool_max_idle_per_host(0).connect_timeout(CONNECT_TIMEOUT).timeout(RESPONSE_TIMEOUT)
     })
 }
 
@@ -37,45 +37,45 @@ impl App {
     pub(super) async fn change(
         &self,
         input: &Input,
-        decide: impl Fn(&State) -> Result<Decision<Value>, Refusal> + Send + Sync + 'static,
-    ) -> Answer {
+        decide: impl Fn(&State) -> Result<Decision<Value>, ApiError> + Send + Sync + 'static,
+    ) -> HandlerResult {
         if let Some(access) = &self.access {
-            access.allow_change(input).await?;
+            access.authorize_write(input).await?;
         }
         let decide = Arc::new(decide);
         let deadline = Instant::now() + LEADER_TIMEOUT;
         loop {
-            let answer = match self.store.election.leader() {
+            let response = match self.store.election.leader() {
                 Leader::This => {
                     let decide = Arc::clone(&decide);
                     self.store.change(move |state| decide(state)).await.map(ok)
                 }
                 Leader::Other(_) if input.is_forwarded => {
-                    Err(Refusal::NoLeader("the instances disagree on it".to_owned()))
+                    Err(ApiError::NoLeader("the instances disagree on it".to_owned()))
                 }
                 Leader::Other(Some(url)) => self.forward(input, &url).await,
-                Leader::Other(None) => Err(Refusal::Forward(
+                Leader::Other(None) => Err(ApiError::Forward(
                     "it listens on all addresses; give every instance an advertised URL".to_owned(),
                 )),
-                Leader::Unknown(reason) => Err(Refusal::NoLeader(reason)),
+                Leader::Unknown(reason) => Err(ApiError::NoLeader(reason)),
             };
-            match answer {
-                Err(Refusal::NoLeader(_)) if !input.is_forwarded && Instant::now() < deadline => {
+            match response {
+                Err(ApiError::NoLeader(_)) if !input.is_forwarded && Instant::now() < deadline => {
                     sleep(PAUSE).await;
                 }
-                answer => return answer,
+                response => return response,
             }
         }
     }
 
-    async fn forward(&self, input: &Input, url: &str) -> Answer {
+    async fn forward(&self, input: &Input, url: &str) -> HandlerResult {
         let path = input.uri.path_and_query().map_or("/", |path| path.as_str());
         // The HTTP client would treat a backslash as a slash.
         let path = path.replace('\\', "%5C");
         let request = self
             .forwarder
             .request(input.method.clone(), url, &path)
-            .map_err(|error| Refusal::NoLeader(error.to_string()))?
+            .map_err(|error| ApiError::NoLeader(error.to_string()))?
             .header(FORWARDED, "true")
             .header(header::CONTENT_TYPE, MEDIA_TYPE)
             .body(input.body.clone());
@@ -83,8 +83,9 @@ impl App {
             let response = request.send().await?;
             Ok::<_, reqwest::Error>((response.status(), response.bytes().await?))
         };
-        let unknown =
-            |why| Refusal::Forward(format!("{url} may or may not have made the change: {why}"));
+        let unknown = |reason| {
+            ApiError::Forward(format!("{url} may or may not have made the change: {reason}"))
+        };
         let leader = Leader::Other(Some(url.to_owned()));
         let exchanged = tokio::select! {
             biased;
@@ -93,13 +94,14 @@ impl App {
             () = self.store.election.replaced(&leader) => return Err(unknown("it was replaced".to_owned())),
         };
         let (status, body) = exchanged.map_err(|error| match error.is_connect() {
-            true => Refusal::NoLeader(format!("{url} cannot be reached or authenticated")),
+            true => ApiError::NoLeader(format!("{url} cannot be reached or authenticated")),
             false => unknown(error.to_string()),
         })?;
-        let no_leader = Refusal::NoLeader(format!("{url} does not lead any more"));
-        let refused = status.is_server_error().then(|| serde_json::from_slice::<Value>(&body).ok());
-        match refused.flatten() {
-            Some(refused) if refused["error_code"] == no_leader.code() => Err(no_leader),
+        let no_leader = ApiError::NoLeader(format!("{url} does not lead any more"));
+        let error_body =
+            status.is_server_error().then(|| serde_json::from_slice::<Value>(&body).ok());
+        match error_body.flatten() {
+            Some(error_body) if error_body["error_code"] == no_leader.code() => Err(no_leader),
             // The leader restarted with TLS and will advertise its new URL shortly.
             _ if status == StatusCode::UPGRADE_REQUIRED => Err(no_leader),
             _ => Ok(respond(status, body)),
@@ -109,8 +111,8 @@ impl App {
     /// Handles a read-only request.
     pub(super) async fn read(
         &self,
-        question: impl FnOnce(&State) -> Result<Value, Refusal> + Send + 'static,
-    ) -> Answer {
-        self.store.log.read(question).await.map(ok)
+        query: impl FnOnce(&State) -> Result<Value, ApiError> + Send + 'static,
+    ) -> HandlerResult {
+        self.store.log.read(query).await.map(ok)
     }
 }

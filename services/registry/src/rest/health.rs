@@ -7,9 +7,9 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 use serde_json::json;
 
-use super::{Answer, App, ok};
-use crate::error::Refusal;
-use crate::state::Shown;
+use super::{App, HandlerResult, ok};
+use crate::error::ApiError;
+use crate::state::DeletedFilter;
 use crate::store::Leader;
 
 /// Always succeeds: once it has read the topic, an instance serves known schemas even without
@@ -23,10 +23,11 @@ pub(super) async fn version() -> Response {
     ok(json!({ "version": env!("CARGO_PKG_VERSION") }))
 }
 
-pub(super) async fn metrics(app: extract::State<App>) -> Answer {
+pub(super) async fn metrics(app: extract::State<App>) -> HandlerResult {
     let log = &app.store.log;
-    let (subjects, schemas) =
-        log.peek(|state| (state.subjects("", Shown::Live).count(), state.count_ids())).await;
+    let (subjects, schemas) = log
+        .query_inline(|state| (state.subjects("", DeletedFilter::Live).count(), state.count_ids()))
+        .await;
     let leader = app.store.election.leader();
     let mut registry = Registry::with_prefix("schema_registry");
     for (name, help, value) in [
@@ -44,7 +45,7 @@ pub(super) async fn metrics(app: extract::State<App>) -> Answer {
     }
     let mut text = String::new();
     prometheus_client::encoding::text::encode(&mut text, &registry)
-        .map_err(|error| Refusal::Http(500, error.to_string()))?;
+        .map_err(|error| ApiError::Http(500, error.to_string()))?;
     let media_type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     Ok(([(header::CONTENT_TYPE, media_type)], text).into_response())
 }

@@ -8,10 +8,10 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
-use super::access::Sender;
+use super::access::Caller;
 use super::forward::FORWARDED;
-use crate::error::Refusal;
-use crate::state::{CONTEXT_PREFIX, Candidate, Definition, Selector, Shown};
+use crate::error::ApiError;
+use crate::state::{CONTEXT_PREFIX, Candidate, Definition, DeletedFilter, Selector};
 
 const MAX_SUBJECT_BYTES: usize = 1_024;
 /// Prefixes for the default context, which is the only one, and for all contexts.
@@ -25,30 +25,30 @@ pub(super) struct Input {
     pub(super) body: Bytes,
     pub(super) is_forwarded: bool,
     /// The caller, if authentication is enabled.
-    pub(super) sender: Option<Sender>,
+    pub(super) caller: Option<Caller>,
     path: HashMap<String, String>,
     query: HashMap<String, String>,
 }
 
 impl<S: Send + Sync> FromRequest<S> for Input {
-    type Rejection = Refusal;
+    type Rejection = ApiError;
 
-    async fn from_request(request: Request, state: &S) -> Result<Input, Refusal> {
+    async fn from_request(request: Request, state: &S) -> Result<Input, ApiError> {
         let (mut parts, body) = request.into_parts();
         let Path(path) = Path::from_request_parts(&mut parts, state).await.map_err(bad_request)?;
         let Query(query) = Query::try_from_uri(&parts.uri).map_err(bad_request)?;
         let (method, uri) = (parts.method.clone(), parts.uri.clone());
         let is_forwarded = parts.headers.contains_key(FORWARDED);
-        let sender = parts.extensions.remove();
+        let caller = parts.extensions.remove();
         let body = Bytes::from_request(Request::from_parts(parts, body), state).await;
         let body =
-            body.map_err(|error| Refusal::Http(error.status().as_u16(), error.body_text()))?;
-        Ok(Input { method, uri, body, is_forwarded, sender, path, query })
+            body.map_err(|error| ApiError::Http(error.status().as_u16(), error.body_text()))?;
+        Ok(Input { method, uri, body, is_forwarded, caller, path, query })
     }
 }
 
-pub(super) fn bad_request(why: impl ToString) -> Refusal {
-    Refusal::Http(400, why.to_string())
+pub(super) fn bad_request(reason: impl ToString) -> ApiError {
+    ApiError::Http(400, reason.to_string())
 }
 
 /// Parses a level or mode, ignoring case.
@@ -62,36 +62,39 @@ fn without_context(name: &str) -> &str {
 
 impl Input {
     /// The subject of a config or a mode; `None` for the whole registry.
-    pub(super) fn scope(&self) -> Result<Option<String>, Refusal> {
+    pub(super) fn scope(&self) -> Result<Option<String>, ApiError> {
         let name = self.path.get("subject").map_or("", |name| without_context(name));
         if name.starts_with(CONTEXT_PREFIX) {
-            return Err(Refusal::Unsupported("A subject in a context".to_owned()));
+            return Err(ApiError::Unsupported("A subject in a context".to_owned()));
         }
         if name.len() > MAX_SUBJECT_BYTES || name.contains(char::is_control) {
-            let why = format!("it has a control character, or more than {MAX_SUBJECT_BYTES} bytes");
-            return Err(Refusal::InvalidSubject(why));
+            let reason =
+                format!("it has a control character, or more than {MAX_SUBJECT_BYTES} bytes");
+            return Err(ApiError::InvalidSubject(reason));
         }
         if matches!(name, "." | "..") {
-            return Err(Refusal::InvalidSubject(format!("'{name}' means something else in a URL")));
+            return Err(ApiError::InvalidSubject(format!(
+                "'{name}' means something else in a URL"
+            )));
         }
         Ok((!name.is_empty()).then(|| name.to_owned()))
     }
 
-    pub(super) fn subject(&self) -> Result<String, Refusal> {
-        self.scope()?.ok_or_else(|| Refusal::InvalidSubject("it is empty".to_owned()))
+    pub(super) fn subject(&self) -> Result<String, ApiError> {
+        self.scope()?.ok_or_else(|| ApiError::InvalidSubject("it is empty".to_owned()))
     }
 
-    pub(super) fn version(&self) -> Result<Option<Selector>, Refusal> {
+    pub(super) fn version(&self) -> Result<Option<Selector>, ApiError> {
         self.path.get("version").map(|text| text.parse()).transpose()
     }
 
-    pub(super) fn id(&self) -> Result<i32, Refusal> {
+    pub(super) fn id(&self) -> Result<i32, ApiError> {
         // An id means nothing without its context.
         if without_context(self.text("subject")).starts_with(CONTEXT_PREFIX) {
-            return Err(Refusal::Unsupported("A subject in a context".to_owned()));
+            return Err(ApiError::Unsupported("A subject in a context".to_owned()));
         }
         let text = self.path.get("id").map_or("", |text| text.trim());
-        text.parse().map_err(|_| Refusal::NoId(text.to_owned()))
+        text.parse().map_err(|_| ApiError::NoId(text.to_owned()))
     }
 
     pub(super) fn guid(&self) -> String {
@@ -106,7 +109,7 @@ impl Input {
         without_context(self.text("subjectPrefix"))
     }
 
-    pub(super) fn flag(&self, name: &str) -> Result<bool, Refusal> {
+    pub(super) fn flag(&self, name: &str) -> Result<bool, ApiError> {
         match self.text(name).trim().to_ascii_lowercase().as_str() {
             "true" => Ok(true),
             "false" | "" => Ok(false),
@@ -114,16 +117,16 @@ impl Input {
         }
     }
 
-    pub(super) fn shown(&self) -> Result<Shown, Refusal> {
+    pub(super) fn deleted_filter(&self) -> Result<DeletedFilter, ApiError> {
         Ok(match (self.flag("deletedOnly")?, self.flag("deleted")?) {
-            (true, _) => Shown::Deleted,
-            (_, true) => Shown::All,
-            _ => Shown::Live,
+            (true, _) => DeletedFilter::Deleted,
+            (_, true) => DeletedFilter::All,
+            _ => DeletedFilter::Live,
         })
     }
 
     /// Paginates by `offset` and `limit`. A negative limit means unlimited.
-    pub(super) fn page<T>(&self, all: impl IntoIterator<Item = T>) -> Result<Vec<T>, Refusal> {
+    pub(super) fn page<T>(&self, all: impl IntoIterator<Item = T>) -> Result<Vec<T>, ApiError> {
         let number = |name| match self.text(name).trim() {
             "" => Ok(None),
             text => match text.parse::<i64>() {
@@ -136,7 +139,7 @@ impl Input {
     }
 
     /// Returns the body's non-null members.
-    pub(super) fn object(&self) -> Result<Map<String, Value>, Refusal> {
+    pub(super) fn object(&self) -> Result<Map<String, Value>, ApiError> {
         let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.body);
         let mut object: Map<String, Value> = serde_json::from_slice(body)
             .map_err(|error| bad_request(format!("the body must be a JSON object: {error}")))?;
@@ -144,16 +147,16 @@ impl Input {
         Ok(object)
     }
 
-    pub(super) fn candidate(&self) -> Result<Candidate, Refusal> {
+    pub(super) fn candidate(&self) -> Result<Candidate, ApiError> {
         let mut body = self.object()?;
         for key in ["metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"] {
             if body.remove(key).is_some_and(|value| !is_empty(&value)) {
-                return Err(Refusal::Unsupported(format!("\"{key}\"")));
+                return Err(ApiError::Unsupported(format!("\"{key}\"")));
             }
         }
         if !body.get("schema").is_some_and(Value::is_string) {
-            let why = "the body needs \"schema\", a string with the schema's text";
-            return Err(Refusal::InvalidSchema(why.to_owned()));
+            let reason = "the body needs \"schema\", a string with the schema's text";
+            return Err(ApiError::InvalidSchema(reason.to_owned()));
         }
         // Clients send 0 or -1 for "any".
         let number =

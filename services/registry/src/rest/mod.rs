@@ -20,7 +20,7 @@ use http_login::{MEMBER_PATH, PeerClient};
 use http_server::Guard;
 use serde_json::{Value, json};
 
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::store::Store;
 pub(crate) use access::TopicAccess;
 pub(crate) use forward::forwarder;
@@ -37,7 +37,7 @@ struct App {
     access: Option<Arc<TopicAccess>>,
 }
 
-type Answer = Result<Response, Refusal>;
+type HandlerResult = Result<Response, ApiError>;
 
 fn routes() -> Router<App> {
     let config = get(settings::config).put(settings::set_config).delete(settings::delete_config);
@@ -83,9 +83,9 @@ pub(crate) fn router(
     access: Option<Arc<TopicAccess>>,
 ) -> Router {
     let routes = routes()
-        .fallback(async || Refusal::Http(404, "HTTP 404 Not Found".to_owned()))
+        .fallback(async || ApiError::Http(404, "HTTP 404 Not Found".to_owned()))
         .method_not_allowed_fallback(async || {
-            Refusal::Http(405, "HTTP 405 Method Not Allowed".to_owned())
+            ApiError::Http(405, "HTTP 405 Method Not Allowed".to_owned())
         })
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(App { store, forwarder, access: access.clone() });
@@ -100,10 +100,10 @@ async fn admit(
     State(checks): State<Arc<(Guard, Option<Arc<TopicAccess>>)>>,
     mut request: Request,
     next: Next,
-) -> Answer {
+) -> HandlerResult {
     let (guard, access) = &*checks;
     let checked = guard.check(request.method(), request.headers());
-    checked.map_err(|forbidden| Refusal::Http(403, forbidden.to_string()))?;
+    checked.map_err(|forbidden| ApiError::Http(403, forbidden.to_string()))?;
     let uri = request.uri();
     if let Some(path) = uri.path().strip_suffix('/').filter(|path| !path.is_empty())
         && let Ok(shorter) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()
@@ -125,7 +125,7 @@ fn ok(body: Value) -> Response {
     respond(StatusCode::OK, body.to_string())
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let status =
             StatusCode::from_u16(self.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -133,7 +133,7 @@ impl IntoResponse for Refusal {
             respond(status, json!({ "error_code": self.code(), "message": message }).to_string())
         };
         match &self {
-            Refusal::Denied(denied) => denied.respond(in_format),
+            ApiError::Denied(denied) => denied.respond(in_format),
             _ => in_format(status, self.to_string()),
         }
     }

@@ -8,22 +8,22 @@ use axum::response::Response;
 use serde_json::{Value, json};
 
 use super::input::Input;
-use super::{Answer, App, ok, respond};
-use crate::error::Refusal;
+use super::{App, HandlerResult, ok, respond};
+use crate::error::ApiError;
 use crate::format::{AVRO, JSON, PROTOBUF};
-use crate::state::{Definition, Shown, State, Version};
+use crate::state::{Definition, DeletedFilter, State, Version};
 
 /// Renders a schema in the requested `format`.
-pub(super) fn show(
+pub(super) fn render(
     state: &State,
     definition: &Definition,
     input: &Input,
-) -> Result<Value, Refusal> {
+) -> Result<Value, ApiError> {
     let mut shown = json!(definition);
     match (input.text("format"), definition.schema_type.as_str()) {
         ("serialized", PROTOBUF) => shown["schema"] = json!(state.parse(definition)?.serialized()),
         (format @ "resolved", AVRO) | (format @ "ignore_extensions", PROTOBUF) => {
-            return Err(Refusal::Unsupported(format!("format={format}")));
+            return Err(ApiError::Unsupported(format!("format={format}")));
         }
         // Clients ask for a format before they know the type, and get the text if the type has no
         // such format.
@@ -32,16 +32,16 @@ pub(super) fn show(
     Ok(shown)
 }
 
-pub(super) fn show_version(
+pub(super) fn render_version(
     state: &State,
     version: &Version,
     input: &Input,
-) -> Result<Value, Refusal> {
+) -> Result<Value, ApiError> {
     let Version { subject, version: number, id, .. } = version;
     let mut shown =
         json!({ "subject": subject, "version": number, "id": id, "guid": version.guid() });
     if let (Some(shown), Value::Object(schema)) =
-        (shown.as_object_mut(), show(state, &version.definition, input)?)
+        (shown.as_object_mut(), render(state, &version.definition, input)?)
     {
         shown.extend(schema);
     }
@@ -49,7 +49,7 @@ pub(super) fn show_version(
 }
 
 /// Returns only the schema text from the output of [`show`].
-pub(super) fn bare(shown: Value) -> Response {
+pub(super) fn schema_only(shown: Value) -> Response {
     respond(StatusCode::OK, shown["schema"].as_str().unwrap_or_default().to_owned())
 }
 
@@ -57,10 +57,10 @@ pub(super) async fn types() -> Response {
     ok(json!([JSON, PROTOBUF, AVRO]))
 }
 
-pub(super) async fn list(app: extract::State<App>, input: Input) -> Answer {
-    let (shown, latest_only) = (input.shown()?, input.flag("latestOnly")?);
+pub(super) async fn list(app: extract::State<App>, input: Input) -> HandlerResult {
+    let (shown, latest_only) = (input.deleted_filter()?, input.flag("latestOnly")?);
     app.read(move |state| {
-        let versions = state.subjects(input.prefix(), Shown::All).flat_map(|subject| {
+        let versions = state.subjects(input.prefix(), DeletedFilter::All).flat_map(|subject| {
             let count = state.versions(subject, shown).count();
             state.versions(subject, shown).skip(if latest_only {
                 count.saturating_sub(1)
@@ -69,50 +69,51 @@ pub(super) async fn list(app: extract::State<App>, input: Input) -> Answer {
             })
         });
         let page = input.page(versions)?;
-        page.into_iter().map(|version| show_version(state, version, &input)).collect()
+        page.into_iter().map(|version| render_version(state, version, &input)).collect()
     })
     .await
 }
 
 /// Ids are immutable, so a known id is served without contacting the brokers.
-async fn find(app: &App, id: i32, input: Input) -> Result<Value, Refusal> {
+async fn find(app: &App, id: i32, input: Input) -> Result<Value, ApiError> {
     let with_max_id = input.flag("fetchMaxId")?;
-    let is_known = !with_max_id && app.store.log.peek(|state| state.by_id(id).is_ok()).await;
-    let question = move |state: &State| {
-        let mut shown = show(state, state.by_id(id)?, &input)?;
+    let is_known =
+        !with_max_id && app.store.log.query_inline(|state| state.by_id(id).is_ok()).await;
+    let query = move |state: &State| {
+        let mut shown = render(state, state.by_id(id)?, &input)?;
         shown["guid"] = state.uses(id).next().map(Version::guid).into();
         if with_max_id {
             shown["maxId"] = state.max_id().into();
         }
         Ok(shown)
     };
-    if is_known { app.store.log.ask(question).await } else { app.store.log.read(question).await }
+    if is_known { app.store.log.query(query).await } else { app.store.log.read(query).await }
 }
 
-pub(super) async fn by_id(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn by_id(app: extract::State<App>, input: Input) -> HandlerResult {
     find(&app, input.id()?, input).await.map(ok)
 }
 
-pub(super) async fn by_guid(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn by_guid(app: extract::State<App>, input: Input) -> HandlerResult {
     let guid = input.guid();
-    let id = match app.store.log.peek(|state| state.id_of_guid(&guid)).await {
+    let id = match app.store.log.query_inline(|state| state.id_of_guid(&guid)).await {
         Ok(id) => id,
         Err(_) => app.store.log.read(move |state| state.id_of_guid(&guid)).await?,
     };
     find(&app, id, input).await.map(ok)
 }
 
-pub(super) async fn text(app: extract::State<App>, input: Input) -> Answer {
-    find(&app, input.id()?, input).await.map(bare)
+pub(super) async fn text(app: extract::State<App>, input: Input) -> HandlerResult {
+    find(&app, input.id()?, input).await.map(schema_only)
 }
 
-fn uses<'a>(state: &'a State, input: &Input) -> Result<Vec<&'a Version>, Refusal> {
-    let (id, shown) = (input.id()?, input.shown()?);
+fn uses<'a>(state: &'a State, input: &Input) -> Result<Vec<&'a Version>, ApiError> {
+    let (id, shown) = (input.id()?, input.deleted_filter()?);
     state.by_id(id)?;
     Ok(state.uses(id).filter(|version| shown.has(version)).collect())
 }
 
-pub(super) async fn subjects(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn subjects(app: extract::State<App>, input: Input) -> HandlerResult {
     app.read(move |state| {
         let subjects: BTreeSet<_> = uses(state, &input)?.iter().map(|v| &v.subject).collect();
         Ok(json!(input.page(subjects)?))
@@ -120,7 +121,7 @@ pub(super) async fn subjects(app: extract::State<App>, input: Input) -> Answer {
     .await
 }
 
-pub(super) async fn versions(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn versions(app: extract::State<App>, input: Input) -> HandlerResult {
     let place = |v: &Version| json!({ "subject": v.subject, "version": v.version });
     app.read(move |state| Ok(input.page(uses(state, &input)?)?.into_iter().map(place).collect()))
         .await

@@ -4,54 +4,54 @@ use axum::extract;
 use serde_json::{Value, json};
 
 use super::input::{Input, bad_request, keyword};
-use super::{Answer, App};
-use crate::error::Refusal;
+use super::{App, HandlerResult};
+use crate::error::ApiError;
 use crate::state::{Config, Mode};
 
 fn text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-pub(super) async fn config(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn config(app: extract::State<App>, input: Input) -> HandlerResult {
     let (scope, or_global) = (input.scope()?, input.flag("defaultToGlobal")?);
     app.read(move |state| match scope.as_deref() {
-        Some(subject) if !or_global => Ok(json!(state.own_config(subject)?)),
+        Some(subject) if !or_global => Ok(json!(state.subject_config(subject)?)),
         scope => Ok(json!(state.config(scope))),
     })
     .await
 }
 
-pub(super) async fn set_config(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn set_config(app: extract::State<App>, input: Input) -> HandlerResult {
     let scope = input.scope()?;
-    let (mut change, mut answer) = (Config::default(), json!({}));
+    let (mut change, mut response) = (Config::default(), json!({}));
     for (key, value) in input.object()? {
         let value = text(&value);
         match key.as_str() {
             // Responses use the second name, and some tools send it back.
             "compatibility" | "compatibilityLevel" => {
-                let level = keyword(&value).ok_or(Refusal::InvalidLevel(value))?;
+                let level = keyword(&value).ok_or(ApiError::InvalidLevel(value))?;
                 change.compatibility_level = Some(level);
-                answer["compatibility"] = json!(level);
+                response["compatibility"] = json!(level);
             }
             "normalize" => {
                 let normalize = value.trim().to_ascii_lowercase().parse();
                 change.normalize =
                     Some(normalize.map_err(|_| bad_request("normalize must be true or false"))?);
-                answer["normalize"] = json!(change.normalize);
+                response["normalize"] = json!(change.normalize);
             }
-            _ => return Err(Refusal::Unsupported(format!("The config \"{key}\""))),
+            _ => return Err(ApiError::Unsupported(format!("The config \"{key}\""))),
         }
     }
     if change == Config::default() {
-        return Err(Refusal::InvalidLevel(String::new()));
+        return Err(ApiError::InvalidLevel(String::new()));
     }
     app.change(&input, move |state| {
-        Ok(state.set_config(scope.as_deref(), change.clone())?.map(|()| answer.clone()))
+        Ok(state.set_config(scope.as_deref(), change.clone())?.map(|()| response.clone()))
     })
     .await
 }
 
-pub(super) async fn delete_config(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn delete_config(app: extract::State<App>, input: Input) -> HandlerResult {
     let scope = input.scope()?;
     app.change(&input, move |state| {
         Ok(state.delete_config(scope.as_deref())?.map(|old| json!(old)))
@@ -59,31 +59,31 @@ pub(super) async fn delete_config(app: extract::State<App>, input: Input) -> Ans
     .await
 }
 
-fn show(mode: Mode) -> Value {
+fn render(mode: Mode) -> Value {
     json!({ "mode": mode })
 }
 
-pub(super) async fn mode(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn mode(app: extract::State<App>, input: Input) -> HandlerResult {
     let (scope, or_global) = (input.scope()?, input.flag("defaultToGlobal")?);
     app.read(move |state| match scope.as_deref() {
-        Some(subject) if !or_global => state.own_mode(subject).map(show),
-        scope => Ok(show(state.mode(scope))),
+        Some(subject) if !or_global => state.subject_mode(subject).map(render),
+        scope => Ok(render(state.mode(scope))),
     })
     .await
 }
 
-pub(super) async fn set_mode(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn set_mode(app: extract::State<App>, input: Input) -> HandlerResult {
     let (scope, force) = (input.scope()?, input.flag("force")?);
     let name = input.object()?.get("mode").map(text).unwrap_or_default();
     let mode =
-        keyword(&name).filter(|mode| *mode != Mode::Forward).ok_or(Refusal::InvalidMode(name))?;
+        keyword(&name).filter(|mode| *mode != Mode::Forward).ok_or(ApiError::InvalidMode(name))?;
     app.change(&input, move |state| {
-        Ok(state.set_mode(scope.as_deref(), mode, force)?.map(|()| show(mode)))
+        Ok(state.set_mode(scope.as_deref(), mode, force)?.map(|()| render(mode)))
     })
     .await
 }
 
-pub(super) async fn delete_mode(app: extract::State<App>, input: Input) -> Answer {
+pub(super) async fn delete_mode(app: extract::State<App>, input: Input) -> HandlerResult {
     let scope = input.scope()?;
-    app.change(&input, move |state| Ok(state.delete_mode(scope.as_deref())?.map(show))).await
+    app.change(&input, move |state| Ok(state.delete_mode(scope.as_deref())?.map(render))).await
 }

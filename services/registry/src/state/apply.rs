@@ -10,7 +10,7 @@ use super::record::{DeleteSubjectValue, IdValue, ModeValue, RetiredIdValue, Sche
 use super::{CONTEXT_PREFIX, Config, Entry, Key, Record, Retired, State, Version};
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PassedOver {
+pub(crate) enum SkipReason {
     #[error("it cannot be read: {0}")]
     Unreadable(#[from] serde_json::Error),
     #[error("the subject '{0}' is in a context, and this registry has none")]
@@ -18,15 +18,15 @@ pub(crate) enum PassedOver {
 }
 
 impl State {
-    pub(crate) fn apply(&mut self, record: &Record) -> Result<(), PassedOver> {
+    pub(crate) fn apply(&mut self, record: &Record) -> Result<(), SkipReason> {
         let key: Key = serde_json::from_slice(&record.key)?;
         if key != Key::Unknown && key.encode() != record.key {
             // Copy the key to avoid retaining the whole fetch buffer.
-            self.spellings.entry(key.clone()).or_default().insert(record.key.to_vec().into());
+            self.legacy_keys.entry(key.clone()).or_default().insert(record.key.to_vec().into());
         }
         match key {
             Key::Schema { subject, .. } if subject.starts_with(CONTEXT_PREFIX) => {
-                return Err(PassedOver::Context(subject));
+                return Err(SkipReason::Context(subject));
             }
             Key::Schema { subject, version } => {
                 self.cleared.remove(&(subject.clone(), version));
@@ -100,15 +100,19 @@ impl State {
         let guid = entry.version.guid();
         let Version { id, definition, subject, .. } = entry.version;
         let place = (subject, version);
-        forget(&mut self.guids, &guid, &(id, place.clone()));
+        remove_from_set(&mut self.guids, &guid, &(id, place.clone()));
         for reference in &definition.references {
-            forget(&mut self.referrers, &(reference.subject.clone(), reference.version), &place);
+            remove_from_set(
+                &mut self.referrers,
+                &(reference.subject.clone(), reference.version),
+                &place,
+            );
         }
         let uses = self.uses.entry(id).or_default();
         uses.remove(&place);
         if uses.is_empty() {
             self.uses.remove(&id);
-            forget(&mut self.ids, &definition, &id);
+            remove_from_set(&mut self.ids, &definition, &id);
             let retired =
                 Retired { fingerprint: self.fingerprint(&definition), is_recorded: false };
             self.retired.entry(id).or_insert(retired);
@@ -137,7 +141,7 @@ fn set<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, value: Option<V>) {
     };
 }
 
-fn forget<K: Eq + Hash, V: Ord>(sets: &mut HashMap<K, BTreeSet<V>>, key: &K, member: &V) {
+fn remove_from_set<K: Eq + Hash, V: Ord>(sets: &mut HashMap<K, BTreeSet<V>>, key: &K, member: &V) {
     if sets.get_mut(key).is_some_and(|set| set.remove(member) && set.is_empty()) {
         sets.remove(key);
     }

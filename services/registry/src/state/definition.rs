@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::State;
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::format::{AVRO, Import, Parsed};
 
 /// Maximum transitive references per schema.
@@ -72,7 +72,7 @@ fn list<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> 
 
 impl Definition {
     /// Returns the canonical or normalized definition, given its `parsed` text.
-    pub(super) fn in_form(&self, parsed: &Parsed, normalize: bool) -> Definition {
+    pub(super) fn canonicalized(&self, parsed: &Parsed, normalize: bool) -> Definition {
         let mut formed = Definition { schema: parsed.form(normalize).to_owned(), ..self.clone() };
         if normalize {
             formed.references.sort();
@@ -98,15 +98,15 @@ impl State {
         format!("{:032x}", xxh3_128(json!([definition, targets]).to_string().as_bytes()))
     }
 
-    pub(crate) fn parse(&self, definition: &Definition) -> Result<Parsed, Refusal> {
+    pub(crate) fn parse(&self, definition: &Definition) -> Result<Parsed, ApiError> {
         let mut imports = Imports::default();
-        self.gather(definition, 0, &mut imports)
-            .map_err(|error| Refusal::InvalidSchema(error.to_string()))?;
+        self.collect_imports(definition, 0, &mut imports)
+            .map_err(|error| ApiError::InvalidSchema(error.to_string()))?;
         Parsed::new(&definition.schema_type, &definition.schema, &imports.list)
-            .map_err(|error| Refusal::InvalidSchema(error.to_string()))
+            .map_err(|error| ApiError::InvalidSchema(error.to_string()))
     }
 
-    fn gather<'a>(
+    fn collect_imports<'a>(
         &'a self,
         definition: &'a Definition,
         depth: usize,
@@ -133,7 +133,7 @@ impl State {
             if imports.seen.len() > MAX_REFERENCES || depth >= MAX_REFERENCE_DEPTH {
                 return Err(ReferenceError::TooMany);
             }
-            self.gather(target, depth + 1, imports)?;
+            self.collect_imports(target, depth + 1, imports)?;
             imports.list.push(Import { name, text: &target.schema });
         }
         Ok(())

@@ -18,7 +18,7 @@ use bytes::Bytes;
 
 use crate::format::Level;
 pub(crate) use definition::Definition;
-pub(crate) use query::{Candidate, Selector, Shown};
+pub(crate) use query::{Candidate, DeletedFilter, Selector};
 use record::Key;
 pub(crate) use record::{Record, Version};
 pub(crate) use write::{Config, Mode};
@@ -27,30 +27,30 @@ pub(crate) use write::{Config, Mode};
 pub(crate) const CONTEXT_PREFIX: &str = ":.";
 
 /// A subject and one of its versions.
-type Place = (String, i32);
+type SubjectVersion = (String, i32);
 
 #[derive(Debug, Default)]
 pub(crate) struct State {
     /// Includes soft-deleted versions. No subject is empty.
     subjects: BTreeMap<String, BTreeMap<i32, Entry>>,
     /// Versions by id. The sets in this and the next two fields are never empty.
-    uses: BTreeMap<i32, BTreeSet<Place>>,
+    uses: BTreeMap<i32, BTreeSet<SubjectVersion>>,
     /// An import can give one schema several ids.
     ids: HashMap<Arc<Definition>, BTreeSet<i32>>,
     /// The versions that refer to a version.
-    referrers: HashMap<Place, BTreeSet<Place>>,
+    referrers: HashMap<SubjectVersion, BTreeSet<SubjectVersion>>,
     /// The ids and versions of each GUID.
-    guids: HashMap<String, BTreeSet<(i32, Place)>>,
+    guids: HashMap<String, BTreeSet<(i32, SubjectVersion)>>,
     /// Ids whose last version was deleted permanently.
     retired: BTreeMap<i32, Retired>,
     /// Versions that another registry has cleared, and whose records are still in the topic.
-    cleared: BTreeSet<Place>,
+    cleared: BTreeSet<SubjectVersion>,
     /// The highest id that any record has had.
     max_id: i32,
     configs: BTreeMap<Option<String>, Config>,
     modes: BTreeMap<Option<String>, Mode>,
     /// Alternative key encodings written by older registries.
-    spellings: HashMap<Key, BTreeSet<Bytes>>,
+    legacy_keys: HashMap<Key, BTreeSet<Bytes>>,
     /// Level used when none is configured.
     default_level: Level,
 }
@@ -74,7 +74,7 @@ struct Retired {
 #[derive(Debug, PartialEq)]
 pub(crate) struct Decision<T> {
     pub(crate) records: Vec<Record>,
-    pub(crate) answer: T,
+    pub(crate) output: T,
 }
 
 impl State {
@@ -84,7 +84,7 @@ impl State {
 
     /// The records that remove a key from the topic.
     fn tombstones(&self, key: &Key) -> impl Iterator<Item = Record> + use<> {
-        let others = self.spellings.get(key).cloned().unwrap_or_default();
+        let others = self.legacy_keys.get(key).cloned().unwrap_or_default();
         others.into_iter().chain([key.encode()]).map(|key| Record { key, value: None })
     }
 
@@ -100,6 +100,6 @@ impl State {
 
 impl<T> Decision<T> {
     pub(crate) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Decision<U> {
-        Decision { records: self.records, answer: convert(self.answer) }
+        Decision { records: self.records, output: convert(self.output) }
     }
 }

@@ -7,20 +7,20 @@ use std::str::FromStr;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Definition, Entry, State, Version};
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::format::{Level, Parsed};
 
 /// Filter on the deletion state of versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shown {
+pub(crate) enum DeletedFilter {
     Live,
     All,
     Deleted,
 }
 
-impl Shown {
+impl DeletedFilter {
     pub(crate) fn has(self, version: &Version) -> bool {
-        self == Shown::All || version.deleted == (self == Shown::Deleted)
+        self == DeletedFilter::All || version.deleted == (self == DeletedFilter::Deleted)
     }
 }
 
@@ -32,14 +32,14 @@ pub(crate) enum Selector {
 }
 
 impl FromStr for Selector {
-    type Err = Refusal;
+    type Err = ApiError;
 
-    fn from_str(text: &str) -> Result<Self, Refusal> {
+    fn from_str(text: &str) -> Result<Self, ApiError> {
         match text.trim().parse() {
             Ok(-1) => Ok(Selector::Latest),
             Ok(number @ 1..) => Ok(Selector::Number(number)),
             _ if text.trim().eq_ignore_ascii_case("latest") => Ok(Selector::Latest),
-            _ => Err(Refusal::InvalidVersion(text.to_owned())),
+            _ => Err(ApiError::InvalidVersion(text.to_owned())),
         }
     }
 }
@@ -72,10 +72,10 @@ impl State {
     pub(crate) fn versions<'a>(
         &'a self,
         subject: &str,
-        shown: Shown,
+        filter: DeletedFilter,
     ) -> impl DoubleEndedIterator<Item = &'a Version> + use<'a> {
         let entries = self.subjects.get(subject).into_iter().flat_map(|versions| versions.values());
-        entries.map(|entry| &entry.version).filter(move |version| shown.has(version))
+        entries.map(|entry| &entry.version).filter(move |version| filter.has(version))
     }
 
     /// All versions of a subject, or of all subjects.
@@ -84,7 +84,7 @@ impl State {
         subject: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Version> {
         let subjects = self.subjects.keys().filter(move |name| subject.is_none_or(|s| s == *name));
-        subjects.flat_map(|subject| self.versions(subject, Shown::All))
+        subjects.flat_map(|subject| self.versions(subject, DeletedFilter::All))
     }
 
     /// The subjects that begin with `prefix` and have such versions, in order. A subject is deleted
@@ -92,34 +92,37 @@ impl State {
     pub(crate) fn subjects<'a>(
         &'a self,
         prefix: &'a str,
-        shown: Shown,
+        filter: DeletedFilter,
     ) -> impl Iterator<Item = &'a str> {
         let names = self.subjects.range(prefix.to_owned()..).map(|(name, _)| name.as_str());
         names.take_while(move |name| name.starts_with(prefix)).filter(move |name| {
-            shown == Shown::All || self.has(name, Shown::Live) == (shown == Shown::Live)
+            filter == DeletedFilter::All
+                || self.has(name, DeletedFilter::Live) == (filter == DeletedFilter::Live)
         })
     }
 
-    pub(super) fn has(&self, subject: &str, shown: Shown) -> bool {
-        self.versions(subject, shown).next_back().is_some()
+    pub(super) fn has(&self, subject: &str, filter: DeletedFilter) -> bool {
+        self.versions(subject, filter).next_back().is_some()
     }
 
-    pub(crate) fn require(&self, subject: &str, shown: Shown) -> Result<(), Refusal> {
-        self.has(subject, shown).then_some(()).ok_or_else(|| Refusal::NoSubject(subject.to_owned()))
+    pub(crate) fn require(&self, subject: &str, filter: DeletedFilter) -> Result<(), ApiError> {
+        self.has(subject, filter)
+            .then_some(())
+            .ok_or_else(|| ApiError::NoSubject(subject.to_owned()))
     }
 
     pub(crate) fn version(
         &self,
         subject: &str,
         selector: Selector,
-        shown: Shown,
-    ) -> Result<&Version, Refusal> {
-        self.require(subject, shown)?;
+        filter: DeletedFilter,
+    ) -> Result<&Version, ApiError> {
+        self.require(subject, filter)?;
         let (found, name) = match selector {
-            Selector::Latest => (self.versions(subject, shown).next_back(), "latest".to_owned()),
+            Selector::Latest => (self.versions(subject, filter).next_back(), "latest".to_owned()),
             Selector::Number(number) => (self.entry(subject, number), number.to_string()),
         };
-        found.filter(|version| shown.has(version)).ok_or(Refusal::NoVersion(name))
+        found.filter(|version| filter.has(version)).ok_or(ApiError::NoVersion(name))
     }
 
     /// Returns the versions with this id, including soft-deleted ones, whose data may still exist.
@@ -128,15 +131,15 @@ impl State {
         places.filter_map(|(subject, version)| self.entry(subject, *version))
     }
 
-    pub(crate) fn by_id(&self, id: i32) -> Result<&Definition, Refusal> {
+    pub(crate) fn by_id(&self, id: i32) -> Result<&Definition, ApiError> {
         let definition = self.uses(id).next().map(|version| &*version.definition);
-        definition.ok_or_else(|| Refusal::NoId(id.to_string()))
+        definition.ok_or_else(|| ApiError::NoId(id.to_string()))
     }
 
     /// The lowest id wins, so that a hash collision cannot replace a schema.
-    pub(crate) fn id_of_guid(&self, guid: &str) -> Result<i32, Refusal> {
+    pub(crate) fn id_of_guid(&self, guid: &str) -> Result<i32, ApiError> {
         let first = self.guids.get(guid).and_then(|uses| uses.first());
-        first.map(|(id, _)| *id).ok_or_else(|| Refusal::NoId(guid.to_owned()))
+        first.map(|(id, _)| *id).ok_or_else(|| ApiError::NoId(guid.to_owned()))
     }
 
     pub(crate) fn referrers(&self, to: &Version) -> impl Iterator<Item = &Version> {
@@ -152,34 +155,34 @@ impl State {
         self.uses.len()
     }
 
-    pub(super) fn prepare(&self, candidate: &Candidate) -> Result<Prepared, Refusal> {
+    pub(super) fn prepare(&self, candidate: &Candidate) -> Result<Prepared, ApiError> {
         let mut given = candidate.definition.clone();
         for reference in given.references.iter_mut().filter(|reference| reference.version == -1) {
-            let latest = self.versions(&reference.subject, Shown::Live).next_back();
+            let latest = self.versions(&reference.subject, DeletedFilter::Live).next_back();
             reference.version = latest.map_or(-1, |latest| latest.version);
         }
         let normalize = candidate.normalize || self.normalizes(&candidate.subject);
         let parsed = self.parse(&given)?;
-        Ok(Prepared { definition: given.in_form(&parsed, normalize), parsed, normalize })
+        Ok(Prepared { definition: given.canonicalized(&parsed, normalize), parsed, normalize })
     }
 
     /// The versions of a subject that have this schema, newest first.
     pub(super) fn matches<'a>(
         &'a self,
         subject: &str,
-        wanted: &Prepared,
+        expected: &Prepared,
     ) -> impl Iterator<Item = &'a Version> {
-        let hash = xxh3_64(wanted.parsed.normalized.as_bytes());
+        let hash = xxh3_64(expected.parsed.normalized.as_bytes());
         let entries = self.subjects.get(subject).into_iter().flat_map(|all| all.values().rev());
-        entries.filter(move |entry| self.is_same(entry, wanted, hash)).map(|entry| &entry.version)
+        entries.filter(move |entry| self.is_same(entry, expected, hash)).map(|entry| &entry.version)
     }
 
     /// Another registry may have stored the same schema as another text, so texts that differ are
     /// parsed.
-    fn is_same(&self, entry: &Entry, wanted: &Prepared, hash: u64) -> bool {
+    fn is_same(&self, entry: &Entry, expected: &Prepared, hash: u64) -> bool {
         let stored = &*entry.version.definition;
         let equals = |other: &Definition| {
-            let Definition { schema_type, references, schema, .. } = &wanted.definition;
+            let Definition { schema_type, references, schema, .. } = &expected.definition;
             (&other.schema_type, &other.references, &other.schema)
                 == (schema_type, references, schema)
         };
@@ -188,14 +191,18 @@ impl State {
             || (*entry.normalized.get_or_init(own_hash) == Some(hash)
                 && self
                     .parse(stored)
-                    .is_ok_and(|own| equals(&stored.in_form(&own, wanted.normalize))))
+                    .is_ok_and(|own| equals(&stored.canonicalized(&own, expected.normalize))))
     }
 
-    pub(crate) fn lookup(&self, candidate: &Candidate, shown: Shown) -> Result<&Version, Refusal> {
-        self.require(&candidate.subject, shown)?;
+    pub(crate) fn lookup(
+        &self,
+        candidate: &Candidate,
+        filter: DeletedFilter,
+    ) -> Result<&Version, ApiError> {
+        self.require(&candidate.subject, filter)?;
         let prepared = self.prepare(candidate)?;
-        let found = self.matches(&candidate.subject, &prepared).find(|version| shown.has(version));
-        found.ok_or(Refusal::NoSchema)
+        let found = self.matches(&candidate.subject, &prepared).find(|version| filter.has(version));
+        found.ok_or(ApiError::NoSchema)
     }
 
     /// Returns a schema's incompatibilities with one version, or with those that the subject's
@@ -204,33 +211,38 @@ impl State {
         &self,
         candidate: &Candidate,
         against: Option<Selector>,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, ApiError> {
         let subject = &candidate.subject;
         let parsed = self.prepare(candidate)?.parsed;
-        if let Some(flaw) = parsed.flaw() {
-            return Err(Refusal::InvalidSchema(flaw.to_string()));
+        if let Some(defect) = parsed.defect() {
+            return Err(ApiError::InvalidSchema(defect.to_string()));
         }
         match against {
-            None | Some(Selector::Latest) if !self.has(subject, Shown::Live) => Ok(Vec::new()),
-            None => Ok(self.objections(subject, &parsed)),
+            None | Some(Selector::Latest) if !self.has(subject, DeletedFilter::Live) => {
+                Ok(Vec::new())
+            }
+            None => Ok(self.incompatibilities(subject, &parsed)),
             Some(selector) => {
-                let old = self.version(subject, selector, Shown::Live)?;
-                Ok(self.objections_of(old, self.level(subject), &parsed))
+                let old = self.version(subject, selector, DeletedFilter::Live)?;
+                Ok(self.incompatibilities_of(old, self.level(subject), &parsed))
             }
         }
     }
 
     /// Returns the incompatibilities with the newest incompatible version.
-    pub(super) fn objections(&self, subject: &str, new: &Parsed) -> Vec<String> {
+    pub(super) fn incompatibilities(&self, subject: &str, new: &Parsed) -> Vec<String> {
         let level = self.level(subject);
-        let earlier = self.versions(subject, Shown::Live).rev().take(level.reach());
-        let mut objections = earlier.map(|old| self.objections_of(old, level, new));
-        objections.find(|objections| !objections.is_empty()).unwrap_or_default()
+        let earlier =
+            self.versions(subject, DeletedFilter::Live).rev().take(level.versions_to_check());
+        let mut incompatibilities = earlier.map(|old| self.incompatibilities_of(old, level, new));
+        incompatibilities
+            .find(|incompatibilities| !incompatibilities.is_empty())
+            .unwrap_or_default()
     }
 
-    fn objections_of(&self, old: &Version, level: Level, new: &Parsed) -> Vec<String> {
+    fn incompatibilities_of(&self, old: &Version, level: Level, new: &Parsed) -> Vec<String> {
         match self.parse(&old.definition) {
-            Ok(parsed) => level.objections(new, &parsed, old.version),
+            Ok(parsed) => level.incompatibilities(new, &parsed, old.version),
             Err(_) if level == Level::None => Vec::new(),
             Err(error) => vec![format!("version {} cannot be compared: {error}", old.version)],
         }

@@ -3,7 +3,7 @@ use std::collections::HashMap;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::error::Refusal;
+use crate::error::ApiError;
 
 /// A state and the records it was built from.
 #[derive(Default)]
@@ -34,11 +34,11 @@ impl Topic {
     /// Applies a decision, or returns its error code.
     fn run<T>(
         &mut self,
-        decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal>,
+        decide: impl FnOnce(&State) -> Result<Decision<T>, ApiError>,
     ) -> Result<T, u16> {
-        let decision = decide(&self.state).map_err(|refusal| refusal.code())?;
+        let decision = decide(&self.state).map_err(|error| error.code())?;
         self.append(decision.records);
-        Ok(decision.answer)
+        Ok(decision.output)
     }
 
     /// Returns the id and version.
@@ -88,7 +88,7 @@ fn records_match_known_encoding() {
 }
 
 #[test]
-fn a_schema_has_one_id_in_all_subjects_and_spellings() {
+fn equivalent_schemas_share_id_across_subjects() {
     let mut topic = Topic::default();
     assert_eq!(topic.register(avro("a", json!("int"))), Ok((1, 1)));
     assert_eq!(topic.register(avro("a", json!("long"))), Ok((2, 2)));
@@ -102,7 +102,7 @@ fn normalized_lookup_finds_unnormalized_version() {
     let mut topic = Topic::default();
     topic.register(avro("a", json!({ "type": "int", "z": 1, "y": 2 }))).unwrap();
     let mut sorted = avro("a", json!({ "type": "int", "y": 2, "z": 1 }));
-    assert_eq!(topic.state.lookup(&sorted, Shown::Live), Err(Refusal::NoSchema));
+    assert_eq!(topic.state.lookup(&sorted, DeletedFilter::Live), Err(ApiError::NoSchema));
     sorted.normalize = true;
     assert_eq!(topic.register(sorted), Ok((1, 1)));
 }
@@ -134,7 +134,7 @@ fn each_level_checks_its_versions_and_direction() {
 }
 
 #[test]
-fn a_soft_delete_keeps_the_id_and_comes_before_a_permanent_one() {
+fn soft_delete_keeps_id_and_precedes_permanent_delete() {
     let mut topic = Topic::default();
     topic.register(avro("a", json!("int"))).unwrap();
     assert_eq!(topic.delete("a", 1, true), Err(40407));
@@ -142,7 +142,9 @@ fn a_soft_delete_keeps_the_id_and_comes_before_a_permanent_one() {
     assert_eq!(topic.delete("a", 1, false), Ok(1));
     assert_eq!(topic.delete("a", 1, false), Err(40406));
     assert_eq!(topic.run(|state| state.delete_subject("a", false)), Err(40404));
-    assert!(topic.state.by_id(1).is_ok() && topic.state.subjects("", Shown::Live).count() == 0);
+    assert!(
+        topic.state.by_id(1).is_ok() && topic.state.subjects("", DeletedFilter::Live).count() == 0
+    );
     assert_eq!(topic.register(avro("a", json!("int"))), Ok((1, 2)));
     assert_eq!(topic.delete("a", 1, true), Err(40402), "version 2 took its place");
 }
@@ -211,7 +213,11 @@ fn adopts_topic_of_another_registry() {
     assert!(topic.records.last().unwrap().value.as_ref().unwrap().ends_with(br#""guid":"g"}"#));
     topic.delete("old", 1, true).unwrap();
     let mut compacted = topic.compacted();
-    assert_eq!(compacted.state.subjects("", Shown::All).count(), 0, "both keys are removed");
+    assert_eq!(
+        compacted.state.subjects("", DeletedFilter::All).count(),
+        0,
+        "both keys are removed"
+    );
     assert_eq!(compacted.register(avro("new", json!("long"))), Ok((10, 1)));
 }
 
@@ -225,7 +231,7 @@ fn skipped_record_reserves_its_id() {
 }
 
 #[test]
-fn an_id_does_not_change_its_meaning_through_a_reference() {
+fn references_of_existing_id_cannot_change() {
     let target = |symbol| avro("e", json!({ "type": "enum", "name": "E", "symbols": [symbol] }));
     let references = json!([{ "name": "E", "subject": "e", "version": 1 }]);
     let user = candidate("a", json!({ "schema": r#"["null","E"]"#, "references": references }));

@@ -14,8 +14,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::query::Prepared;
-use super::{Candidate, Decision, Definition, Key, Record, Selector, Shown, State, Version};
-use crate::error::Refusal;
+use super::{
+    Candidate, Decision, Definition, DeletedFilter, Key, Record, Selector, State, Version,
+};
+use crate::error::ApiError;
 use crate::format::Level;
 
 /// Maximum size of a schema record. With its key, it fits the brokers' default 1 MB limit.
@@ -79,8 +81,8 @@ fn owned(subject: Option<&str>) -> Option<String> {
 
 impl State {
     /// Returns the version under which the schema is already registered, in any mode.
-    pub(crate) fn registered(&self, candidate: &Candidate) -> Result<&Version, Refusal> {
-        self.existing(candidate, &self.prepare(candidate)?).ok_or(Refusal::NoSchema)
+    pub(crate) fn registered(&self, candidate: &Candidate) -> Result<&Version, ApiError> {
+        self.existing(candidate, &self.prepare(candidate)?).ok_or(ApiError::NoSchema)
     }
 
     fn existing(&self, candidate: &Candidate, prepared: &Prepared) -> Option<&Version> {
@@ -91,22 +93,22 @@ impl State {
         })
     }
 
-    pub(crate) fn register(&self, candidate: &Candidate) -> Result<Decision<Version>, Refusal> {
+    pub(crate) fn register(&self, candidate: &Candidate) -> Result<Decision<Version>, ApiError> {
         let subject = &candidate.subject;
         let prepared = self.prepare(candidate)?;
         if let Some(existing) = self.existing(candidate, &prepared) {
-            return Ok(Decision { records: Vec::new(), answer: existing.clone() });
+            return Ok(Decision { records: Vec::new(), output: existing.clone() });
         }
         self.check_writable(subject)?;
         let (id, version) = match (self.mode(Some(subject)), candidate.id) {
             (Mode::Import, Some(id)) => self.admit_import(candidate, id, &prepared.definition)?,
             (Mode::Import, None) => {
-                let why = format!("Subject {subject} is in import mode: give the schema's id");
-                return Err(Refusal::NotPermitted(why));
+                let reason = format!("Subject {subject} is in import mode: give the schema's id");
+                return Err(ApiError::NotPermitted(reason));
             }
             (_, Some(_)) => {
-                let why = format!("Subject {subject} is not in import mode: leave out the id");
-                return Err(Refusal::NotPermitted(why));
+                let reason = format!("Subject {subject} is not in import mode: leave out the id");
+                return Err(ApiError::NotPermitted(reason));
             }
             (_, None) => self.admit(candidate, &prepared)?,
         };
@@ -121,48 +123,48 @@ impl State {
         let record = Record::schema(&new);
         let bytes = record.value.as_ref().map_or(0, |value| value.len());
         if bytes > MAX_RECORD_BYTES {
-            return Err(Refusal::InvalidSchema(format!(
+            return Err(ApiError::InvalidSchema(format!(
                 "it takes {bytes} bytes, and {MAX_RECORD_BYTES} can be stored; split it by references"
             )));
         }
         let mut records = vec![record];
         // A re-registered schema replaces its soft-deleted versions.
-        for old in self.versions(subject, Shown::Deleted) {
+        for old in self.versions(subject, DeletedFilter::Deleted) {
             if old.id == id && old.version < version && self.referrers(old).next().is_none() {
                 records.extend(self.tombstones(&old.key()));
             }
         }
-        Ok(Decision { records, answer: new })
+        Ok(Decision { records, output: new })
     }
 
     /// Validates a schema and assigns its id and version.
-    fn admit(&self, candidate: &Candidate, prepared: &Prepared) -> Result<(i32, i32), Refusal> {
+    fn admit(&self, candidate: &Candidate, prepared: &Prepared) -> Result<(i32, i32), ApiError> {
         let subject = &candidate.subject;
-        if let Some(flaw) = prepared.parsed.flaw() {
-            return Err(Refusal::InvalidSchema(flaw.to_string()));
+        if let Some(defect) = prepared.parsed.defect() {
+            return Err(ApiError::InvalidSchema(defect.to_string()));
         }
         for to in &prepared.definition.references {
             if self.entry(&to.subject, to.version).is_some_and(|target| target.deleted) {
-                let why = format!("the reference '{}' names a version that is deleted", to.name);
-                return Err(Refusal::InvalidSchema(why));
+                let reason = format!("the reference '{}' names a version that is deleted", to.name);
+                return Err(ApiError::InvalidSchema(reason));
             }
         }
         let version = self.next_version(subject)?;
-        if candidate.version.is_some_and(|asked| asked != version) {
-            let why =
+        if candidate.version.is_some_and(|requested| requested != version) {
+            let reason =
                 format!("the next version of '{subject}' is {version}; others need import mode");
-            return Err(Refusal::InvalidSchema(why));
+            return Err(ApiError::InvalidSchema(reason));
         }
-        let details = self.objections(subject, &prepared.parsed);
+        let details = self.incompatibilities(subject, &prepared.parsed);
         if !details.is_empty() {
-            return Err(Refusal::Incompatible { subject: subject.clone(), details });
+            return Err(ApiError::Incompatible { subject: subject.clone(), details });
         }
         // Another registry may have given one id to two schemas, of which only one is served.
         let mut known = self.ids.get(&prepared.definition).into_iter().flatten().copied();
         let id = known
             .find(|id| self.by_id(*id) == Ok(&prepared.definition))
             .or(self.max_id.checked_add(1))
-            .ok_or_else(|| Refusal::NotPermitted("all ids are used up".to_owned()))?;
+            .ok_or_else(|| ApiError::NotPermitted("all ids are used up".to_owned()))?;
         Ok((id, version))
     }
 
@@ -172,25 +174,27 @@ impl State {
         candidate: &Candidate,
         id: i32,
         definition: &Definition,
-    ) -> Result<(i32, i32), Refusal> {
+    ) -> Result<(i32, i32), ApiError> {
         let is_free = match (self.by_id(id), self.retired.get(&id)) {
             (Ok(known), _) => {
                 known == definition
-                    || self.parse(known).is_ok_and(|own| known.in_form(&own, false) == *definition)
+                    || self
+                        .parse(known)
+                        .is_ok_and(|own| known.canonicalized(&own, false) == *definition)
             }
             (_, Some(retired)) => retired.fingerprint == self.fingerprint(definition),
             _ => true,
         };
         if !is_free {
-            let why = format!(
+            let reason = format!(
                 "Overwrite new schema with id {id} is not permitted: another schema has or had that id"
             );
-            return Err(Refusal::NotPermitted(why));
+            return Err(ApiError::NotPermitted(reason));
         }
         let subject = &candidate.subject;
         let version = candidate.version.map_or_else(|| self.next_version(subject), Ok)?;
         match self.entry(subject, version) {
-            Some(taken) if taken.id != id => Err(Refusal::NotPermitted(format!(
+            Some(taken) if taken.id != id => Err(ApiError::NotPermitted(format!(
                 "Version {version} of '{subject}' has the schema {}: delete it permanently first",
                 taken.id
             ))),
@@ -198,9 +202,10 @@ impl State {
         }
     }
 
-    fn next_version(&self, subject: &str) -> Result<i32, Refusal> {
-        let last = self.versions(subject, Shown::All).next_back().map_or(0, |last| last.version);
-        let used_up = || Refusal::NotPermitted(format!("all versions of '{subject}' are used up"));
+    fn next_version(&self, subject: &str) -> Result<i32, ApiError> {
+        let last =
+            self.versions(subject, DeletedFilter::All).next_back().map_or(0, |last| last.version);
+        let used_up = || ApiError::NotPermitted(format!("all versions of '{subject}' are used up"));
         // Another registry may have removed a version that a soft deleted one still refers to.
         let is_free = |next: &i32| !self.referrers.contains_key(&(subject.to_owned(), *next));
         (last..i32::MAX).map(|before| before + 1).find(is_free).ok_or_else(used_up)
@@ -211,28 +216,31 @@ impl State {
         subject: &str,
         selector: Selector,
         permanent: bool,
-    ) -> Result<Decision<i32>, Refusal> {
+    ) -> Result<Decision<i32>, ApiError> {
         let is_live = selector == Selector::Latest && !permanent;
-        let found =
-            self.version(subject, selector, if is_live { Shown::Live } else { Shown::All })?;
+        let found = self.version(
+            subject,
+            selector,
+            if is_live { DeletedFilter::Live } else { DeletedFilter::All },
+        )?;
         self.check_writable(subject)?;
-        let answer = found.version;
+        let output = found.version;
         let records = match (permanent, found.deleted) {
-            (true, true) => self.erase(&[found])?,
+            (true, true) => self.delete_permanently(&[found])?,
             (true, false) => {
-                return Err(Refusal::VersionNotSoftDeleted(subject.to_owned(), answer));
+                return Err(ApiError::VersionNotSoftDeleted(subject.to_owned(), output));
             }
-            (false, true) => return Err(Refusal::VersionSoftDeleted(subject.to_owned(), answer)),
+            (false, true) => return Err(ApiError::VersionSoftDeleted(subject.to_owned(), output)),
             (false, false) => {
                 self.check_unreferenced(found, |referrer| !referrer.deleted)?;
                 let mut records = vec![Record::schema(&Version { deleted: true, ..found.clone() })];
-                if self.versions(subject, Shown::Live).nth(1).is_none() {
-                    records.extend(self.forget_settings(subject));
+                if self.versions(subject, DeletedFilter::Live).nth(1).is_none() {
+                    records.extend(self.delete_settings(subject));
                 }
                 records
             }
         };
-        Ok(Decision { records, answer })
+        Ok(Decision { records, output })
     }
 
     /// Deletes a subject and returns its version numbers.
@@ -240,29 +248,29 @@ impl State {
         &self,
         subject: &str,
         permanent: bool,
-    ) -> Result<Decision<Vec<i32>>, Refusal> {
-        let last = self.version(subject, Selector::Latest, Shown::All)?.version;
+    ) -> Result<Decision<Vec<i32>>, ApiError> {
+        let last = self.version(subject, Selector::Latest, DeletedFilter::All)?.version;
         self.check_writable(subject)?;
-        let shown = if permanent { Shown::All } else { Shown::Live };
-        let versions: Vec<_> = self.versions(subject, shown).collect();
-        let records = match (permanent, self.has(subject, Shown::Live)) {
-            (true, false) => self.erase(&versions)?,
-            (true, true) => return Err(Refusal::SubjectNotSoftDeleted(subject.to_owned())),
-            (false, false) => return Err(Refusal::SubjectSoftDeleted(subject.to_owned())),
+        let filter = if permanent { DeletedFilter::All } else { DeletedFilter::Live };
+        let versions: Vec<_> = self.versions(subject, filter).collect();
+        let records = match (permanent, self.has(subject, DeletedFilter::Live)) {
+            (true, false) => self.delete_permanently(&versions)?,
+            (true, true) => return Err(ApiError::SubjectNotSoftDeleted(subject.to_owned())),
+            (false, false) => return Err(ApiError::SubjectSoftDeleted(subject.to_owned())),
             (false, true) => {
                 for version in &versions {
                     self.check_unreferenced(version, |by| !by.deleted && by.subject != subject)?;
                 }
-                [vec![Record::delete_subject(subject, last)], self.forget_settings(subject)]
+                [vec![Record::delete_subject(subject, last)], self.delete_settings(subject)]
                     .concat()
             }
         };
-        Ok(Decision { records, answer: versions.iter().map(|version| version.version).collect() })
+        Ok(Decision { records, output: versions.iter().map(|version| version.version).collect() })
     }
 
     /// Removes sorted versions of one subject. Soft-deleted referrers also block this, as their ids
     /// remain readable.
-    fn erase(&self, versions: &[&Version]) -> Result<Vec<Record>, Refusal> {
+    fn delete_permanently(&self, versions: &[&Version]) -> Result<Vec<Record>, ApiError> {
         let stays = |other: &Version| {
             let found = versions.binary_search_by_key(&other.version, |version| version.version);
             !found.is_ok_and(|index| versions[index].subject == other.subject)
@@ -282,12 +290,16 @@ impl State {
         &self,
         version: &Version,
         counts: impl Fn(&Version) -> bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ApiError> {
         let ids: Vec<_> = self.referrers(version).filter(|by| counts(by)).map(|by| by.id).collect();
         if ids.is_empty() {
             return Ok(());
         }
-        Err(Refusal::Referenced { subject: version.subject.clone(), version: version.version, ids })
+        Err(ApiError::Referenced {
+            subject: version.subject.clone(),
+            version: version.version,
+            ids,
+        })
     }
 
     /// Returns the effective config.
@@ -297,8 +309,10 @@ impl State {
         own.or(self.configs.get(&None)).or(Some(&default))
     }
 
-    pub(crate) fn own_config(&self, subject: &str) -> Result<&Config, Refusal> {
-        self.configs.get(&owned(Some(subject))).ok_or_else(|| Refusal::NoConfig(subject.to_owned()))
+    pub(crate) fn subject_config(&self, subject: &str) -> Result<&Config, ApiError> {
+        self.configs
+            .get(&owned(Some(subject)))
+            .ok_or_else(|| ApiError::NoConfig(subject.to_owned()))
     }
 
     pub(super) fn level(&self, subject: &str) -> Level {
@@ -314,20 +328,23 @@ impl State {
         &self,
         subject: Option<&str>,
         change: Config,
-    ) -> Result<Decision<()>, Refusal> {
+    ) -> Result<Decision<()>, ApiError> {
         self.check_mode(subject)?;
         let config = change.or(self.configs.get(&owned(subject)));
-        Ok(Decision { records: vec![Record::config(subject, &config)], answer: () })
+        Ok(Decision { records: vec![Record::config(subject, &config)], output: () })
     }
 
     /// Deletes a config and returns the previously effective one.
-    pub(crate) fn delete_config(&self, subject: Option<&str>) -> Result<Decision<Config>, Refusal> {
+    pub(crate) fn delete_config(
+        &self,
+        subject: Option<&str>,
+    ) -> Result<Decision<Config>, ApiError> {
         self.check_mode(subject)?;
         if let Some(subject) = subject {
-            self.own_config(subject).map_err(|_| Refusal::NoSubject(subject.to_owned()))?;
+            self.subject_config(subject).map_err(|_| ApiError::NoSubject(subject.to_owned()))?;
         }
         let records = self.tombstones(&Key::Config { subject: owned(subject) }).collect();
-        Ok(Decision { records, answer: self.config(subject) })
+        Ok(Decision { records, output: self.config(subject) })
     }
 
     /// Returns the effective mode.
@@ -338,9 +355,9 @@ impl State {
         }
     }
 
-    pub(crate) fn own_mode(&self, subject: &str) -> Result<Mode, Refusal> {
+    pub(crate) fn subject_mode(&self, subject: &str) -> Result<Mode, ApiError> {
         let own = self.modes.get(&owned(Some(subject))).copied();
-        own.ok_or_else(|| Refusal::NoMode(subject.to_owned()))
+        own.ok_or_else(|| ApiError::NoMode(subject.to_owned()))
     }
 
     pub(crate) fn set_mode(
@@ -348,27 +365,30 @@ impl State {
         subject: Option<&str>,
         mode: Mode,
         force: bool,
-    ) -> Result<Decision<()>, Refusal> {
+    ) -> Result<Decision<()>, ApiError> {
         let begins_import = mode == Mode::Import && self.mode(subject) != Mode::Import;
         if begins_import && !force && self.within(subject).any(|version| !version.deleted) {
-            let why = "Cannot import since found existing subjects: delete them, or set force=true";
-            return Err(Refusal::NotPermitted(why.to_owned()));
+            let reason =
+                "Cannot import since found existing subjects: delete them, or set force=true";
+            return Err(ApiError::NotPermitted(reason.to_owned()));
         }
-        Ok(Decision { records: vec![Record::mode(subject, mode)], answer: () })
+        Ok(Decision { records: vec![Record::mode(subject, mode)], output: () })
     }
 
     /// Deletes a mode and returns it.
-    pub(crate) fn delete_mode(&self, subject: Option<&str>) -> Result<Decision<Mode>, Refusal> {
-        let answer = match subject {
-            Some(name) => self.own_mode(name).map_err(|_| Refusal::NoSubject(name.to_owned()))?,
+    pub(crate) fn delete_mode(&self, subject: Option<&str>) -> Result<Decision<Mode>, ApiError> {
+        let output = match subject {
+            Some(name) => {
+                self.subject_mode(name).map_err(|_| ApiError::NoSubject(name.to_owned()))?
+            }
             None => self.mode(None),
         };
         let records = self.tombstones(&Key::Mode { subject: owned(subject) }).collect();
-        Ok(Decision { records, answer })
+        Ok(Decision { records, output })
     }
 
     /// Removes the config and the mode of a subject that is deleted.
-    pub(super) fn forget_settings(&self, subject: &str) -> Vec<Record> {
+    pub(super) fn delete_settings(&self, subject: &str) -> Vec<Record> {
         let subject = Some(subject.to_owned());
         let config =
             self.configs.contains_key(&subject).then(|| Key::Config { subject: subject.clone() });
@@ -376,15 +396,15 @@ impl State {
         config.iter().chain(&mode).flat_map(|key| self.tombstones(key)).collect()
     }
 
-    pub(super) fn check_writable(&self, subject: &str) -> Result<(), Refusal> {
+    pub(super) fn check_writable(&self, subject: &str) -> Result<(), ApiError> {
         self.check_mode(Some(subject))
     }
 
-    fn check_mode(&self, subject: Option<&str>) -> Result<(), Refusal> {
+    fn check_mode(&self, subject: Option<&str>) -> Result<(), ApiError> {
         if matches!(self.mode(subject), Mode::Readwrite | Mode::Import) {
             return Ok(());
         }
         let who = subject.map_or("The registry".to_owned(), |name| format!("Subject {name}"));
-        Err(Refusal::NotPermitted(format!("{who} is in read-only mode")))
+        Err(ApiError::NotPermitted(format!("{who} is in read-only mode")))
     }
 }

@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Str};
 use serde_json::json;
 use tokio::sync::watch;
 
-use super::choice::{Elected, Introduction, elect};
+use super::assignor::{Elected, MemberMetadata, elect};
 use crate::RegistryConfig;
 
 /// The brokers' default minimum. Writes block for this long after a leader crash.
@@ -114,13 +114,13 @@ impl Election {
     }
 
     /// Steps down after being fenced, until the group elects this instance again.
-    pub(super) fn doubt(&self) {
+    pub(super) fn step_down(&self) {
         self.participant.set_leader(Leader::Unknown("another instance has written".to_owned()));
         self.member.rejoin();
     }
 
     /// Retries a rejected join.
-    pub(super) fn try_again(&self) {
+    pub(super) fn retry_join(&self) {
         if std::mem::take(&mut self.participant.record.lock().is_rejected) {
             self.member.rejoin();
         }
@@ -135,7 +135,7 @@ impl Participant {
     /// Elects the best candidate for this instance's topic that authenticates as a peer. The last
     /// candidate is not checked, since a lone instance may be unable to reach its own URL. Electing
     /// an impostor only blocks writes: forwarding authenticates the leader again.
-    async fn elect_peer(&self, members: &[(&str, Introduction)]) -> Option<Elected> {
+    async fn elect_peer(&self, members: &[(&str, MemberMetadata)]) -> Option<Elected> {
         let mut candidates = members.to_vec();
         candidates.retain(|(_, introduction)| introduction.topic == self.topic);
         for _ in 0..candidates.len().saturating_sub(1).min(MAX_CANDIDATES) {
@@ -176,8 +176,8 @@ impl GroupProtocol for Participant {
 
     fn protocols(&self) -> Vec<(Str, Bytes)> {
         let led_in = self.record.lock().led_in;
-        let said = Introduction { url: self.url.clone(), topic: self.topic.clone(), led_in };
-        vec![(Str::from_static(PROTOCOL), json!(said).to_string().into())]
+        let metadata = MemberMetadata { url: self.url.clone(), topic: self.topic.clone(), led_in };
+        vec![(Str::from_static(PROTOCOL), json!(metadata).to_string().into())]
     }
 
     fn assign<'a>(
@@ -188,10 +188,10 @@ impl GroupProtocol for Participant {
         let read = |member: &'a JoinedMember| {
             Some((&*member.member_id, serde_json::from_slice(&member.metadata).ok()?))
         };
-        let members: Vec<(&str, Introduction)> = members.iter().filter_map(read).collect();
+        let members: Vec<(&str, MemberMetadata)> = members.iter().filter_map(read).collect();
         Box::pin(async move {
             let peer = self.elect_peer(&members).await;
-            let assignments = members.iter().map(|(id, Introduction { topic, .. })| {
+            let assignments = members.iter().map(|(id, MemberMetadata { topic, .. })| {
                 let elected =
                     if *topic == self.topic { json!(peer) } else { json!(elect(&members, topic)) };
                 (Str::copy(id), elected.to_string().into())

@@ -12,13 +12,13 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::tail::Tail;
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::state::State;
 
 /// Interval at which waiters wake the reader. A transaction marker alone does not end a poll.
 const WAKE_INTERVAL: Duration = Duration::from_millis(2);
 /// Timeout without progress during the initial read. Longer than the transaction timeout.
-const STALL: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for catching up before a query.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -48,7 +48,7 @@ impl Log {
         topic: &str,
         topic_id: Uuid,
         state: State,
-    ) -> Result<Log, Refusal> {
+    ) -> Result<Log, ApiError> {
         let partition = TopicPartition::new(topic.to_owned(), 0);
         let config = ConsumerConfig {
             auto_offset_reset: AutoOffsetReset::Earliest,
@@ -57,13 +57,13 @@ impl Log {
         };
         let consumer = Consumer::new(client, config);
         consumer.assign(vec![partition.clone()]);
-        let (sender, progress) = watch::channel(0);
+        let (caller, progress) = watch::channel(0);
         let (state, wake) = (Arc::new(RwLock::new(state)), Arc::new(Notify::new()));
         let tail = Tail {
             consumer,
             partition: partition.clone(),
             state: Arc::clone(&state),
-            progress: sender,
+            progress: caller,
             wake: Arc::clone(&wake),
         };
         let ended = CancellationToken::new();
@@ -75,29 +75,29 @@ impl Log {
         let log = Log { client: client.clone(), partition, topic_id, state, progress, wake, ended };
         loop {
             let before = *log.progress.borrow();
-            match log.catch_up(STALL).await {
-                Err(Refusal::Timeout(_)) if *log.progress.borrow() != before => {}
+            match log.catch_up(STALL_TIMEOUT).await {
+                Err(ApiError::Timeout(_)) if *log.progress.borrow() != before => {}
                 result => return result.map(|()| log),
             }
         }
     }
 
     /// Fails when the topic has lost records.
-    pub(crate) fn check(&self) -> Result<(), Refusal> {
+    pub(crate) fn check(&self) -> Result<(), ApiError> {
         if !self.ended.is_cancelled() {
             return Ok(());
         }
-        Err(Refusal::Store(format!(
+        Err(ApiError::Store(format!(
             "the topic {} was deleted or has lost records; restore it and start the registry again",
             self.partition.topic
         )))
     }
 
     /// Like [`Log::check`], but queries the brokers in case the topic was just recreated.
-    pub(super) async fn check_topic(&self) -> Result<(), Refusal> {
+    pub(super) async fn check_topic(&self) -> Result<(), ApiError> {
         let topic = &self.partition.topic;
         let found = super::topic::find(&self.client.admin(), topic).await;
-        let failed = |error| Refusal::Store(format!("failed to find the topic {topic}: {error}"));
+        let failed = |error| ApiError::Store(format!("failed to find the topic {topic}: {error}"));
         if found.map_err(failed)?.topic_id != self.topic_id {
             self.ended.cancel();
         }
@@ -105,18 +105,18 @@ impl Log {
     }
 
     /// Waits until the state reaches the topic's current end offset.
-    pub(super) async fn catch_up(&self, max_wait: Duration) -> Result<(), Refusal> {
+    pub(super) async fn catch_up(&self, max_wait: Duration) -> Result<(), ApiError> {
         let topic = &self.partition.topic;
         let reach_end = async {
             self.check()?;
             let read = *self.progress.borrow();
-            let asked = [(self.partition.clone(), OffsetSpec::Latest)];
-            for (_, end) in self.client.admin().list_offsets(&asked).await {
+            let requests = [(self.partition.clone(), OffsetSpec::Latest)];
+            for (_, end) in self.client.admin().list_offsets(&requests).await {
                 let failed =
-                    |error| Refusal::Store(format!("failed to find the end of {topic}: {error}"));
+                    |error| ApiError::Store(format!("failed to find the end of {topic}: {error}"));
                 let end = end.map_err(failed)?.offset;
                 if end < read {
-                    return Err(Refusal::Store(format!(
+                    return Err(ApiError::Store(format!(
                         "{topic} ends at offset {end}, and was read up to {read}"
                     )));
                 }
@@ -130,42 +130,42 @@ impl Log {
             self.check()
         };
         timeout(max_wait, reach_end).await.unwrap_or_else(|_| {
-            Err(Refusal::Timeout(format!("failed to read {topic} to its end within {max_wait:?}")))
+            Err(ApiError::Timeout(format!("failed to read {topic} to its end within {max_wait:?}")))
         })
     }
 
     /// Queries the current state on a blocking thread, as parsing schemas can be slow.
-    pub(crate) async fn ask<T: Send + 'static>(
+    pub(crate) async fn query<T: Send + 'static>(
         &self,
-        question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        query: impl FnOnce(&State) -> Result<T, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
         let state = Arc::clone(&self.state).read_owned().await;
-        let answer = tokio::task::spawn_blocking(move || question(&state)).await;
-        answer.map_err(|error| Refusal::Http(500, error.to_string()))?
+        let response = tokio::task::spawn_blocking(move || query(&state)).await;
+        response.map_err(|error| ApiError::Http(500, error.to_string()))?
     }
 
     /// Runs a cheap query on the current state.
-    pub(crate) async fn peek<T>(&self, question: impl FnOnce(&State) -> T) -> T {
-        question(&*self.state.read().await)
+    pub(crate) async fn query_inline<T>(&self, query: impl FnOnce(&State) -> T) -> T {
+        query(&*self.state.read().await)
     }
 
     /// Queries the state after catching up with all acknowledged writes. While the brokers are
     /// unavailable, returns known data but never "not found".
     pub(crate) async fn read<T: Send + 'static>(
         &self,
-        question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        query: impl FnOnce(&State) -> Result<T, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
         let current = self.catch_up(READ_TIMEOUT).await;
-        self.ask(question).await.map_err(|refusal| current.err().unwrap_or(refusal))
+        self.query(query).await.map_err(|error| current.err().unwrap_or(error))
     }
 
     /// Like [`Log::read`], but fails instead of using stale state while the brokers are
     /// unavailable.
     pub(crate) async fn read_current<T: Send + 'static>(
         &self,
-        question: impl FnOnce(&State) -> Result<T, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        query: impl FnOnce(&State) -> Result<T, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
         self.catch_up(READ_TIMEOUT).await?;
-        self.ask(question).await
+        self.query(query).await
     }
 }

@@ -1,7 +1,7 @@
 //! Topic-backed storage. Every instance reads the topic (`log`), and the leader (`election`) writes
 //! it (`writer`).
 
-mod choice;
+mod assignor;
 mod election;
 mod log;
 mod tail;
@@ -15,7 +15,7 @@ use client::Client;
 use http_login::PeerClient;
 use tokio::time::timeout;
 
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::state::{Decision, State};
 use crate::{RegistryConfig, StartError};
 use election::Election;
@@ -23,9 +23,9 @@ pub(crate) use election::Leader;
 use log::Log;
 use writer::Writer;
 
-const BACK_OFF: Duration = Duration::from_millis(500);
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 /// Timeout for acquiring the writer.
-const TURN_TIMEOUT: Duration = Duration::from_secs(30);
+const WRITER_LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -56,16 +56,17 @@ impl Store {
     /// Decides on up-to-date state and appends the records. Continues if the caller is cancelled.
     pub(crate) async fn change<T: Send + 'static>(
         self: &Arc<Self>,
-        decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        decide: impl FnOnce(&State) -> Result<Decision<T>, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
         let store = Arc::clone(self);
         let changed = tokio::spawn(async move {
-            let mut writer = timeout(TURN_TIMEOUT, store.writer.lock()).await.map_err(|_| {
-                Refusal::Timeout("earlier changes are not written yet; try again".to_owned())
-            })?;
+            let mut writer =
+                timeout(WRITER_LOCK_TIMEOUT, store.writer.lock()).await.map_err(|_| {
+                    ApiError::Timeout("earlier changes are not written yet; try again".to_owned())
+                })?;
             writer.change(&store.log, &store.election, decide).await
         });
-        changed.await.map_err(|error| Refusal::Http(500, error.to_string()))?
+        changed.await.map_err(|error| ApiError::Http(500, error.to_string()))?
     }
 
     /// Initializes a producer as soon as this instance leads, because a dangling transaction blocks
@@ -73,13 +74,13 @@ impl Store {
     pub(crate) async fn lead(&self) {
         let mut failing = false;
         loop {
-            self.election.try_again();
+            self.election.retry_join();
             if self.election.term().is_some() {
                 let mut writer = self.writer.lock().await;
                 let mut result = Ok(());
                 if !writer.is_ready(&self.election) {
                     let record_removals = |state: &State| {
-                        Ok(Decision { records: state.unrecorded_removals(), answer: () })
+                        Ok(Decision { records: state.unrecorded_removals(), output: () })
                     };
                     result = writer.change(&self.log, &self.election, record_removals).await;
                 }
@@ -88,7 +89,7 @@ impl Store {
                 }
                 failing = result.is_err();
             }
-            tokio::time::sleep(BACK_OFF).await;
+            tokio::time::sleep(RETRY_BACKOFF).await;
         }
     }
 

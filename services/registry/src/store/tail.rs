@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::{Consumer, ConsumerRecord, TopicPartition};
 use tokio::sync::{Notify, RwLock, watch};
 
-use super::BACK_OFF;
+use super::RETRY_BACKOFF;
 use crate::state::{Record, State};
 
 const POLL: Duration = Duration::from_secs(1);
@@ -38,7 +38,7 @@ impl Tail {
                     if !std::mem::replace(&mut failing, true) {
                         tracing::warn!(%topic, %error, "failed to read the schemas; trying again");
                     }
-                    tokio::time::sleep(BACK_OFF).await;
+                    tokio::time::sleep(RETRY_BACKOFF).await;
                     continue;
                 }
             };

@@ -12,14 +12,14 @@ use client::{
 };
 
 use super::{Election, Log};
-use crate::error::Refusal;
+use crate::error::ApiError;
 use crate::state::{Decision, Record, State};
 
 /// Timeout for each step of a write.
 const TIMEOUT_MS: u32 = 20_000;
 const TIMEOUT: Duration = Duration::from_millis(TIMEOUT_MS as u64);
 /// A slower read may be blocked by a previous leader's open transaction, which a new producer ends.
-const HELD_UP: Duration = Duration::from_secs(2);
+const SLOW_READ: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -42,37 +42,39 @@ impl Writer {
         &mut self,
         log: &Log,
         election: &Election,
-        decide: impl FnOnce(&State) -> Result<Decision<T>, Refusal> + Send + 'static,
-    ) -> Result<T, Refusal> {
+        decide: impl FnOnce(&State) -> Result<Decision<T>, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
         log.check_topic().await?;
         let term = election.term();
         let term =
-            term.ok_or_else(|| Refusal::NoLeader("this instance is not the leader".to_owned()))?;
+            term.ok_or_else(|| ApiError::NoLeader("this instance is not the leader".to_owned()))?;
         // Read the topic after initializing the producer, so that any later writer must fence it.
         let producer = match self.producer.take() {
-            Some((producer, began)) if began == term && log.catch_up(HELD_UP).await.is_ok() => {
+            Some((producer, began)) if began == term && log.catch_up(SLOW_READ).await.is_ok() => {
                 producer
             }
             _ => {
                 let producer =
-                    self.begin().await.map_err(|error| self.unwritten(error, election))?;
+                    self.begin().await.map_err(|error| self.pre_commit_error(error, election))?;
                 log.catch_up(TIMEOUT).await?;
                 producer
             }
         };
-        let decision = log.ask(decide).await;
+        let decision = log.query(decide).await;
         if let Ok(Decision { records, .. }) = &decision
             && !records.is_empty()
         {
-            self.send(&producer, records).await.map_err(|error| self.unwritten(error, election))?;
+            self.send(&producer, records)
+                .await
+                .map_err(|error| self.pre_commit_error(error, election))?;
             producer.commit_transaction().await.map_err(|error| {
                 let topic = &self.topic;
-                Refusal::Store(format!("the change may or may not be in {topic}: {error}"))
+                ApiError::Store(format!("the change may or may not be in {topic}: {error}"))
             })?;
             log.catch_up(TIMEOUT).await?;
         }
         self.producer = Some((producer, term));
-        decision.map(|decision| decision.answer)
+        decision.map(|decision| decision.output)
     }
 
     async fn begin(&self) -> Result<TransactionalProducer, TransactionError> {
@@ -110,11 +112,11 @@ impl Writer {
     }
 
     /// Maps a failure before the commit, when the write has had no effect.
-    fn unwritten(&self, error: TransactionError, election: &Election) -> Refusal {
+    fn pre_commit_error(&self, error: TransactionError, election: &Election) -> ApiError {
         if matches!(error, TransactionError::Fenced(_)) {
-            election.doubt();
-            return Refusal::NoLeader("another instance has taken over".to_owned());
+            election.step_down();
+            return ApiError::NoLeader("another instance has taken over".to_owned());
         }
-        Refusal::Store(format!("failed to write to {}: {error}", self.topic))
+        ApiError::Store(format!("failed to write to {}: {error}", self.topic))
     }
 }

@@ -29,7 +29,7 @@ async fn follower_forwards_writes_and_reads_are_consistent() {
 
     first.shutdown().await;
     // It may forward the request just before it learns that it leads.
-    assert_eq!(follower.register_until_answered(21).await, 21);
+    assert_eq!(follower.register_with_retries(21).await, 21);
     follower.until_metric("leader 1").await;
 }
 
@@ -71,11 +71,11 @@ async fn concurrent_leaders_never_reuse_an_id() {
     let mut requests = JoinSet::new();
     for number in 0..16 {
         let api = instances[number as usize % 2].1.clone();
-        requests.spawn(async move { (api.register_until_answered(number).await, number) });
+        requests.spawn(async move { (api.register_with_retries(number).await, number) });
     }
-    let answers = requests.join_all().await;
-    assert_eq!(answers.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>(), (1..=16).collect());
-    for (id, number) in answers {
+    let responses = requests.join_all().await;
+    assert_eq!(responses.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>(), (1..=16).collect());
+    for (id, number) in responses {
         instances[0].1.assert_has(id, number).await;
         instances[1].1.assert_has(id, number).await;
     }

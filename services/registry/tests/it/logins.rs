@@ -32,15 +32,15 @@ async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
         let http = transport::http::client(&keys).unwrap().timeout(Duration::from_secs(60));
         Api { url: format!("https://{}", follower.addr()), http: http.build().unwrap() }
     };
-    let [shop, keeper, reader] =
+    let [shop, admin, reader] =
         ["shop", "keeper", "reader"].map(|user| api(cluster.client_keys(user)));
-    let nobody = api(cluster.authority.trust());
+    let anonymous = api(cluster.authority.trust());
 
     let (schema, level) = (json!({ "schema": "\"int\"" }), json!({ "compatibility": "NONE" }));
     let mode = json!({ "mode": "IMPORT" });
     for (api, request, body, expected) in [
         (&plain, "GET /subjects", &schema, 426),
-        (&nobody, "GET /subjects", &schema, 401),
+        (&anonymous, "GET /subjects", &schema, 401),
         (&reader, "POST /subjects/orders-value/versions", &schema, 403),
         (&shop, "POST /subjects/orders-value/versions", &schema, 200),
         (&reader, "GET /schemas/ids/1", &schema, 200),
@@ -52,12 +52,12 @@ async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
         (&shop, "PUT /config/orders-key", &level, 200),
         (&shop, "PUT /config", &level, 403),
         (&shop, "PUT /mode/orders-key", &mode, 403),
-        (&keeper, "PUT /config", &level, 200),
-        (&keeper, "DELETE /subjects/orders-value", &schema, 200),
+        (&admin, "PUT /config", &level, 200),
+        (&admin, "DELETE /subjects/orders-value", &schema, 200),
     ] {
-        let (status, answer) = api.send(request, body.to_string()).await;
-        assert_eq!(status, expected, "{request}: {answer}");
-        assert!(status == 200 || answer["error_code"] == status, "{request}: {answer}");
+        let (status, response) = api.send(request, body.to_string()).await;
+        assert_eq!(status, expected, "{request}: {response}");
+        assert!(status == 200 || response["error_code"] == status, "{request}: {response}");
     }
 }
 
@@ -75,8 +75,8 @@ async fn forwards_plaintext_writes_while_authentication_is_optional() {
     let reader = Api { url: format!("https://{}", follower.addr()), http };
     for (api, expected) in [(&reader, 403), (&plain, 200)] {
         let schema = json!({ "schema": "\"int\"" }).to_string();
-        let (status, answer) = api.send("POST /subjects/orders-value/versions", schema).await;
-        assert_eq!(status, expected, "{answer}");
+        let (status, response) = api.send("POST /subjects/orders-value/versions", schema).await;
+        assert_eq!(status, expected, "{response}");
     }
 }
 

@@ -31,14 +31,14 @@ async fn routes_return_expected_responses() {
         else {
             panic!("{line}")
         };
-        let (status, answer) = api.send(request, body.to_owned()).await;
+        let (status, response) = api.send(request, body.to_owned()).await;
         match expected.strip_prefix("error ") {
             Some(code) => {
-                assert_eq!(answer["error_code"].to_string(), code, "{line}: {answer}");
+                assert_eq!(response["error_code"].to_string(), code, "{line}: {response}");
                 assert!(code.starts_with(&status.to_string()), "{line}: {status}");
             }
             None => assert_eq!(
-                (status, answer),
+                (status, response),
                 (200, serde_json::from_str(expected).unwrap()),
                 "{line}"
             ),

@@ -20,12 +20,12 @@ impl Api {
     }
 
     /// Retries, as a client does when the outcome is unknown.
-    pub(crate) async fn register_until_answered(&self, number: u32) -> u64 {
+    pub(crate) async fn register_with_retries(&self, number: u32) -> u64 {
         let request = format!("POST /subjects/s{number}/versions");
         let body = json!({ "schema": numbered(number) }).to_string();
         for _ in 0..50 {
-            if let (200, answer) = self.send(&request, body.clone()).await {
-                return answer["id"].as_u64().unwrap();
+            if let (200, response) = self.send(&request, body.clone()).await {
+                return response["id"].as_u64().unwrap();
             }
         }
         panic!("{request} keeps failing");

@@ -30,7 +30,7 @@ fn record(number: u32) -> ProducerRecord {
 }
 
 #[tokio::test]
-async fn a_restart_keeps_schemas_settings_and_used_ids() {
+async fn restart_keeps_schemas_settings_and_used_ids() {
     let cluster = Cluster::start().await;
     let (registry, api) = cluster.registry().await;
     assert_eq!([api.register(10).await, api.register(20).await], [1, 2]);
@@ -106,7 +106,7 @@ async fn serves_known_schemas_during_broker_outage_and_recovers() {
     assert_eq!((id, unknown.0, test.0), (1, 500, 500));
 
     cluster.broker.start_again().await;
-    assert_eq!(api.register_until_answered(8).await, 2);
+    assert_eq!(api.register_with_retries(8).await, 2);
 }
 
 #[tokio::test]

@@ -62,15 +62,16 @@ impl Api {
 
     /// Asserts success and returns the response body.
     pub(crate) async fn ok(&self, request: &str, body: Value) -> Value {
-        let (status, answer) = self.send(request, body.to_string()).await;
-        assert_eq!(status, 200, "{request}: {answer}");
-        answer
+        let (status, response) = self.send(request, body.to_string()).await;
+        assert_eq!(status, 200, "{request}: {response}");
+        response
     }
 
     pub(crate) async fn until_metric(&self, line: &str) {
-        let wanted = format!("\nschema_registry_{line}\n");
+        let expected = format!("\nschema_registry_{line}\n");
         let wait = async {
-            while !self.ok("GET /metrics", json!(null)).await.as_str().unwrap().contains(&wanted) {
+            while !self.ok("GET /metrics", json!(null)).await.as_str().unwrap().contains(&expected)
+            {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };

@@ -1,4 +1,4 @@
-"""The rules in which Apicurio differs. Each function names the rule that explains our other verdict on a pair, or returns None."""
+"""The rules in which Apicurio differs. Each function names the rule that explains our other result on a pair, or returns None."""
 
 import json
 import re

@@ -49,18 +49,18 @@ async fn apicurio() -> (Child, String) {
 }
 
 #[tokio::test]
-async fn verdicts_differ_from_apicurios_only_by_known_rules() {
+async fn compatibility_differs_from_apicurio_only_by_known_rules() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     let (_apicurio, url) = apicurio().await;
     let mut python = Command::new(installed("LIBRDKAFKA_PYTHON"));
-    python.args(["-B", &format!("{TESTS}/java/verdicts.py"), &api.url, &url]);
+    python.args(["-B", &format!("{TESTS}/java/compatibility.py"), &api.url, &url]);
     let counts = output(python.env("PYTHONPATH", format!("{TESTS}/peers"))).await;
-    assert_eq!(counts, include_str!("verdicts.txt"));
+    assert_eq!(counts, include_str!("compatibility.txt"));
 }
 
 #[tokio::test]
-async fn flinks_serializer_and_deserializer_work_unchanged() {
+async fn interoperates_with_flink_serdes() {
     let cluster = Cluster::start().await;
     let (_registry, api) = cluster.registry().await;
     let mut java = Command::new("java");

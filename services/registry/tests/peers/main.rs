@@ -24,13 +24,13 @@ async fn python(script: &str) -> String {
 }
 
 #[tokio::test]
-async fn confluents_serializers_and_deserializers_work_unchanged() {
+async fn interoperates_with_confluent_serdes() {
     assert_eq!(python("serializers.py").await, "avro\njson\nprotobuf\nadministration\n");
 }
 
 #[tokio::test]
-async fn verdicts_match_apache_avro() {
-    let said = python("avro_verdicts.py").await;
-    let counts: Vec<u32> = said.split_whitespace().map(|count| count.parse().unwrap()).collect();
-    assert!(counts.len() == 2 && counts.iter().all(|count| *count >= 200), "yes and no: {said}");
+async fn compatibility_matches_apache_avro() {
+    let output = python("avro_compatibility.py").await;
+    let counts: Vec<u32> = output.split_whitespace().map(|count| count.parse().unwrap()).collect();
+    assert!(counts.len() == 2 && counts.iter().all(|count| *count >= 200), "yes and no: {output}");
 }

@@ -3,7 +3,7 @@
 use streams::{Serde, StreamsBuilder, Value};
 use streams_formats::{Language, SchemaRegistry};
 
-use crate::platform::{Link, Platform, in_time, json, wait_for, wait_for_message};
+use crate::platform::{Link, Platform, json, wait_for, wait_for_message, with_timeout};
 
 const COPY: &str = "
 processing: {errors: {deserialization: skip}}
@@ -27,7 +27,7 @@ async fn copied(platform: &Platform, count: usize) -> Vec<bytes::Bytes> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn records_wait_while_the_registry_is_down_or_slow_and_the_worker_can_be_stopped() {
+async fn registry_outage_blocks_records_but_not_shutdown() {
     let platform = Platform::start(&["in", "out"]).await;
     let worker = platform.app(COPY).await;
     produce(&platform, "in", 1).await;
@@ -45,7 +45,7 @@ async fn records_wait_while_the_registry_is_down_or_slow_and_the_worker_can_be_s
     produce(&platform, "in", 3).await;
     wait_for_message(&worker, "waiting for the schema registry").await;
     assert_eq!(worker.status().failed, 0);
-    in_time(worker.shutdown()).await;
+    with_timeout(worker.shutdown()).await;
 
     platform.proxy.lock().link = Link::Up;
     let worker = platform.app(COPY).await;
@@ -76,7 +76,7 @@ async fn refetches_evicted_schema() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_waits_for_its_subject_and_only_bad_records_fail() {
+async fn sink_waits_for_its_subject_and_only_bad_records_fail() {
     let platform = Platform::start(&["in", "out", "letters"]).await;
     let app = "
 processing: {deadLetterTopic: letters}
@@ -95,10 +95,10 @@ pipelines: [{name: p, from: in, to: {topic: out, value: protobuf}}]";
     assert_eq!(platform.read_as(Language::Protobuf, "out", 1).await, [r#"{"n":7}"#]);
     let letters = platform.read("letters", 3).await;
     let headers = letters.iter().flat_map(|letter| &letter.headers).filter_map(|h| h.1.as_ref());
-    let said: String = headers.map(|value| String::from_utf8_lossy(value)).collect();
+    let text: String = headers.map(|value| String::from_utf8_lossy(value)).collect();
     for words in ["schema 999: ", "not written with a schema registry", "out of the range of int32"]
     {
-        assert!(said.contains(words), "{said}");
+        assert!(text.contains(words), "{text}");
     }
     platform.stop(worker).await;
 }

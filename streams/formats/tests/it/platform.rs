@@ -50,7 +50,7 @@ pub(crate) struct Platform {
     broker: TestBroker,
 }
 
-pub(crate) async fn in_time<T>(work: impl Future<Output = T>) -> T {
+pub(crate) async fn with_timeout<T>(work: impl Future<Output = T>) -> T {
     tokio::time::timeout(LIMIT, work).await.expect("it takes too long")
 }
 
@@ -92,7 +92,7 @@ impl Platform {
     /// Registers a schema.
     pub(crate) async fn writer(&self, language: Language, subject: &str, schema: &str) -> Format {
         let format = self.schemas.writer(language, subject, Some(schema)).unwrap();
-        in_time(async {
+        with_timeout(async {
             while let Some(fetch) = format.fetch(Purpose::Writing) {
                 // The registry elects its leader first.
                 if fetch.await.is_err() {
@@ -129,7 +129,7 @@ impl Platform {
         consumer
             .assign((0..PARTITIONS).map(|p| TopicPartition::new(topic.to_owned(), p)).collect());
         let mut records = Vec::<ConsumerRecord>::new();
-        in_time(async {
+        with_timeout(async {
             while records.len() < count {
                 records.extend(consumer.poll(Duration::from_millis(20)).await.unwrap());
                 records.retain(|r| !r.key.as_ref().is_some_and(|key| key.starts_with(b"vltava.")));
@@ -174,8 +174,8 @@ impl Platform {
     }
 
     pub(crate) async fn stop(mut self, worker: WorkerHandle) {
-        in_time(worker.shutdown()).await;
-        in_time(self.registry.shutdown()).await;
+        with_timeout(worker.shutdown()).await;
+        with_timeout(self.registry.shutdown()).await;
         self.broker.stop().await;
     }
 }
@@ -193,9 +193,9 @@ fn filter(proxy: &Mutex<Proxy>, direction: Direction, bytes: &[u8]) -> Action {
     if bytes.is_empty() { Action::Close } else { Action::Forward }
 }
 
-pub(crate) async fn wait_for(worker: &WorkerHandle, wanted: impl Fn(&WorkerStatus) -> bool) {
+pub(crate) async fn wait_for(worker: &WorkerHandle, condition: impl Fn(&WorkerStatus) -> bool) {
     let waited = tokio::time::timeout(LIMIT, async {
-        while !wanted(&worker.status()) {
+        while !condition(&worker.status()) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     });
@@ -203,6 +203,6 @@ pub(crate) async fn wait_for(worker: &WorkerHandle, wanted: impl Fn(&WorkerStatu
 }
 
 pub(crate) async fn wait_for_message(worker: &WorkerHandle, words: &str) {
-    wait_for(worker, |status| status.message.as_ref().is_some_and(|said| said.contains(words)))
+    wait_for(worker, |status| status.message.as_ref().is_some_and(|text| text.contains(words)))
         .await;
 }

@@ -43,7 +43,7 @@ fn decimal() -> Json {
     json!({"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2})
 }
 
-fn twins() -> Json {
+fn equivalent_values() -> Json {
     let record =
         |name| json!({"type": "record", "name": name, "fields": [{"name": "n", "type": "int"}]});
     json!(["null", "string", record("a.Paid"), record("a.Refunded")])
@@ -64,9 +64,9 @@ fn values_round_trip_as_documented() {
             avro(json!({"type": "map", "values": {"type": "array", "items": "boolean"}})),
             json!({"a": [true]}),
         ),
-        same(avro(twins()), json!({"a.Refunded": {"n": 1}})),
-        same(avro(twins()), json!({"string": "a"})),
-        (avro(twins()), json!({}), f(Json::Null)),
+        same(avro(equivalent_values()), json!({"a.Refunded": {"n": 1}})),
+        same(avro(equivalent_values()), json!({"string": "a"})),
+        (avro(equivalent_values()), json!({}), f(Json::Null)),
         (avro(decimal()), f(json!(-12.5)), f(json!("-12.50"))),
         (avro(time), f(json!("1970-01-01T00:00:01Z")), f(json!(1000))),
         (("avro", r#""string""#.to_owned()), json!("a"), json!("a")),
@@ -93,7 +93,7 @@ fn schema_mismatch_names_the_field() {
         (avro(json!(["null", "int"])), json!({"f": 1.5}), "it is double"),
         (avro(json!("bytes")), json!({"f": "?"}), "the text for bytes is not Base64"),
         (avro(decimal()), json!({"f": 0.125}), "it is not a number with at most 2 digits"),
-        (avro(twins()), json!({"f": {}}), "a union is a map with one entry"),
+        (avro(equivalent_values()), json!({"f": {}}), "a union is a map with one entry"),
         (protobuf("int32 g = 1;"), json!({"f": 1}), "the schema has no such field"),
         (protobuf("E f = 1;"), json!({"f": "C"}), "the string is not one of the enum's names"),
         (oneof, json!({"f": "a", "g": "b"}), "\"g\" of the same oneof is set too"),
@@ -129,7 +129,7 @@ pipelines: [{{name: p, from: in, to: {{topic: a, route: {{by: key, topics: [b]}}
 }
 
 #[test]
-fn the_apps_of_the_manual_pass_their_tests() {
+fn documented_apps_pass_their_tests() {
     let page = include_str!("../../../../docs/guides/process/formats.md");
     let apps: Vec<_> =
         page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next()).collect();

@@ -5,12 +5,12 @@ use bytes::Bytes;
 use streams::{Serde, StreamsBuilder, Value, WorkerState};
 use streams_formats::{Language, SchemaRegistry};
 
-use crate::platform::{Platform, in_time, json, wait_for_message};
+use crate::platform::{Platform, json, wait_for_message, with_timeout};
 
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"item","type":"int"}]}"#;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_language_is_read_and_written_under_the_subject_of_its_topic() {
+async fn each_schema_type_round_trips_under_topic_subject() {
     let platform = Platform::start(&["orders", "items", "a", "b", "c"]).await;
     let item = r#"syntax = "proto3"; message Item { string name = 1; }"#;
     let items = platform.writer(Language::Protobuf, "items-value", item).await;
@@ -96,7 +96,7 @@ async fn sinks_of_one_topic_need_same_schema_or_separate_subjects() {
         let worker = platform.worker(topology(&[("out-value", first), order])).await;
         wait_for_message(&worker, "different schemas for the subject `out-value`").await;
         assert_eq!(worker.status().state, WorkerState::Error);
-        in_time(worker.shutdown()).await;
+        with_timeout(worker.shutdown()).await;
     }
     platform.produce("in", 0, None, Some(r#"{"item":7}"#.into())).await;
     let worker = platform.worker(topology(&[order, order, ("other", Some(&other))])).await;

@@ -21,12 +21,12 @@ pub fn graph_svg(topology: &Topology, title: &str) -> String {
 <defs><marker id="arrow" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="8" markerHeight="8" orient="auto"><path d="M0 0L8 4L0 8z" fill="#555"/></marker></defs>
 <rect width="100%" height="100%" fill="#fff"/>
 "##,
-        escaped(title)
+        escape(title)
     );
     for cell in &cells {
         svg.extend(cell.parents.iter().filter_map(|parent| Some(arrow(cells.get(*parent)?, cell))));
     }
-    svg.extend(cells.iter().map(drawn));
+    svg.extend(cells.iter().map(draw));
     svg + "</svg>\n"
 }
 
@@ -48,7 +48,7 @@ fn arrow(from: &Cell, to: &Cell) -> String {
     )
 }
 
-fn drawn(cell: &Cell) -> String {
+fn draw(cell: &Cell) -> String {
     let look = match cell.kind {
         Kind::Topic => r##"fill="#dbeafe""##,
         Kind::RepartitionTopic => r##"fill="#eff6ff" stroke-dasharray="5 3""##,
@@ -57,8 +57,8 @@ fn drawn(cell: &Cell) -> String {
         Kind::GlobalTable => r##"fill="#dcfce7" rx="12""##,
     };
     let (x, y) = corner(cell);
-    let (middle, whole) = (BOX_WIDTH / 2, escaped(&format!("{} ({})", cell.name, cell.detail)));
-    let (name, detail) = (escaped(&shortened(&cell.name)), escaped(&shortened(&cell.detail)));
+    let (middle, whole) = (BOX_WIDTH / 2, escape(&format!("{} ({})", cell.name, cell.detail)));
+    let (name, detail) = (escape(&shortened(&cell.name)), escape(&shortened(&cell.detail)));
     format!(
         r##"<g transform="translate({x} {y})"><title>{whole}</title><rect width="{BOX_WIDTH}" height="{BOX_HEIGHT}" stroke="#555" {look}/><text x="{middle}" y="19" font-size="13" font-weight="bold">{name}</text><text x="{middle}" y="36" font-size="11" fill="#444">{detail}</text></g>
 "##
@@ -66,7 +66,7 @@ fn drawn(cell: &Cell) -> String {
 }
 
 /// Escapes text for XML, which cannot represent most control characters.
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -93,8 +93,8 @@ mod tests {
         a.to("copy");
         a.map(|k, v| (v, k)).merge(&b).group_by_key("g").count("c").to_stream().to("out");
         let cells = layout::cells(&builder.build().unwrap());
-        let spots: std::collections::HashSet<_> = cells.iter().map(corner).collect();
-        assert_eq!(spots.len(), cells.len());
+        let positions: std::collections::HashSet<_> = cells.iter().map(corner).collect();
+        assert_eq!(positions.len(), cells.len());
         assert!(
             cells
                 .iter()
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_global_table_is_drawn_once_between_its_topic_and_its_joins() {
+    fn global_table_is_drawn_once_between_its_topic_and_its_joins() {
         let builder = StreamsBuilder::new();
         builder.global_table::<String, String>("other-rows", "unjoined");
         let table = builder.global_table::<String, String>("rows", "joined");
@@ -118,15 +118,15 @@ mod tests {
             events.join_global(&table, |key, _| Some(key), |_, _, row| row).to("out");
         }
         let cells = layout::cells(&builder.build().unwrap());
-        let spots: std::collections::HashSet<_> = cells.iter().map(corner).collect();
-        assert_eq!(spots.len(), cells.len());
+        let positions: std::collections::HashSet<_> = cells.iter().map(corner).collect();
+        assert_eq!(positions.len(), cells.len());
         let tables = cells.iter().enumerate().filter(|(_, cell)| cell.kind == Kind::GlobalTable);
-        let drawn = tables.map(|(index, table)| {
+        let draw = tables.map(|(index, table)| {
             let joins = cells.iter().filter(|cell| cell.parents.contains(&index));
             (cells[table.parents[0]].name.as_str(), table.name.as_str(), joins.count())
         });
         assert_eq!(
-            drawn.collect::<Vec<_>>(),
+            draw.collect::<Vec<_>>(),
             [("rows", "joined", 2), ("other-rows", "unjoined", 0)]
         );
     }

@@ -55,7 +55,7 @@ impl Checker<'_> {
             let first = types.first().cloned().unwrap_or(Type::Dyn);
             if !param.takes(&ty, &first) {
                 let needs = param.needs(&first);
-                return Err(self.needs(expr, arg, &ty, &needs, param.wanted(&first).as_ref()));
+                return Err(self.needs(expr, arg, &ty, &needs, param.expected(&first).as_ref()));
             }
             if let Op::Const(literal) = &op {
                 param.check_literal(literal).map_err(|e| self.problem(arg, e.to_string()))?;
@@ -75,7 +75,7 @@ impl Checker<'_> {
         {
             return Ok((Op::Const(run(vec![literal.clone()])?), result));
         }
-        trial_arguments(function, &ops).map(run).transpose()?;
+        sample_arguments(function, &ops).map(run).transpose()?;
         // Only parsers return values that share no elements with their arguments.
         let size = if function.name.starts_with("parse") { all_bytes } else { own_bytes };
         Ok((Op::Call { run: function.run, size, args: ops.into(), pattern }, result))
@@ -127,7 +127,7 @@ impl Checker<'_> {
 }
 
 /// Returns arguments with which a call fails only if its literal template or pattern is invalid.
-fn trial_arguments(function: &Function, args: &[Op]) -> Option<Vec<Value>> {
+fn sample_arguments(function: &Function, args: &[Op]) -> Option<Vec<Value>> {
     let literal_or_empty = |op: &Op| match op {
         Op::Const(literal) => literal.clone(),
         _ => Value::text(""),

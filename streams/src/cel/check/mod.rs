@@ -388,7 +388,7 @@ impl Checker<'_> {
     fn index(&mut self, expr: &IdedExpr, a: &IdedExpr, b: &IdedExpr) -> Checked {
         let (a_op, a_type) = self.check(a)?;
         let (b_op, b_type) = self.check(b)?;
-        let (wanted, result) = match &a_type {
+        let (expected, result) = match &a_type {
             Type::Dyn => (Type::Dyn, Type::Dyn),
             Type::List(element) => (Type::Int, (**element).clone()),
             Type::Map(value) => (Type::String, (**value).clone()),
@@ -407,8 +407,8 @@ impl Checker<'_> {
                 ));
             }
         };
-        if !b_type.fits(&wanted) || b_type == Type::Null {
-            return Err(self.needs(expr, b, &b_type, &wanted.to_string(), Some(&wanted)));
+        if !b_type.fits(&expected) || b_type == Type::Null {
+            return Err(self.needs(expr, b, &b_type, &expected.to_string(), Some(&expected)));
         }
         let index = if is_optional(expr) { Op::OptionalIndex } else { Op::Index };
         Ok((index(Box::new((a_op, b_op))), result))
@@ -526,11 +526,11 @@ impl Checker<'_> {
         side: &IdedExpr,
         ty: &Type,
         needs: &str,
-        wanted: Option<&Type>,
+        expected: Option<&Type>,
     ) -> Problem {
         let shown = show(&side.expr);
-        let hint = wanted
-            .and_then(|wanted| convert(&shown, ty, wanted))
+        let hint = expected
+            .and_then(|expected| convert(&shown, ty, expected))
             .map_or(String::new(), |hint| format!(": use {hint}"));
         let whole = show(&expr.expr);
         self.problem(side, format!("{shown} is {ty} here; `{whole}` needs {needs}{hint}"))
@@ -542,19 +542,19 @@ impl Checker<'_> {
         expr: &IdedExpr,
         (a, a_type): (&IdedExpr, &Type),
         (b, b_type): (&IdedExpr, &Type),
-        why: &str,
+        reason: &str,
     ) -> Problem {
         let whole = show(&expr.expr);
         // Prefer the type of a literal. Between two variables, prefer converting to a string.
         let convert_a = !is_literal(a) && (is_literal(b) || *b_type == Type::String);
-        let (side, ty, other, wanted) =
+        let (side, ty, other, expected) =
             if convert_a { (a, a_type, b, b_type) } else { (b, b_type, a, a_type) };
         let (shown, other_shown) = (show(&side.expr), show(&other.expr));
-        let Some(hint) = convert(&shown, ty, wanted) else {
-            let why = if why.is_empty() { "they do not go together" } else { why };
+        let Some(hint) = convert(&shown, ty, expected) else {
+            let reason = if reason.is_empty() { "they do not go together" } else { reason };
             return self.problem(
                 side,
-                format!("in `{whole}`, {shown} is {ty} and {other_shown} is {wanted}: {why}"),
+                format!("in `{whole}`, {shown} is {ty} and {other_shown} is {expected}: {reason}"),
             );
         };
         let operator = operator(&expr.expr);
@@ -563,7 +563,7 @@ impl Checker<'_> {
         } else {
             format!("{other_shown} {operator} {hint}")
         };
-        self.problem(side, format!("{shown} is {ty} here; `{whole}` needs {wanted}: use {fixed}"))
+        self.problem(side, format!("{shown} is {ty} here; `{whole}` needs {expected}: use {fixed}"))
     }
 }
 
@@ -582,9 +582,9 @@ fn is_literal(expr: &IdedExpr) -> bool {
     matches!(expr.expr, Expr::Literal(_))
 }
 
-/// Suggests a conversion of `shown` to `wanted`, if one exists.
-pub(crate) fn convert(shown: &str, ty: &Type, wanted: &Type) -> Option<String> {
-    let function = match (ty, wanted) {
+/// Suggests a conversion of `shown` to `expected`, if one exists.
+pub(crate) fn convert(shown: &str, ty: &Type, expected: &Type) -> Option<String> {
+    let function = match (ty, expected) {
         (Type::String | Type::Double | Type::Decimal, Type::Int) => "int",
         (Type::String | Type::Int | Type::Double, Type::Decimal) => "decimal",
         (Type::String | Type::Int | Type::Decimal, Type::Double) => "double",

@@ -1,5 +1,5 @@
 use crate::app::{SchemaFormats, SchemaUse, compile_app, compile_app_with, test_app};
-use crate::operators::testing::{passes, spec};
+use crate::operators::testing::{assert_passes, spec};
 use crate::{Format, Serde, TestDriver, topology::NodeKind};
 
 #[test]
@@ -8,11 +8,11 @@ fn documented_apps_without_registry_pass_their_tests() {
     let apps = page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next());
     let apps: Vec<_> = apps.filter(|app| !app.contains("schemaRegistry")).collect();
     assert!(!apps.is_empty());
-    apps.into_iter().for_each(passes);
+    apps.into_iter().for_each(assert_passes);
 }
 
 #[test]
-fn a_value_that_does_not_fit_fails_its_record() {
+fn schema_mismatch_fails_record() {
     let report = test_app(&spec(
         "
 sources: [{name: in, topic: in, key: void, value: long}]
@@ -77,8 +77,8 @@ fn equal_keys_of_different_formats_are_copartitioned() {
         let join = format!("{{name: x, join: {{with: {table}, value: right}}}}");
         assert_eq!(repartitioned("ints", &join), Ok(vec![]));
         assert!(repartitioned("longs", &join).unwrap_err().contains("as long here and as int in"));
-        let anew = format!("{{name: k, selectKey: {{key: key}}}}, {join}");
-        assert_eq!(repartitioned("longs", &anew).unwrap(), ["int"]);
+        let rekeyed = format!("{{name: k, selectKey: {{key: key}}}}, {join}");
+        assert_eq!(repartitioned("longs", &rekeyed).unwrap(), ["int"]);
     }
     assert_eq!(repartitioned("ints", count), Ok(vec![]));
     assert_eq!(repartitioned("lists", count).unwrap(), ["json"]);
@@ -89,7 +89,7 @@ fn equal_keys_of_different_formats_are_copartitioned() {
 }
 
 #[test]
-fn a_table_keeps_a_list_of_bytes() {
+fn table_keeps_list_of_bytes() {
     let app = spec(
         "
 tables: [{name: rows, topic: rows, value: list(bytes)}]
@@ -102,7 +102,7 @@ pipelines: [{name: p, from: rows, to: {topic: out, value: list(bytes)}}]",
 }
 
 #[test]
-fn the_sinks_of_one_topic_have_the_same_schemas() {
+fn sinks_of_one_topic_require_same_schemas() {
     struct AsJson;
     impl SchemaFormats for AsJson {
         fn check_url(&self, _: &str) -> Result<(), String> {

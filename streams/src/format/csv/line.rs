@@ -8,8 +8,8 @@ use std::borrow::Cow;
 /// The column limit of spreadsheets.
 pub(super) const MAX_CELLS: usize = 16_384;
 pub(super) const MAX_LINE_BYTES: usize = 16 * 1024 * 1024;
-const USUAL_BYTES: usize = 64;
-const USUAL_CELLS: usize = 16;
+const INITIAL_LINE_BYTES: usize = 64;
+const INITIAL_CELLS: usize = 16;
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// The syntax of a line.
@@ -32,7 +32,7 @@ impl Dialect {
     /// Splits a line into cells, ignoring a byte order mark and the line ending.
     pub(crate) fn split(self, line: &str) -> Result<Vec<Cow<'_, str>>, CsvError> {
         let mut rest = line.trim_start_matches(BYTE_ORDER_MARK).trim_end_matches(['\r', '\n']);
-        let mut cells = Vec::with_capacity(USUAL_CELLS);
+        let mut cells = Vec::with_capacity(INITIAL_CELLS);
         for number in 1..=MAX_CELLS {
             let (cell, after) = self.cell(rest, number)?;
             cells.push(cell);
@@ -52,7 +52,7 @@ impl Dialect {
             let end = text.find([self.separator, '\n']);
             let (cell, rest) = text.split_at(end.unwrap_or(text.len()));
             if rest.starts_with('\n') {
-                return Err(CsvError::SeveralLines);
+                return Err(CsvError::MultipleRows);
             }
             return Ok((Cow::Borrowed(if self.trims { cell.trim() } else { cell }), rest));
         };
@@ -73,7 +73,8 @@ impl Dialect {
         self,
         cells: impl IntoIterator<Item = &'a Value>,
     ) -> Result<String, CsvError> {
-        let (mut line, mut digits) = (String::with_capacity(USUAL_BYTES), itoa::Buffer::new());
+        let (mut line, mut digits) =
+            (String::with_capacity(INITIAL_LINE_BYTES), itoa::Buffer::new());
         for (i, cell) in cells.into_iter().enumerate() {
             let text: Cow<'_, str> = match cell {
                 Value::Null => "".into(),

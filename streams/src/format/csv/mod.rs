@@ -37,7 +37,7 @@ pub(crate) enum CsvError {
     )]
     AfterQuote(usize, char),
     #[error("the record has several CSV rows: write one row per record")]
-    SeveralLines,
+    MultipleRows,
     #[error(
         "expected {columns} cells separated by {separator:?}, found {cells}: check csv.columns and csv.separator"
     )]

@@ -9,7 +9,7 @@ use crate::value::{Fields, MapTemplate, map, names};
 use protocol::Str;
 use std::sync::Arc;
 
-const PLACES: usize = 64;
+const SLOTS: usize = 64;
 /// Maximum length of an object without its values.
 const MAX_BYTES: usize = 2048;
 /// Number of consecutive misses after which a layout is replaced.
@@ -17,51 +17,56 @@ const MISSES_TO_LEARN: u32 = 64;
 
 /// A cache of layouts, which is direct-mapped by an object's depth and first name.
 #[derive(Debug, Default)]
-pub(super) struct Layouts(Vec<Place>);
+pub(super) struct Layouts(Vec<Slot>);
 
 #[derive(Debug, Default)]
-struct Place {
+struct Slot {
     layout: Option<Box<Layout>>,
     misses_left: u32,
 }
 
 impl Layouts {
     #[inline]
-    pub(super) fn place(object: &[u8], depth: u32) -> usize {
+    pub(super) fn slot_index(object: &[u8], depth: u32) -> usize {
         /// The multiplier of Fibonacci hashing.
         const GOLDEN_RATIO: u32 = 0x9e37_79b9;
         // A fifth byte could be part of a value.
         let name = object.get(1..).and_then(<[u8]>::first_chunk).copied().unwrap_or_default();
         let hash = (u32::from_le_bytes(name) ^ depth).wrapping_mul(GOLDEN_RATIO);
-        (hash >> (u32::BITS - PLACES.ilog2())) as usize
+        (hash >> (u32::BITS - SLOTS.ilog2())) as usize
     }
 
     #[inline]
-    pub(super) fn take(&mut self, place: usize, wanted: &Fields) -> Option<Box<Layout>> {
-        self.0.get_mut(place)?.layout.take_if(|layout| layout.wanted.is_same(wanted))
+    pub(super) fn take(&mut self, slot_index: usize, projection: &Fields) -> Option<Box<Layout>> {
+        self.0.get_mut(slot_index)?.layout.take_if(|layout| layout.projection.is_same(projection))
     }
 
     #[inline]
-    pub(super) fn put_back(&mut self, place: usize, layout: Box<Layout>, was_hit: bool) {
-        let place = &mut self.0[place];
-        place.layout = Some(layout);
+    pub(super) fn put_back(&mut self, slot_index: usize, layout: Box<Layout>, was_hit: bool) {
+        let slot_index = &mut self.0[slot_index];
+        slot_index.layout = Some(layout);
         if was_hit {
-            place.misses_left = MISSES_TO_LEARN;
+            slot_index.misses_left = MISSES_TO_LEARN;
         }
     }
 
-    pub(super) fn record_miss(&mut self, place: usize, object: Scanner<'_>, wanted: &Fields) {
-        self.0.resize_with(PLACES, Place::default);
-        let place = &mut self.0[place];
-        place.misses_left = place.misses_left.saturating_sub(1);
-        if place.misses_left == 0 {
-            let layout = Layout::of(object, wanted).map(Box::new);
-            *place = Place { layout, misses_left: MISSES_TO_LEARN };
+    pub(super) fn record_miss(
+        &mut self,
+        slot_index: usize,
+        object: Scanner<'_>,
+        projection: &Fields,
+    ) {
+        self.0.resize_with(SLOTS, Slot::default);
+        let slot_index = &mut self.0[slot_index];
+        slot_index.misses_left = slot_index.misses_left.saturating_sub(1);
+        if slot_index.misses_left == 0 {
+            let layout = Layout::of(object, projection).map(Box::new);
+            *slot_index = Slot { layout, misses_left: MISSES_TO_LEARN };
         }
     }
 
     pub(super) fn drop_values(&mut self) {
-        let layouts = self.0.iter_mut().filter_map(|place| place.layout.as_mut());
+        let layouts = self.0.iter_mut().filter_map(|slot_index| slot_index.layout.as_mut());
         layouts.for_each(|layout| layout.last = None);
     }
 }
@@ -69,7 +74,7 @@ impl Layouts {
 /// The text of an object without its values.
 #[derive(Debug)]
 pub(super) struct Layout {
-    wanted: Fields,
+    projection: Fields,
     fields: Vec<Field>,
     template: MapTemplate,
     last: Option<Arc<Map>>,
@@ -81,7 +86,7 @@ struct Field {
     before: Box<[u8]>,
     name: Str,
     /// `None` for a field that is skipped.
-    wanted: Option<Fields>,
+    projection: Option<Fields>,
     /// The position in the map.
     position: usize,
 }
@@ -95,27 +100,28 @@ pub(super) enum Matched {
 impl Layout {
     /// Returns `None` for an object that is empty, too large or repeats a wanted name.
     #[cold]
-    fn of(mut object: Scanner<'_>, wanted: &Fields) -> Option<Layout> {
-        let (mut fields, mut from, mut room) = (Vec::new(), object.tokens.rest, MAX_BYTES);
+    fn of(mut object: Scanner<'_>, projection: &Fields) -> Option<Layout> {
+        let (mut fields, mut from, mut remaining) = (Vec::new(), object.tokens.rest, MAX_BYTES);
         while object.has_element(fields.is_empty(), b'}')? {
             let name = object.name()?;
             object.tokens.peek_token()?;
-            let (before, wanted) = (object.tokens.since(from), wanted.within(&name).cloned());
-            room = room.checked_sub(before.len())?;
+            let (before, projection) =
+                (object.tokens.since(from), projection.within(&name).cloned());
+            remaining = remaining.checked_sub(before.len())?;
             fields.push(Field {
                 before: before.into(),
                 name: names::own(&name),
-                wanted,
+                projection,
                 position: 0,
             });
             object.skip_value(0)?;
             from = object.tokens.rest;
         }
-        let kept: Vec<_> = fields.iter_mut().filter(|field| field.wanted.is_some()).collect();
+        let kept: Vec<_> = fields.iter_mut().filter(|field| field.projection.is_some()).collect();
         let template = MapTemplate::new(&kept.iter().map(|field| &field.name).collect::<Vec<_>>())?;
         kept.into_iter().zip(template.positions()).for_each(|(field, at)| field.position = *at);
         (!fields.is_empty()).then(|| Layout {
-            wanted: wanted.clone(),
+            projection: projection.clone(),
             fields,
             template,
             last: None,
@@ -134,8 +140,10 @@ impl Layout {
                     break;
                 }
                 reader.scanner.tokens.advance(field.before.len())?;
-                match &field.wanted {
-                    Some(wanted) => reader.value_into(slots.at(field.position)?, wanted, depth)?,
+                match &field.projection {
+                    Some(projection) => {
+                        reader.value_into(slots.at(field.position)?, projection, depth)?
+                    }
                     None => reader.scanner.skip_value(depth)?,
                 }
                 count += 1;
@@ -144,7 +152,7 @@ impl Layout {
                 return reader.scanner.tokens.advance(1).map(|()| None);
             }
             let mut part = Map::new();
-            for field in self.fields.iter().take(count).filter(|field| field.wanted.is_some()) {
+            for field in self.fields.iter().take(count).filter(|field| field.projection.is_some()) {
                 part.insert(field.name.clone(), std::mem::take(slots.at(field.position)?));
             }
             Some(Some(part))

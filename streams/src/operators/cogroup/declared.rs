@@ -40,11 +40,11 @@ tests:
         let windowed = WindowedGroups::of(&*groups);
         if groups.subtracts() {
             return step
-                .refuse("", "cogroup takes streams, and this is a grouped table: join the tables");
+                .reject("", "cogroup takes streams, and this is a grouped table: join the tables");
         }
         if windowed.is_some_and(|windowed| windowed.emit == EmitStrategy::OnWindowClose) {
             let message = "cogroup forwards every update: remove windowedBy.emit, and put a step {suppress: {untilWindowCloses: true}} after this one";
-            return step.refuse("", message);
+            return step.reject("", message);
         }
         let (init, ty) = initial(step, &self.init)?;
         let mut updates = vec![(&*self.add, flow.scope())];
@@ -84,7 +84,7 @@ fn member(
             "the keys of `{from}` are {}, and those of the groups are {}: give them one type",
             flow.key, first.key
         );
-        return step.refuse(&field, message);
+        return step.reject(&field, message);
     }
     let (key, own_key) = (step.partition_key(first), step.partition_key(&flow));
     let node = match &flow.shape {
@@ -99,7 +99,7 @@ fn member(
             let message = format!(
                 "the keys of `{from}` are written as {own_key}, and those of the groups as {key}: name the stream before its grouping"
             );
-            return step.refuse(&field, message);
+            return step.reject(&field, message);
         }
         Shape::Grouped(groups)
             if !groups.subtracts() && WindowedGroups::of(&**groups).is_none() =>
@@ -111,7 +111,7 @@ fn member(
                 "`{from}` is {}: name a stream, or a grouped stream without windows",
                 other.describe()
             );
-            return step.refuse(&field, message);
+            return step.reject(&field, message);
         }
     };
     let scope = flow.scope().with_agg(ty.clone());

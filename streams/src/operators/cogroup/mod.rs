@@ -24,7 +24,7 @@ use super::WindowedGroups;
 use super::aggregate::aggregate_fn;
 use crate::compiler::Aggregation;
 use crate::dsl::Graph;
-use crate::processor::{AggregateFn, pass_on, stream_aggregate};
+use crate::processor::{AggregateFn, pass_through, stream_aggregate};
 use crate::store::StoreDefinition;
 use crate::topology::{GraphBuilder, NodeId};
 use crate::{
@@ -43,12 +43,12 @@ struct Members {
 
 impl Members {
     /// Repartitions each stream whose key format differs from the first's through `<name>-<index>`.
-    fn partitioned_alike(mut self, graph: &mut GraphBuilder, name: &str, key: &Format) -> Members {
+    fn copartitioned(mut self, graph: &mut GraphBuilder, name: &str, key: &Format) -> Members {
         let mut first = None;
         for (i, (node, _)) in self.streams.iter_mut().enumerate() {
             let own = graph.partition_key(*node, key.clone());
             let first = first.get_or_insert_with(|| own.clone());
-            if own.partitions_unlike(first) {
+            if own.partitions_differently(first) {
                 *node = graph.repartition_stream_with(&format!("{name}-{i}"), *node, first.clone());
             }
         }
@@ -83,7 +83,7 @@ impl Members {
             types = graph.types_of(node);
             nodes.push(node);
         }
-        let node = graph.processor_of(name, &nodes, pass_on(), &[], types);
+        let node = graph.processor_of(name, &nodes, pass_through(), &[], types);
         graph.set_stored_view(node, name);
         graph.set_timing(node, graph.timing(&nodes));
         node
@@ -121,7 +121,7 @@ impl<K: Datum, A: Datum, W> CogroupedKStream<K, A, W> {
     fn table<L: Datum>(&self, name: &str, init: A, merge: Option<AggregateFn>) -> KTable<L, A> {
         let init = (init.into_value(), A::SERDE.type_of());
         let mut graph = self.graph.lock();
-        let members = self.members.clone().partitioned_alike(&mut graph, name, &K::format());
+        let members = self.members.clone().copartitioned(&mut graph, name, &K::format());
         let node = members.node(&mut graph, (name, K::format()), init, merge);
         KTable::stored(&self.graph, node, name)
     }

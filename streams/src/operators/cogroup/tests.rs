@@ -1,5 +1,5 @@
 use super::*;
-use crate::operators::testing::{refused, run};
+use crate::operators::testing::{assert_rejected, run};
 use crate::operators::windows::tests::{ms, show};
 use crate::{SlidingWindows, StreamsBuilder, TimeWindows};
 
@@ -72,6 +72,6 @@ fn reports_spec_errors() {
         let steps = format!(
             "[{{name: g, groupByKey: {{}}}}, {{name: w, windowedBy: {{{windows}}}}}, {{name: c, cogroup: {cogroup}}}]"
         );
-        refused("events", &steps, message);
+        assert_rejected("events", &steps, message);
     }
 }

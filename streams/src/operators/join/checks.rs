@@ -6,7 +6,7 @@ use crate::{Serde, Type};
 
 impl Declared<'_> {
     /// Rejects optional fields that do not apply to a join of `what`.
-    pub(super) fn only(
+    pub(super) fn allow_only(
         &self,
         step: &mut StepCompiler<'_, '_>,
         fields: &[&str],
@@ -22,7 +22,7 @@ impl Declared<'_> {
         ];
         match given.into_iter().find(|(field, is_given)| *is_given && !fields.contains(field)) {
             Some((field, _)) => {
-                step.refuse(field, format!("a join of {what} has no `{field}`: remove it"))
+                step.reject(field, format!("a join of {what} has no `{field}`: remove it"))
             }
             None => Some(()),
         }
@@ -49,7 +49,7 @@ impl Declared<'_> {
                 "the keys are written as {left} here and as {right} in `{with}`, so equal ones \
                  are in different partitions: rekey a stream with {{selectKey: {{key: key}}}}"
             );
-            return step.refuse("with", message);
+            return step.reject("with", message);
         }
         if is_same || adapts(right) {
             return Some(left);
@@ -63,7 +63,7 @@ impl Declared<'_> {
         }
         let (with, left, right) = (self.with, describe_key(&left), describe_key(right));
         let hint = "declare the same type for both, or convert the keys of a stream with selectKey";
-        step.refuse(
+        step.reject(
             "with",
             format!(
                 "the keys are {left} here and {right} in `{with}`, so none would match: {hint}"

@@ -35,14 +35,14 @@ impl Declared<'_> {
         step.ungrouped(&left)?;
         let with = self.with;
         if let Shape::Grouped(_) = right.shape {
-            return step.refuse(
+            return step.reject(
                 "with",
                 format!("`{with}` ends with a grouping: add count, aggregate or reduce to it"),
             );
         }
         match (left.is_table(), right.is_table()) {
             (false, false) => self.streams(step, left, &right),
-            (false, true) if self.kind == Kind::Outer => step.refuse(
+            (false, true) if self.kind == Kind::Outer => step.reject(
                 "with",
                 format!("`{with}` is a table, which has no outer join with a stream: use leftJoin"),
             ),
@@ -51,7 +51,7 @@ impl Declared<'_> {
             (true, false) => {
                 let hint =
                     "join the stream with the table, or put a step {toStream: {}} before this one";
-                step.refuse(
+                step.reject(
                     "with",
                     format!(
                         "`{with}` is a stream, and a table is joined only with a table: {hint}"
@@ -62,9 +62,9 @@ impl Declared<'_> {
     }
 
     fn streams(&self, step: &mut StepCompiler<'_, '_>, left: Flow, right: &Flow) -> Option<Flow> {
-        self.only(step, &["within", "before", "after", "grace"], "two streams")?;
+        self.allow_only(step, &["within", "before", "after", "grace"], "two streams")?;
         if self.within.or(self.before).or(self.after).is_none() {
-            return step.refuse(
+            return step.reject(
                 "",
                 "two streams are joined within a window of time: add a field such as `within: 5m`",
             );
@@ -96,12 +96,12 @@ impl Declared<'_> {
         left: Flow,
         right: &Flow,
     ) -> Option<Flow> {
-        self.only(step, &["grace"], "a stream and a table")?;
+        self.allow_only(step, &["grace"], "a stream and a table")?;
         let grace_ms = self.grace_ms(step)?;
         if let Some(Err(error)) =
             grace_ms.map(|grace_ms| grace::check(step.graph(), right.node, grace_ms))
         {
-            return step.refuse(
+            return step.reject(
                 "grace",
                 format!("{error}: give the table `versioned`, at least as long as `grace`"),
             );
@@ -121,22 +121,22 @@ impl Declared<'_> {
     fn tables(&self, step: &mut StepCompiler<'_, '_>, left: Flow, right: &Flow) -> Option<Flow> {
         if self.foreign_key.is_none() && tables::is_buffered(step.graph(), [left.node, right.node])
         {
-            self.only(step, &["grace", "materialized"], "two tables")?;
+            self.allow_only(step, &["grace", "materialized"], "two tables")?;
             if self.grace.is_none() {
                 warn_of_unbounded_lag(step, [left.node, right.node]);
             }
         } else {
-            self.only(step, &["foreignKey", "materialized"], "these two tables")?;
+            self.allow_only(step, &["foreignKey", "materialized"], "these two tables")?;
         }
         let ((joiner, value), name) = (self.joiner(step, &left, &right.value)?, step.name());
         let sides = (&operand(&left, &left.key), &operand(right, &right.key));
         if let Some(source) = self.foreign_key {
-            let wanted = (&*format!("the key of `{}`", self.with), &right.key);
+            let expected = (&*format!("the key of `{}`", self.with), &right.key);
             let key = expressions::key(step.typed_expression(
                 source,
                 "foreignKey",
                 &left.scope(),
-                wanted,
+                expected,
             )?);
             let node = foreign_key::add(step.graph(), name, sides, key, joiner);
             return Some(Flow { node, shape: Shape::Table, value, ..left });
@@ -156,7 +156,7 @@ impl Declared<'_> {
         let formats = (sides.0.key.clone(), joiner.result.clone());
         let rows =
             tables::add(step.graph(), (name, &format!("{name}-rows")), sides, grace_ms, joiner);
-        let node = step.graph().keep_table(name, rows, formats);
+        let node = step.graph().materialize(name, rows, formats);
         Some(Flow { node, shape: Shape::Table, value, ..left })
     }
 

@@ -43,7 +43,7 @@ tests:
   expect: [{to: totals, key: tea, value: 30}]
 ";
 
-    const FURTHER_EXAMPLES: &'static [(&'static str, &'static str)] =
+    const EXTRA_EXAMPLES: &'static [(&'static str, &'static str)] =
         &[("With a global table", super::global::EXAMPLE)];
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {

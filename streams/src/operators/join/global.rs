@@ -41,11 +41,11 @@ impl Declared<'_> {
             let with = self.with;
             let message =
                 format!("`{with}` is a global table, which has no outer join: use leftJoin");
-            return step.refuse("with", message);
+            return step.reject("with", message);
         }
         step.stream(&left)?;
-        self.only(step, &["foreignKey"], "a stream and a global table")?;
-        let key_of = self.wanted_key(step, &left, &table.key.type_of());
+        self.allow_only(step, &["foreignKey"], "a stream and a global table")?;
+        let key_of = self.lookup_key(step, &left, &table.key.type_of());
         let (joiner, value) = self.joiner(step, &left, &table.value.type_of())?;
         let index = table.index;
         let supplier = table.joined(key_of?, move |record, row| {
@@ -53,7 +53,7 @@ impl Declared<'_> {
             has_result.then(|| joiner.join(&record.key, (&record.value, row))).transpose()
         });
         if self.kind == Kind::Left {
-            step.graph().keep_null_keys_above(left.node);
+            step.graph().allow_null_keys_upstream(left.node);
         }
         let joined = step.stateless(supplier, Flow { value, ..left });
         step.graph().globals.readers.push((joined.node, index));
@@ -61,7 +61,7 @@ impl Declared<'_> {
     }
 
     /// Compiles the lookup key, which has the type `ty`.
-    fn wanted_key(
+    fn lookup_key(
         &self,
         step: &mut StepCompiler<'_, '_>,
         left: &Flow,
@@ -69,9 +69,9 @@ impl Declared<'_> {
     ) -> Option<ValueFn> {
         let with = self.with;
         if let Some(source) = self.foreign_key {
-            let wanted = (&*format!("the key of `{with}`"), ty);
+            let expected = (&*format!("the key of `{with}`"), ty);
             return step
-                .typed_expression(source, "foreignKey", &left.scope(), wanted)
+                .typed_expression(source, "foreignKey", &left.scope(), expected)
                 .map(expressions::key);
         }
         if !left.key.fits(ty) || left.key == Type::Null {
@@ -79,7 +79,7 @@ impl Declared<'_> {
                 "the keys are {} here and {ty} in `{with}`, so none would match: add a `foreignKey`",
                 left.key
             );
-            return step.refuse("with", message);
+            return step.reject("with", message);
         }
         Some(Arc::new(|record, _| Ok(record.key.clone())))
     }
@@ -101,7 +101,7 @@ pipelines: [{{name: p, from: {from}, steps: [{{name: j, {step}}}], to: {{topic: 
     }
 
     #[test]
-    fn a_left_join_has_a_result_for_each_event_with_a_value() {
+    fn left_join_emits_result_for_each_non_null_record() {
         let step = r#"leftJoin: {with: all, value: "left + (right == null ? '?' : right)"}"#;
         let topology = compile_app(&app("query: true", "in", step)).unwrap();
         assert_eq!(topology.initial_guarantee(), Guarantee::ExactlyOnceV2);

@@ -46,22 +46,22 @@ impl Operand {
     }
 
     /// Marks this stream for repartitioning if its key format differs from that of `other`.
-    pub(super) fn stream_to_meet(mut self, graph: &GraphBuilder, other: &Operand) -> Operand {
-        self.key_changed |=
-            !other.key_changed && self.topic_key(graph).partitions_unlike(&other.topic_key(graph));
+    pub(super) fn copartition_stream(mut self, graph: &GraphBuilder, other: &Operand) -> Operand {
+        self.key_changed |= !other.key_changed
+            && self.topic_key(graph).partitions_differently(&other.topic_key(graph));
         self
     }
 
     /// Returns this table, or a copy repartitioned into the topic and store `name` if its key
     /// format differs from that of `other`.
-    pub(super) fn table_to_meet(
+    pub(super) fn copartition_table(
         self,
         graph: &mut GraphBuilder,
         name: &str,
         other: &Operand,
     ) -> Operand {
         let key = other.topic_key(graph);
-        if !key.partitions_unlike(&self.topic_key(graph)) {
+        if !key.partitions_differently(&self.topic_key(graph)) {
             return self;
         }
         let history_ms = graph.view_of(self.node).and_then(|view| view.history_ms());
@@ -69,7 +69,7 @@ impl Operand {
             .map_or(StoreKind::KeyValue, |history_ms| StoreKind::Versioned { history_ms });
         let rows = graph.repartition_with(name, self.node, (key, self.value.clone()), false);
         let store = StoreDefinition::new(name, kind, self.key.clone(), self.value.clone());
-        Operand { node: graph.keep_table_in(store, rows), ..self }
+        Operand { node: graph.materialize_in(store, rows), ..self }
     }
 
     /// Returns a node co-partitioned with `other`, using the repartition topic `name` if the key
@@ -88,14 +88,14 @@ impl Operand {
             node = graph.repartition_with(name, keyed, formats, false);
         }
         if kind != Kind::Inner {
-            graph.keep_null_keys_above(node);
+            graph.allow_null_keys_upstream(node);
         }
         node
     }
 
-    /// Like [`Operand::viewed`], but copies a table whose rows expire into the store `name`.
+    /// Like [`Operand::ensure_view`], but copies a table whose rows expire into the store `name`.
     pub(super) fn retained(&self, graph: &mut GraphBuilder, name: &str) -> (NodeId, TableView) {
-        let (parent, view) = self.viewed(graph, name);
+        let (parent, view) = self.ensure_view(graph, name);
         if !graph.has_expiring_rows(&view) {
             return (parent, view);
         }
@@ -113,7 +113,7 @@ impl Operand {
 
     /// The node that forwards this table's changes, and its view. A table without a view is kept in
     /// the store `name`.
-    pub(super) fn viewed(&self, graph: &mut GraphBuilder, name: &str) -> (NodeId, TableView) {
+    pub(super) fn ensure_view(&self, graph: &mut GraphBuilder, name: &str) -> (NodeId, TableView) {
         if let Some(view) =
             graph.view_of(self.node).filter(|view| view.store_count() <= MAX_VIEW_STORES)
         {
@@ -121,6 +121,6 @@ impl Operand {
         }
         let store = StoreDefinition::key_value(name, self.key.clone(), self.value.clone());
         let view = TableView::stored(&store);
-        (graph.keep_table_in(store, self.node), view)
+        (graph.materialize_in(store, self.node), view)
     }
 }

@@ -71,7 +71,9 @@ impl Processor for Pairs {
             return Ok(());
         }
         match self.unmatched {
-            Some(unmatched) if *self.windows.partners_ms(side, time_ms).end() >= stream_time_ms => {
+            Some(unmatched)
+                if *self.windows.matching_range_ms(side, time_ms).end() >= stream_time_ms =>
+            {
                 let key = self.key.write(&record.key)?.unwrap_or_default();
                 let value = self.value(side).write(&record.value)?.unwrap_or_default();
                 let put = unmatched.put(context, side, Entry { time_ms, key, value });
@@ -153,14 +155,14 @@ impl Pairs {
         record: &Record,
     ) -> Result<bool, ProcessError> {
         let (other, times_ms) =
-            (self.side.other(), self.windows.partners_ms(self.side, record.timestamp_ms));
+            (self.side.other(), self.windows.matching_range_ms(self.side, record.timestamp_ms));
         let mut partners =
             context.window_store(other.pick(WINDOW_STORES))?.fetch(&record.key, times_ms)?;
         let mut last_ms = None;
         while let Some(partner) = partners.next(context).transpose() {
             // An unreadable match must not discard the events already released.
             let Some(partner) = context.or_fail(partner)? else { continue };
-            if let Err(error) = context.room.take(partners.last_bytes) {
+            if let Err(error) = context.result_budget.take(partners.last_bytes) {
                 context.stop(error.to_string());
                 break;
             }

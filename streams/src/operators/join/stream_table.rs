@@ -34,7 +34,7 @@ pub(super) fn add(
     grace_ms: Option<i64>,
     joiner: Joiner,
 ) -> NodeId {
-    let (rows, view) = table.viewed(graph, &Side::Right.name(name));
+    let (rows, view) = table.ensure_view(graph, &Side::Right.name(name));
     let mut parent = stream.partitioned(graph, name, table, joiner.kind);
     if let Some(grace_ms) = grace_ms {
         parent = grace::add(graph, &format!("{name}-buffer"), parent, stream, grace_ms);
@@ -107,7 +107,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         joiner: Joiner,
     ) -> KStream<K, R> {
         let (mut graph, table) = (self.graph.lock(), Operand::table(table));
-        let stream = Operand::stream(self).stream_to_meet(&graph, &table);
+        let stream = Operand::stream(self).copartition_stream(&graph, &table);
         KStream::at(&self.graph, add(&mut graph, name, (&stream, &table), grace_ms, joiner), false)
     }
 }

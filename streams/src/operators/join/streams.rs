@@ -109,7 +109,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         joiner: Joiner,
     ) -> KStream<K, R> {
         let (mut graph, right) = (self.graph.lock(), Operand::stream(other));
-        let left = Operand::stream(self).stream_to_meet(&graph, &right);
+        let left = Operand::stream(self).copartition_stream(&graph, &right);
         KStream::at(&self.graph, add(&mut graph, name, (&left, &right), windows, joiner), false)
     }
 }

@@ -9,7 +9,7 @@ pub(crate) use buffered::follow_final_join;
 use super::{Joiner, Kind, Operand, Side};
 use crate::operators::time_queue::TimeQueue;
 use crate::processor::{
-    Context, FoundRow, Lookup, ProcessError, Supplier, TableView, pass_on, supply,
+    Context, FoundRow, Lookup, ProcessError, Supplier, TableView, pass_through, supply,
 };
 use crate::record::Record;
 use crate::topology::{Emission, GraphBuilder, NodeId};
@@ -125,8 +125,8 @@ pub(super) fn add(
     joiner: Joiner,
 ) -> NodeId {
     let (types, values) = (joiner.types(left), (left.value.clone(), right.value.clone()));
-    let (left_node, left) = left.viewed(graph, &Side::Left.name(name));
-    let (right_node, right) = right.viewed(graph, &Side::Right.name(name));
+    let (left_node, left) = left.ensure_view(graph, &Side::Left.name(name));
+    let (right_node, right) = right.ensure_view(graph, &Side::Right.name(name));
     let (tables, parents) = (Tables { left, right, joiner }, [left_node, right_node]);
     let stores: Vec<&str> = tables.stores().collect();
     let (mut timing, is_buffered) = (graph.timing(&parents), is_buffered(graph, parents));
@@ -156,7 +156,7 @@ pub(super) fn add(
     } else if is_deferred {
         graph.processor_of(name, &nodes, related::join(&tables), &stores, types)
     } else {
-        graph.processor_of(name, &nodes, pass_on(), &[], types)
+        graph.processor_of(name, &nodes, pass_through(), &[], types)
     };
     if is_deferred {
         graph.set_deferred(node);
@@ -226,7 +226,8 @@ impl<K: Datum, V: Datum> KTable<K, V> {
         joiner: Joiner,
     ) -> KTable<K, R> {
         let (mut graph, left) = (self.graph.lock(), Operand::table(self));
-        let right = Operand::table(other).table_to_meet(&mut graph, &Side::Right.name(name), &left);
+        let right =
+            Operand::table(other).copartition_table(&mut graph, &Side::Right.name(name), &left);
         KTable::at(&self.graph, add(&mut graph, (name, name), (&left, &right), None, joiner))
     }
 }

@@ -50,7 +50,7 @@ impl JoinWindows {
 
     /// Returns the time range that matches an event of `side`. As in Kafka, bounds are clamped
     /// to 0.
-    pub(super) fn partners_ms(self, side: Side, time_ms: i64) -> RangeInclusive<i64> {
+    pub(super) fn matching_range_ms(self, side: Side, time_ms: i64) -> RangeInclusive<i64> {
         let from_ms = time_ms.saturating_sub(self.ahead_ms(side.other()));
         from_ms.max(0)..=time_ms.saturating_add(self.ahead_ms(side)).max(0)
     }

@@ -29,7 +29,7 @@ tests:
             let message = format!(
                 "suppress needs a table, and this is {what}: put it after an aggregation or toTable"
             );
-            return step.refuse("", message);
+            return step.reject("", message);
         }
         let max_records = limit(step, self.max_records, "maxRecords")?;
         let limits =
@@ -57,16 +57,16 @@ tests:
             }
             (None, true, _) if self.when_full == Some(operations::WhenFull::EmitEarly) => {
                 let message = "a result that is emitted early is not final: remove whenFull, or use untilTimeLimit";
-                return step.refuse("whenFull", message);
+                return step.reject("whenFull", message);
             }
             (None, true, Some((windowing, _))) => {
                 Suppression::until_window_closes(windowing.final_after_ms(), limits, formats)
             }
             (None, true, None) => {
                 let message = "the table has no windows: put a step with windowedBy before its aggregation, or use untilTimeLimit";
-                return step.refuse("untilWindowCloses", message);
+                return step.reject("untilWindowCloses", message);
             }
-            _ => return step.refuse("", "give either untilTimeLimit or `untilWindowCloses: true`"),
+            _ => return step.reject("", "give either untilTimeLimit or `untilWindowCloses: true`"),
         };
         let name = step.name();
         let node = suppression.node(step.graph(), name, flow.node);
@@ -79,5 +79,5 @@ fn limit(step: &mut StepCompiler<'_, '_>, given: Option<i64>, field: &str) -> Op
     given
         .map(u64::try_from)
         .transpose()
-        .map_or_else(|_| step.refuse(field, "a limit is 0 or more"), Some)
+        .map_or_else(|_| step.reject(field, "a limit is 0 or more"), Some)
 }

@@ -49,7 +49,7 @@ impl Suppressor {
     }
 
     fn variables(&mut self, context: &mut Context<'_>) -> [Variable; 3] {
-        let named = || ["observed", "records", "bytes"].map(|name| context.own_variable(name));
+        let named = || ["observed", "records", "bytes"].map(|name| context.node_variable(name));
         *self.variables.get_or_insert_with(named)
     }
 
@@ -173,7 +173,7 @@ fn read(
 
 impl Processor for Suppressor {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
-        context.stores.go_by_time = true;
+        context.stores.expire_by_stream_time = true;
         Ok(())
     }
 

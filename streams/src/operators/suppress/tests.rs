@@ -1,5 +1,5 @@
 use super::*;
-use crate::operators::testing::{pipe, refused, run, written};
+use crate::operators::testing::{assert_rejected, pipe, run, written};
 use crate::operators::windows::tests::{ms, show};
 use crate::{StreamsBuilder, TestDriver, TimeWindows};
 
@@ -11,7 +11,7 @@ fn for_10_ms(limits: BufferLimits, when_full: WhenFull) -> StreamsBuilder {
 }
 
 #[test]
-fn a_key_waits_from_its_first_update_and_deletions_are_forwarded() {
+fn time_limit_starts_at_first_update_and_tombstones_are_forwarded() {
     let input =
         ["b=1@0", "a=1@0", "b=2@9", "c=1@5", "c=-@4", "d=1@10", "e=late@0", "b=3@11", "d=2@15"];
     let written = run(for_10_ms(BufferLimits::unbounded(), WhenFull::Fail), &input);
@@ -34,7 +34,7 @@ fn full_buffer_emits_oldest_keys() {
 }
 
 #[test]
-fn a_full_buffer_stops_the_app_and_nothing_of_the_record_is_committed() {
+fn full_buffer_stops_app_without_committing_record() {
     let builder = for_10_ms(BufferLimits::unbounded().with_max_records(1), WhenFull::Fail);
     let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();
     pipe(&mut driver, &["a=1@0"]);
@@ -54,7 +54,7 @@ fn a_full_buffer_stops_the_app_and_nothing_of_the_record_is_committed() {
 }
 
 #[test]
-fn an_update_that_is_too_long_for_the_buffer_stops_the_app() {
+fn oversized_update_stops_app() {
     let topology = for_10_ms(BufferLimits::unbounded(), WhenFull::Fail).build().unwrap();
     let mut driver = TestDriver::new(topology.with_max_record_bytes(1024)).unwrap();
     let mut update = || driver.pipe_bytes("in", Some("k".into()), Some(vec![b'x'; 600].into()), 0);
@@ -93,6 +93,6 @@ fn until_window_closes_requires_windows() {
         ("rows", "untilTimeLimit: 1s, maxBytes: -1", "suppress.maxBytes: a limit is 0 or more"),
         ("events", "untilTimeLimit: 1s", "suppress needs a table, and this is a stream"),
     ] {
-        refused(from, &format!("[{{name: s, suppress: {{{fields}}}}}]"), message);
+        assert_rejected(from, &format!("[{{name: s, suppress: {{{fields}}}}}]"), message);
     }
 }

@@ -43,17 +43,17 @@ tests:
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
         let (groups, name) = (step.groups(&flow)?, step.name());
         let Ok(limit @ 1..=MAX_LIMIT) = usize::try_from(self.limit) else {
-            return step.refuse("limit", format!("the limit must be from 1 to {MAX_LIMIT}"));
+            return step.reject("limit", format!("the limit must be from 1 to {MAX_LIMIT}"));
         };
         let scope = flow.with_window(Scope::row(flow.key.clone(), flow.value.clone()));
         let by = step.expression(&self.by, "by", &scope)?;
         if !matches!(by.type_of(), Type::Int | Type::Double | Type::String | Type::Dyn) {
             let message =
                 format!("`{}` is {}, and a rank is a number or a string", self.by, by.type_of());
-            return step.refuse("by", message);
+            return step.reject("by", message);
         }
         if flow.value.has_bytes() {
-            return step.refuse(
+            return step.reject(
                 "",
                 "the list is stored as JSON, which has no bytes: use base64.encode(…) first",
             );

@@ -36,10 +36,10 @@ tests:
         let groups = step.groups(&flow)?;
         if groups.subtracts() {
             let message = "a table has no events to put into windows: put a step {toStream: {}} before the grouping";
-            return step.refuse("", message);
+            return step.reject("", message);
         }
         if WindowedGroups::of(&*groups).is_some() {
-            return step.refuse("", "the groups have windows already: remove one of the steps");
+            return step.reject("", "the groups have windows already: remove one of the steps");
         }
         let emit = match self.emit {
             Some(Emit::OnWindowClose) => EmitStrategy::OnWindowClose,
@@ -79,7 +79,7 @@ fn windows(declared: &WindowedBy, step: &mut StepCompiler<'_, '_>) -> Option<Win
             let windows = SessionWindows::new(step.duration(gap, "session")?);
             ("session", windows.and_then(|windows| windows.with_grace(grace)).map(Windows::from))
         }
-        _ => return step.refuse("", "give exactly one of tumbling, hopping, sliding and session"),
+        _ => return step.reject("", "give exactly one of tumbling, hopping, sliding and session"),
     };
     checked(windows, field, step)
 }
@@ -93,8 +93,8 @@ fn aligned(
         let message = "only tumbling and hopping windows can be aligned: remove this field";
         return match (&declared.offset, &declared.time_zone) {
             (None, None) => Some(windows),
-            (Some(_), _) => step.refuse("offset", message),
-            (None, Some(_)) => step.refuse("timeZone", message),
+            (Some(_), _) => step.reject("offset", message),
+            (None, Some(_)) => step.reject("timeZone", message),
         };
     };
     if let Some(offset) = &declared.offset {
@@ -111,5 +111,5 @@ fn checked<T>(
     field: &str,
     step: &mut StepCompiler<'_, '_>,
 ) -> Option<T> {
-    result.map_or_else(|error| step.refuse(field, error.to_string()), Some)
+    result.map_or_else(|error| step.reject(field, error.to_string()), Some)
 }

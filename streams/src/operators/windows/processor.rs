@@ -103,7 +103,7 @@ impl WindowAggregate {
     }
 
     fn advance(&mut self, context: &mut Context<'_>, time_ms: i64) -> i64 {
-        let observed = *self.observed.get_or_insert_with(|| context.own_variable("observed"));
+        let observed = *self.observed.get_or_insert_with(|| context.node_variable("observed"));
         let last_closed_ms =
             context.raise(observed, time_ms) - self.windows.windowing().final_after_ms();
         last_closed_ms.saturating_add(1)

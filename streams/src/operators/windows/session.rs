@@ -16,7 +16,7 @@ pub(super) fn aggregate(
     let Arrival { record, aggregation, .. } = *arrival;
     let alone = Window { start_ms: record.timestamp_ms, end_ms: record.timestamp_ms };
     let (mut window, mut so_far) = (alone, aggregation.init.clone());
-    let mut near = near(windows, arrival, context)?;
+    let mut near = sessions_within_gap(windows, arrival, context)?;
     for (session, value) in near.iter().rev() {
         let no_merger = || ProcessError::Record("sessions need a merger".to_owned());
         let merge = aggregation.merge.as_ref().ok_or_else(no_merger)?;
@@ -41,7 +41,7 @@ pub(super) fn aggregate(
 ///
 /// A key's sessions are more than the gap apart, so the search stops at the first one that does not
 /// start after the record. Continuing would scan the tombstones of that session's earlier versions.
-fn near(
+fn sessions_within_gap(
     windows: SessionWindows,
     arrival: &Arrival<'_>,
     context: &mut Context<'_>,

@@ -34,7 +34,7 @@ pub(super) fn aggregate(
         context.drop_late_record();
         return Ok(());
     }
-    let stored = around(size_ms, arrival, context)?;
+    let stored = nearby_windows(size_ms, arrival, context)?;
     let steps = if now_ms < size_ms {
         early_steps(&stored, now_ms)
     } else {
@@ -68,7 +68,7 @@ pub(super) fn aggregate(
 
 /// The record's right window, the windows that it is in, and the last one that ends before it:
 /// those that exist, the latest first.
-fn around(
+fn nearby_windows(
     size_ms: i64,
     arrival: &Arrival<'_>,
     context: &mut Context<'_>,

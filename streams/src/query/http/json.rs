@@ -82,19 +82,19 @@ pub(super) fn stores<'a>(stores: impl Iterator<Item = &'a Queryable>) -> Respons
     respond(StatusCode::OK, &object([("stores", Value::list(described.collect()))]))
 }
 
-pub(super) fn rows(answer: &Answer<Value, Value>) -> Response {
-    let rows = answer.rows.iter().map(|found| Value::Map(Arc::new(row(found))));
+pub(super) fn rows(result: &Answer<Value, Value>) -> Response {
+    let rows = result.rows.iter().map(|found| Value::Map(Arc::new(row(found))));
     let body = object([
         ("rows", Value::list(rows.collect())),
-        ("next", answer.next.as_ref().map_or(Value::Null, |next| Value::from(next.to_string()))),
-        ("positions", positions(&answer.positions)),
+        ("next", result.next.as_ref().map_or(Value::Null, |next| Value::from(next.to_string()))),
+        ("positions", positions(&result.positions)),
     ]);
     respond(StatusCode::OK, &body)
 }
 
 /// Builds the response to a key query.
-pub(super) fn one_row(answer: &Answer<Value, Value>) -> Response {
-    let (status, mut body) = match answer.rows.as_slice() {
+pub(super) fn one_row(result: &Answer<Value, Value>) -> Response {
+    let (status, mut body) = match result.rows.as_slice() {
         [found] => (StatusCode::OK, row(found)),
         [] => (StatusCode::NOT_FOUND, fields([("error", Value::text("the key has no row"))])),
         rows => {
@@ -105,7 +105,7 @@ pub(super) fn one_row(answer: &Answer<Value, Value>) -> Response {
             return error(StatusCode::CONFLICT, message);
         }
     };
-    body.insert(Str::from_static("positions"), positions(&answer.positions));
+    body.insert(Str::from_static("positions"), positions(&result.positions));
     respond(status, &Value::Map(Arc::new(body)))
 }
 

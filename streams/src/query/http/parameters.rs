@@ -29,11 +29,11 @@ impl Parameters {
     fn parsed<T>(
         &self,
         name: &str,
-        wanted: &str,
+        expected: &str,
         parse: impl Fn(&str) -> Option<T>,
     ) -> Result<Option<T>, QueryError> {
-        let refusal = |text| QueryError::Invalid(format!("{name} is `{text}`: write {wanted}"));
-        self.get(name).map(|text| parse(text).ok_or_else(|| refusal(text))).transpose()
+        let invalid = |text| QueryError::Invalid(format!("{name} is `{text}`: write {expected}"));
+        self.get(name).map(|text| parse(text).ok_or_else(|| invalid(text))).transpose()
     }
 
     fn number<T: FromStr>(&self, name: &str) -> Result<Option<T>, QueryError> {
@@ -41,10 +41,10 @@ impl Parameters {
     }
 
     pub(super) fn time_ms(&self, name: &str) -> Result<Option<i64>, QueryError> {
-        let wanted = "milliseconds since 1970, or a time such as 2009-02-13T23:31:30Z";
+        let expected = "milliseconds since 1970, or a time such as 2009-02-13T23:31:30Z";
         // The plus sign of a time zone arrives as a space.
         let date = |text: &str| text.replace(' ', "+").parse().map(jiff::Timestamp::as_millisecond);
-        self.parsed(name, wanted, |text| text.parse().ok().or_else(|| date(text).ok()))
+        self.parsed(name, expected, |text| text.parse().ok().or_else(|| date(text).ok()))
     }
 
     /// Parses `from` and `to`.
@@ -78,7 +78,7 @@ impl Parameters {
 
 /// Parses `text` as a key of `store`.
 pub(super) fn key(text: &str, store: &StoreDefinition) -> Result<Value, QueryError> {
-    let (key, wanted) = match store.key.type_of() {
+    let (key, expected) = match store.key.type_of() {
         Type::String => return Ok(Value::text(text)),
         Type::Int => (text.parse().ok().map(Value::Int), "a whole number"),
         Type::Double => (text.parse().ok().map(Value::Double), "a number"),
@@ -89,7 +89,7 @@ pub(super) fn key(text: &str, store: &StoreDefinition) -> Result<Value, QueryErr
     key.ok_or_else(|| {
         let (name, format) = (&store.name, &store.key);
         QueryError::Invalid(format!(
-            "`{text}` is not a valid key of the store `{name}`, whose keys are {format}: write {wanted}"
+            "`{text}` is not a valid key of the store `{name}`, whose keys are {format}: write {expected}"
         ))
     })
 }
@@ -110,8 +110,8 @@ mod tests {
         ] {
             let store = StoreDefinition::key_value("s", serde, serde);
             assert_eq!(key(text, &store), Ok(expected));
-            let refusal = key(wrong, &store).unwrap_err().to_string();
-            assert!(refusal.contains(&format!("whose keys are {serde}: write ")), "{refusal}");
+            let invalid = key(wrong, &store).unwrap_err().to_string();
+            assert!(invalid.contains(&format!("whose keys are {serde}: write ")), "{invalid}");
         }
     }
 }

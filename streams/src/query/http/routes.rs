@@ -18,18 +18,18 @@ use std::sync::Arc;
 const ROUTES: &str = "there is no such path: there are /stores, and below /stores/{name} /keys/{key}, /range, /windows/{key} and \
                       /sessions/{key}";
 /// The parameters of queries for several rows.
-const OF_ROWS: &[&str] = &["from", "to", "order", "limit", "after", "partition"];
+const RANGE_PARAMETERS: &[&str] = &["from", "to", "order", "limit", "after", "partition"];
 
 type Reply = Result<Response, QueryError>;
 
-struct Checks {
+struct AccessChecks {
     guard: Guard,
     access: Option<Arc<Access>>,
     group: String,
 }
 
 pub(super) fn router(queries: Arc<Queries>, guard: Guard, access: Option<Arc<Access>>) -> Router {
-    let checks = Checks { guard, access, group: queries.application_id.clone() };
+    let checks = AccessChecks { guard, access, group: queries.application_id.clone() };
     routes()
         .fallback(async || json::error(StatusCode::NOT_FOUND, ROUTES))
         .layer(middleware::from_fn_with_state(Arc::new(checks), guarded))
@@ -46,7 +46,11 @@ fn routes() -> Router<Arc<Queries>> {
         .route(peer::PATH, post(read_for_peer))
 }
 
-async fn guarded(State(checks): State<Arc<Checks>>, request: Request, next: Next) -> Response {
+async fn guarded(
+    State(checks): State<Arc<AccessChecks>>,
+    request: Request,
+    next: Next,
+) -> Response {
     let (parts, body) = request.into_parts();
     if let Err(forbidden) = checks.guard.check(&parts.method, &parts.headers) {
         return json::error(StatusCode::FORBIDDEN, forbidden);
@@ -83,7 +87,7 @@ async fn range(
     Path(store): Path<String>,
     Query(given): Query<Parameters>,
 ) -> Reply {
-    given.allow(OF_ROWS)?;
+    given.allow(RANGE_PARAMETERS)?;
     let definition = &queries.store(&store)?.definition;
     let keys = Selection::Range(given.bound("from", definition)?, given.bound("to", definition)?);
     Ok(json::rows(&queries.run(&store, given.query(keys)?).await?))
@@ -94,7 +98,7 @@ async fn windows(
     Path((store, key)): Path<(String, String)>,
     Query(given): Query<Parameters>,
 ) -> Reply {
-    given.allow(OF_ROWS)?;
+    given.allow(RANGE_PARAMETERS)?;
     let key = parameters::key(&key, &queries.store(&store)?.definition)?;
     let query = given.query(Selection::Windows(key, given.times_ms()?))?;
     Ok(json::rows(&queries.run(&store, query).await?))
@@ -105,7 +109,7 @@ async fn sessions(
     Path((store, key)): Path<(String, String)>,
     Query(given): Query<Parameters>,
 ) -> Reply {
-    given.allow(OF_ROWS)?;
+    given.allow(RANGE_PARAMETERS)?;
     let key = parameters::key(&key, &queries.store(&store)?.definition)?;
     let query = given.query(Selection::Sessions(key, given.times_ms()?))?;
     Ok(json::rows(&queries.run(&store, query).await?))

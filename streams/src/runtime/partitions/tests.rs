@@ -68,7 +68,7 @@ fn repartition_topic_matches_joined_topic() {
 }
 
 #[test]
-fn the_topics_of_a_foreign_key_join_follow_their_readers() {
+fn topics_of_foreign_key_join_follow_their_readers() {
     let parts: [Part; 2] = [(&["a", "r2"], true, &["r1"]), (&["b", "r1"], true, &["r2"])];
     assert_eq!(counts(&parts, &[("a", 2), ("b", 5)]), Ok(vec![5, 2]));
     let both_repartitioned: [Part; 4] = [

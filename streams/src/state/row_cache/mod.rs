@@ -367,7 +367,7 @@ impl RowCache {
     }
 
     /// Accounts for a row that a sweep has left in the engine.
-    pub(super) fn note_swept(&mut self, key: &[u8]) {
+    pub(super) fn record_swept(&mut self, key: &[u8]) {
         self.uncached.add_swept(self.layout.time_ms(key));
     }
 

@@ -80,10 +80,10 @@ fn compare_with_a_map(engine: Box<dyn StateStore>) {
 }
 
 #[test]
-fn a_scan_sees_committed_and_uncommitted_rows_in_every_engine() {
-    let folder = tempfile::tempdir().unwrap();
+fn scan_sees_committed_and_uncommitted_rows_in_every_engine() {
+    let dir = tempfile::tempdir().unwrap();
     let memory = || MemoryStores::new().open(&["s"], 0).unwrap();
     compare_with_a_map(memory());
     compare_with_a_map(Box::new(AscendingOnly(memory())));
-    compare_with_a_map(FjallStores::open(folder.path()).unwrap().open(&["s"], 0).unwrap());
+    compare_with_a_map(FjallStores::open(dir.path()).unwrap().open(&["s"], 0).unwrap());
 }

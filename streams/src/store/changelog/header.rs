@@ -1,7 +1,7 @@
 //! The header of changelog records: which commit a record belongs to, and under which claim it was
 //! written.
 
-use super::Ending;
+use super::CommitTrailer;
 use crate::store::meta::{MetaError, Progress, get_text, put_text};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeSet;
@@ -22,7 +22,7 @@ pub(super) struct Header {
     pub incarnation: u64,
     /// The incarnation whose commit attempt is rolled back.
     pub compensates: Option<u64>,
-    pub ending: Option<Ending>,
+    pub ending: Option<CommitTrailer>,
     /// Offset of the writer's claim in this changelog.
     pub claim: Option<i64>,
     /// The record is a claim, not a row.
@@ -84,7 +84,7 @@ impl Header {
                 for _ in 0..input.try_get_u16().map_err(short)? {
                     stores.insert(get_text(&mut input)?);
                 }
-                Some(Ending { stores, progress: Progress::decode(&mut input)? })
+                Some(CommitTrailer { stores, progress: Progress::decode(&mut input)? })
             }
         };
         let claim = match flags & FLAG_CLAIMED {

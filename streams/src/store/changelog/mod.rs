@@ -32,10 +32,10 @@ mod reader;
 use super::meta::{Progress, layout_variable, log_start_variable};
 use bytes::Bytes;
 use header::Header;
-pub(crate) use progress::{is_progress_key, lasting_progress, passing_progress};
+pub(crate) use progress::{durable_progress, is_progress_key, transient_progress};
 use protocol::Str;
 pub(crate) use reader::ChangelogReader;
-use reader::End;
+use reader::LastCommit;
 use std::collections::BTreeSet;
 
 /// Name of the header that identifies a changelog record's commit.
@@ -62,7 +62,7 @@ pub(crate) struct ChangelogRecord {
 
 /// A commit's stores and progress.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Ending {
+pub(crate) struct CommitTrailer {
     pub stores: BTreeSet<Str>,
     pub progress: Progress,
 }
@@ -108,11 +108,11 @@ pub(crate) fn commit_records(
     changes.sort_by(|a, b| order(a).cmp(&order(b)).then_with(|| a.key.cmp(&b.key)));
     let stores: BTreeSet<Str> =
         changes.iter().filter_map(|change| names.get(change.store).cloned()).collect();
-    let ending = Ending { stores, progress: progress.clone() };
+    let ending = CommitTrailer { stores, progress: progress.clone() };
     // A compensation reuses the compensated commit's number, so a higher number always means a
     // later commit.
     let commit = compensates.map_or(progress.commit, |id| id.0);
-    let header = |store: usize, ending: Option<Ending>| {
+    let header = |store: usize, ending: Option<CommitTrailer>| {
         let (incarnation, compensates) = (progress.incarnation, compensates.map(|id| id.1));
         let claim = claims.get(store).copied().filter(|claim| *claim >= 0);
         Header { commit, incarnation, compensates, ending, claim, is_claim: false }.encode()
@@ -166,12 +166,12 @@ pub(crate) fn finish(names: &[Str], mut readers: Vec<ChangelogReader>) -> Restor
         let stale = std::mem::take(&mut reader.stale);
         restored.stale.extend(stale.into_iter().map(|key| (store, key)));
         match reader.end(unfinished) {
-            End::Unfinished => {
+            LastCommit::Unfinished => {
                 keys.extend(reader.held_keys().map(|key| (store, key)));
                 continue;
             }
-            End::Compensated => reader.tail = None,
-            End::Complete => {}
+            LastCommit::Compensated => reader.tail = None,
+            LastCommit::Complete => {}
         }
         let mut rows = Vec::new();
         reader.release(&mut rows);
@@ -231,7 +231,7 @@ fn partial_commit(names: &[Str], readers: &[ChangelogReader]) -> Option<CommitId
     let is_complete = ending.is_some_and(|ending| {
         let stores = names.iter().zip(readers);
         let mut touched = stores.filter(|(name, _)| ending.stores.contains(*name));
-        touched.all(|(_, reader)| reader.has_all_of(latest))
+        touched.all(|(_, reader)| reader.has_complete_commit(latest))
     });
     (!is_complete).then_some(latest)
 }

@@ -7,14 +7,14 @@ use protocol::Uuid;
 const PREFIX: &str = "vltava.progress.";
 
 /// Builds a tombstone for an unused key, which every release treats as a no-op.
-pub(crate) fn passing_progress(store: usize, incarnation: u64) -> Change {
+pub(crate) fn transient_progress(store: usize, incarnation: u64) -> Change {
     let key = Bytes::from(format!("{PREFIX}{incarnation:016x}"));
     Change { store, key, value: None, timestamp_ms: NOW }
 }
 
 /// Builds a record with a value, so that compaction retains it until the next one. A tombstone
 /// followed by a transaction marker could be compacted away with its positions.
-pub(crate) fn lasting_progress(store: usize, changelog: Uuid) -> Change {
+pub(crate) fn durable_progress(store: usize, changelog: Uuid) -> Change {
     let key = Bytes::from(format!("{PREFIX}{changelog}"));
     Change { store, key, value: Some(Bytes::new()), timestamp_ms: NOW }
 }
@@ -23,7 +23,7 @@ pub(super) fn has_progress_prefix(key: &[u8]) -> bool {
     key.starts_with(PREFIX.as_bytes())
 }
 
-/// Whether `key` is that of [`lasting_progress`].
+/// Whether `key` is that of [`durable_progress`].
 pub(crate) fn is_progress_key(key: &[u8], changelog: Uuid) -> bool {
-    has_progress_prefix(key) && lasting_progress(0, changelog).key == key
+    has_progress_prefix(key) && durable_progress(0, changelog).key == key
 }

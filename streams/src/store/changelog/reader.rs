@@ -2,7 +2,7 @@
 
 use super::header::Header;
 use super::progress::has_progress_prefix;
-use super::{CommitId, Ending, Row};
+use super::{CommitId, CommitTrailer, Row};
 use crate::store::checkpoint::Resume;
 use crate::store::meta::Progress;
 use bytes::Bytes;
@@ -14,7 +14,7 @@ pub(super) struct Group {
     commit: u64,
     incarnation: u64,
     rows: Vec<Row>,
-    ending: Option<Ending>,
+    ending: Option<CommitTrailer>,
     ends_with_progress: bool,
     /// Positions to reread these rows from, and of the group's last record, as (offset, latest
     /// claim).
@@ -37,7 +37,7 @@ impl Group {
 
 /// How the last commit in a changelog ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum LastCommit {
     /// All of this changelog's records are present, or there is no commit.
     Complete,
     /// Some of its records are missing, here or in another changelog.
@@ -136,7 +136,7 @@ impl ChangelogReader {
         }
         // A claim precedes its records, so a later claim offset refers to a log that has been
         // replaced.
-        let begin = self.begin_of((header.commit, header.incarnation), offset);
+        let begin = self.start_offset_of((header.commit, header.incarnation), offset);
         if header.claim.is_some_and(|claim| claim < self.claim || claim >= begin) {
             self.stale.insert(row.0);
             return;
@@ -149,7 +149,7 @@ impl ChangelogReader {
     }
 
     /// Returns the start offset of the commit with a record at `offset`.
-    fn begin_of(&mut self, commit: CommitId, offset: i64) -> i64 {
+    fn start_offset_of(&mut self, commit: CommitId, offset: i64) -> i64 {
         let known = self.run.filter(|(known, _)| *known == commit);
         let (_, begin) = *self.run.insert(known.unwrap_or((commit, offset)));
         begin
@@ -213,7 +213,8 @@ impl ChangelogReader {
     /// Takes the last commit's rows, unless it is `unfinished` or being compensated. It remains the
     /// tail, and a resumed reader rereads its last record to resolve the other changelogs' tails.
     pub(super) fn take_finished(&mut self, unfinished: Option<CommitId>) -> Vec<Row> {
-        let is_finished = self.compensation.is_none() && self.end(unfinished) == End::Complete;
+        let is_finished =
+            self.compensation.is_none() && self.end(unfinished) == LastCommit::Complete;
         let Some(tail) = self.tail.as_mut().filter(|_| is_finished) else { return Vec::new() };
         let Some(ending) = &tail.ending else { return Vec::new() };
         self.included = Some(ending.progress.clone());
@@ -227,11 +228,11 @@ impl ChangelogReader {
 
     /// How the last commit ended; `unfinished` is the commit that some changelog of the task lacks
     /// records of.
-    pub(super) fn end(&self, unfinished: Option<CommitId>) -> End {
+    pub(super) fn end(&self, unfinished: Option<CommitId>) -> LastCommit {
         match self.open_commit() {
-            None if self.compensation.is_some() => End::Compensated,
-            Some(id) if unfinished == Some(id) => End::Unfinished,
-            _ => End::Complete,
+            None if self.compensation.is_some() => LastCommit::Compensated,
+            Some(id) if unfinished == Some(id) => LastCommit::Unfinished,
+            _ => LastCommit::Complete,
         }
     }
 
@@ -248,7 +249,7 @@ impl ChangelogReader {
         self.tail.as_ref().map(Group::id)
     }
 
-    pub(super) fn ending(&self, id: CommitId) -> Option<&Ending> {
+    pub(super) fn ending(&self, id: CommitId) -> Option<&CommitTrailer> {
         if self.open_commit() != Some(id) || self.compensation.is_some() {
             return None;
         }
@@ -263,7 +264,7 @@ impl ChangelogReader {
 
     /// Returns whether this changelog has all its records of the commit. A later commit implies
     /// this.
-    pub(super) fn has_all_of(&self, id: CommitId) -> bool {
+    pub(super) fn has_complete_commit(&self, id: CommitId) -> bool {
         self.ending(id).is_some() || self.highest > id.0
     }
 }

@@ -72,7 +72,7 @@ fn finished_commits_are_applied_in_order() {
 }
 
 #[test]
-fn a_commit_that_misses_any_of_its_records_is_not_applied() {
+fn incomplete_commit_is_not_applied() {
     let first = commit(1, 7, &[(0, "x", "1"), (1, "y", "1")]);
     let second = commit(2, 7, &[(0, "x", "2"), (0, "z", "2"), (1, "y", "2")]);
     // Each changelog may have any prefix of its own records.

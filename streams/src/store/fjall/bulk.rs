@@ -147,17 +147,17 @@ mod tests {
             let store = FjallStores::open(dir.path()).unwrap().open(&["a", "b"], 0).unwrap();
             let mut values = Vec::new();
             store.scan(0, &[], usize::MAX, &mut |_, value| values.push(value)).unwrap();
-            let mut wanted = vec![stored(&[value; 1024], 7); usize::from(ROWS) - 1];
-            wanted[1] = "old".into();
-            assert!(values == wanted, "load {value}");
+            let mut expected = vec![stored(&[value; 1024], 7); usize::from(ROWS) - 1];
+            expected[1] = "old".into();
+            assert!(values == expected, "load {value}");
             assert_eq!(store.get(0, &[0, 0]).unwrap(), None);
-            assert_eq!(store.get(0, &[0, 1]).unwrap().as_ref(), wanted.first());
+            assert_eq!(store.get(0, &[0, 1]).unwrap().as_ref(), expected.first());
             assert_eq!([0, 1].map(|i| store.meta(i).unwrap().unwrap()), [[value].as_slice(); 2]);
         }
     }
 
     #[test]
-    fn rows_that_are_loaded_after_a_clear_and_a_restart_outlive_the_next_restart() {
+    fn rows_loaded_after_clear_and_restart_survive_next_restart() {
         let dir = tempfile::tempdir().unwrap();
         let open = |partition| FjallStores::open(dir.path())?.open(&["a", "b"], partition);
         {
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clear_that_the_journal_loses_leaves_no_metadata() {
+    fn clear_lost_from_journal_leaves_no_metadata() {
         let dir = tempfile::tempdir().unwrap();
         let open = || FjallStores::open(dir.path()).unwrap().open(&["a"], 0).unwrap();
         let mut store = open();

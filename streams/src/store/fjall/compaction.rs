@@ -41,7 +41,7 @@ mod tests {
     use std::path::Path;
 
     /// Creates a database without background threads, and a keyspace with a compaction backlog.
-    fn behind(path: &Path) -> (Database, Keyspace) {
+    fn with_backlog(path: &Path) -> (Database, Keyspace) {
         let database = Database::builder(path).worker_threads_unchecked(0).open().unwrap();
         let keyspace = database.keyspace("a", Default::default).unwrap();
         for value in 0..MAX_NEW_TABLES {
@@ -54,18 +54,18 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_ends_if_no_other_thread_compacts() {
+    fn wait_ends_if_no_other_thread_compacts() {
         let dir = tempfile::tempdir().unwrap();
-        let (database, keyspace) = behind(dir.path());
+        let (database, keyspace) = with_backlog(dir.path());
         wait_for_compaction(&database, &keyspace, &CancellationToken::new()).unwrap();
         assert!(keyspace.l0_table_count() < MAX_NEW_TABLES);
         assert_eq!(keyspace.get("key").unwrap().unwrap(), (MAX_NEW_TABLES - 1).to_string());
     }
 
     #[test]
-    fn the_wait_ends_with_the_error_of_a_compaction() {
+    fn wait_returns_compaction_error() {
         let dir = tempfile::tempdir().unwrap();
-        let (database, keyspace) = behind(dir.path());
+        let (database, keyspace) = with_backlog(dir.path());
         std::fs::remove_dir_all(keyspace.path()).unwrap();
         assert!(wait_for_compaction(&database, &keyspace, &CancellationToken::new()).is_err());
     }
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn stop_interrupts_wait_for_flush() {
         let dir = tempfile::tempdir().unwrap();
-        let (database, keyspace) = behind(dir.path());
+        let (database, keyspace) = with_backlog(dir.path());
         keyspace.insert("key", "unflushed").unwrap();
         assert!(keyspace.tree.rotate_memtable().is_some());
         let (stop, (sender, ended)) = (CancellationToken::new(), std::sync::mpsc::channel());

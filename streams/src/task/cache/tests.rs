@@ -66,7 +66,7 @@ fn disabling_releases_cached_updates() {
 }
 
 #[test]
-fn a_merged_update_goes_from_the_first_old_row_to_the_last_new_one() {
+fn merged_update_keeps_first_old_and_last_new_value() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     (5..8).for_each(|value| put(&mut cache, 0, "a".into(), value));
     cache.flush();

@@ -20,7 +20,7 @@ fn drain(queues: &mut InputQueues, now_ms: i64) -> Vec<i64> {
 }
 
 #[test]
-fn the_lowest_timestamp_goes_first_and_a_partition_keeps_its_order() {
+fn selects_lowest_timestamp_and_preserves_partition_order() {
     let mut queues = two(0);
     add(&mut queues, "a", &[1, 5, 2]);
     add(&mut queues, "a", &[7]);
@@ -75,7 +75,7 @@ fn never_waits_with_negative_idle_time_or_single_input() {
 }
 
 #[test]
-fn a_full_queue_pauses_its_partition_until_it_is_drained() {
+fn full_queue_pauses_its_partition_until_it_is_drained() {
     let mut queues = two(0);
     let large = Input { value: Some(vec![0; MAX_QUEUED_BYTES].into()), ..Input::default() };
     queues.extend(&partition("a"), std::iter::once(large), None, |_| 0);

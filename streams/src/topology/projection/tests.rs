@@ -76,7 +76,7 @@ fn run(topology: Topology) -> Vec<String> {
 fn omitting_unused_fields_changes_no_output_state_or_error() {
     for (steps, fields) in CASES {
         let (partial, mut whole) = (topology(steps), topology(steps));
-        assert_eq!(show(&partial.details[0].value.decoding().wanted), *fields, "{steps:?}");
+        assert_eq!(show(&partial.details[0].value.decoding().projection), *fields, "{steps:?}");
         whole.details.iter_mut().for_each(|details| details.value.select(Fields::All));
         assert_eq!(run(partial), run(whole), "{steps:?}");
     }

@@ -1,7 +1,7 @@
 //! An app with the default guarantee crashes mid-commit, and its changelog is compacted before
 //! restoration.
 
-use super::proxy::{Kill, Moment, Process, Proxy};
+use super::proxy::{Kill, KillPoint, Process, Proxy};
 use super::step::Step;
 use super::{PAUSE, TIMEOUT};
 use crate::crash::spawn_example;
@@ -53,7 +53,7 @@ async fn crash_compact_and_restore() {
     count(&cluster, &text, dir.path()).await;
 
     cluster.produce_lines(&[&text]).await;
-    let kill = Kill { at: (Step::Changelogs, Moment::After), spared: 0 };
+    let kill = Kill { at: (Step::Changelogs, KillPoint::After), spared: 0 };
     let proxy = Proxy::start(cluster.bootstrap().parse().unwrap(), kill, |proxy| {
         Process(spawn_example("word_count", &proxy.to_string(), dir.path()))
     });
@@ -84,6 +84,6 @@ async fn crash_compact_and_restore() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn counts_are_exact_when_the_changelog_is_compacted_between_a_crash_and_the_restoration() {
+async fn counts_are_exact_when_changelog_is_compacted_before_restoration() {
     timeout(TIMEOUT, crash_compact_and_restore()).await.unwrap();
 }

@@ -11,7 +11,7 @@ use crate::crash::example;
 use crate::support::Cluster;
 use client::{OffsetSpec, TopicPartition};
 use model::{INPUTS, Model, Results};
-use proxy::{Kill, Moment, Process, Proxy};
+use proxy::{Kill, KillPoint, Process, Proxy};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use step::Step;
@@ -48,7 +48,7 @@ impl Run {
     }
 
     /// Feeds a worker until it is killed, and returns the kill point.
-    async fn live(&mut self, kill: Kill) -> (Step, Moment) {
+    async fn live(&mut self, kill: Kill) -> (Step, KillPoint) {
         let broker = self.cluster.bootstrap().parse().unwrap();
         let proxy = Proxy::start(broker, kill, |proxy| self.spawn(&proxy.to_string()));
         self.cluster.produce(self.model.more_input()).await;
@@ -66,7 +66,7 @@ impl Run {
 
     /// Injects a fault. The first round keeps the worker's name, since losing it costs a session
     /// timeout.
-    async fn hurt(&mut self, round: u64, life: usize, rng: &mut fastrand::Rng) {
+    async fn inject_fault(&mut self, round: u64, life: usize, rng: &mut fastrand::Rng) {
         let fault = if round == 0 { life % 6 } else { rng.usize(..7) };
         if matches!(fault, 1 | 2 | 4) {
             std::fs::remove_dir_all(self.dir.path().join("state")).unwrap();
@@ -84,8 +84,8 @@ impl Run {
     async fn is_all_committed(&self) -> bool {
         let Ok(committed) = self.cluster.admin.committed_offsets(APP).await else { return false };
         let ends = |topic| [0, 1].map(|p| (TopicPartition::new(topic, p), OffsetSpec::Latest));
-        let asked: Vec<_> = INPUTS.into_iter().chain([REPARTITION]).flat_map(ends).collect();
-        let ends = self.cluster.admin.list_offsets(&asked).await;
+        let requests: Vec<_> = INPUTS.into_iter().chain([REPARTITION]).flat_map(ends).collect();
+        let ends = self.cluster.admin.list_offsets(&requests).await;
         ends.into_iter()
             .all(|(id, end)| end.is_ok_and(|end| committed.get(&id) == Some(&end.offset)))
     }
@@ -113,12 +113,12 @@ impl Run {
     }
 }
 
-async fn survives_a_kill_at_every_step(guarantee: Guarantee) {
+async fn survives_kill_at_every_step(guarantee: Guarantee) {
     let rounds = std::env::var("VLTAVA_ROUNDS").map_or(1, |rounds| rounds.parse().unwrap());
     for round in 0..rounds {
         let mut run = Run::start(guarantee).await;
         let mut rng = fastrand::Rng::with_seed(round);
-        let both = |step: &Step| [(*step, Moment::After), (*step, Moment::Before)];
+        let both = |step: &Step| [(*step, KillPoint::After), (*step, KillPoint::Before)];
         let mut points: Vec<_> = Step::all(guarantee).iter().flat_map(both).collect();
         if round > 0 {
             rng.shuffle(&mut points);
@@ -128,7 +128,9 @@ async fn survives_a_kill_at_every_step(guarantee: Guarantee) {
             let spared = if at.0 == Step::Claims { 0 } else { rng.usize(..3) };
             let killed_at = timeout(TIMEOUT, run.live(Kill { at, spared })).await;
             assert_eq!(killed_at, Ok(at), "round {round}");
-            timeout(TIMEOUT, run.hurt(round, life, &mut rng)).await.expect("the broker restarts");
+            timeout(TIMEOUT, run.inject_fault(round, life, &mut rng))
+                .await
+                .expect("the broker restarts");
         }
         timeout(TIMEOUT, run.finish()).await.expect("the last worker commits all input");
     }
@@ -136,10 +138,10 @@ async fn survives_a_kill_at_every_step(guarantee: Guarantee) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn with_transactions_every_result_is_committed_once() {
-    survives_a_kill_at_every_step(Guarantee::ExactlyOnceV2).await;
+    survives_kill_at_every_step(Guarantee::ExactlyOnceV2).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_transactions_no_result_is_missing_or_wrong() {
-    survives_a_kill_at_every_step(Guarantee::AtLeastOnce).await;
+    survives_kill_at_every_step(Guarantee::AtLeastOnce).await;
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use test_proxy::{Action, Direction, Framing};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Moment {
+pub(super) enum KillPoint {
     /// The request does not reach the broker.
     Before,
     /// The broker handles the request, but the response does not reach the worker.
@@ -27,7 +27,7 @@ impl Drop for Process {
 }
 
 pub(super) struct Kill {
-    pub at: (Step, Moment),
+    pub at: (Step, KillPoint),
     /// Number of matching requests to allow first.
     pub spared: usize,
 }
@@ -37,12 +37,12 @@ struct State {
     worker: Option<(Process, Kill)>,
     /// Writes before the first result are changelog repairs, not part of a commit.
     has_results: bool,
-    killed_at: Option<(Step, Moment)>,
+    killed_at: Option<(Step, KillPoint)>,
 }
 
 impl State {
     /// Returns whether it has killed the worker.
-    fn reach(&mut self, step: Step, moment: Moment) -> bool {
+    fn reach(&mut self, step: Step, moment: KillPoint) -> bool {
         self.has_results |= step == Step::Results;
         let Some((_, kill)) = &mut self.worker else { return false };
         if !self.has_results || kill.at != (step, moment) {
@@ -86,7 +86,7 @@ impl Proxy {
     }
 
     /// Returns the kill point once the worker has exited.
-    pub(super) fn killed_at(&self) -> Option<(Step, Moment)> {
+    pub(super) fn killed_at(&self) -> Option<(Step, KillPoint)> {
         self.state.lock().killed_at
     }
 }
@@ -109,11 +109,11 @@ fn filter(
         let mut request = request.lock();
         let (step, moment) = if direction == Direction::Request {
             *request = frame.clone().into();
-            (Step::of(&request), Moment::Before)
+            (Step::of(&request), KillPoint::Before)
         } else {
             test_proxy::redirect(frame, broker, own);
-            let is_done = |_: &Step| Step::is_carried_out(&request, frame.clone().into());
-            (Step::of(&request).filter(is_done), Moment::After)
+            let is_done = |_: &Step| Step::is_successful(&request, frame.clone().into());
+            (Step::of(&request).filter(is_done), KillPoint::After)
         };
         let is_killed = step.is_some_and(|step| state.lock().reach(step, moment));
         if is_killed { Action::Close } else { Action::Forward }

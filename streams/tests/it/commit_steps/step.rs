@@ -46,23 +46,24 @@ impl Step {
     }
 
     /// Returns whether the step's response has no error.
-    pub(super) fn is_carried_out(request: &Bytes, answer: Bytes) -> bool {
+    pub(super) fn is_successful(request: &Bytes, response: Bytes) -> bool {
         match split(request) {
             (ApiKey::Produce, version, _) => {
                 let topics =
-                    decode_response::<ProduceRequest>(answer, version).unwrap().1.responses;
+                    decode_response::<ProduceRequest>(response, version).unwrap().1.responses;
                 topics.iter().flat_map(|t| &t.partition_responses).all(|p| p.error_code == 0)
             }
             (ApiKey::OffsetCommit, version, _) => {
-                let answer = decode_response::<OffsetCommitRequest>(answer, version).unwrap().1;
-                answer.topics.iter().flat_map(|t| &t.partitions).all(|p| p.error_code == 0)
+                let response = decode_response::<OffsetCommitRequest>(response, version).unwrap().1;
+                response.topics.iter().flat_map(|t| &t.partitions).all(|p| p.error_code == 0)
             }
             (ApiKey::TxnOffsetCommit, version, _) => {
-                let answer = decode_response::<TxnOffsetCommitRequest>(answer, version).unwrap().1;
-                answer.topics.iter().flat_map(|t| &t.partitions).all(|p| p.error_code == 0)
+                let response =
+                    decode_response::<TxnOffsetCommitRequest>(response, version).unwrap().1;
+                response.topics.iter().flat_map(|t| &t.partitions).all(|p| p.error_code == 0)
             }
             (_, version, _) => {
-                decode_response::<EndTxnRequest>(answer, version).unwrap().1.error_code == 0
+                decode_response::<EndTxnRequest>(response, version).unwrap().1.error_code == 0
             }
         }
     }

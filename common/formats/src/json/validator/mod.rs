@@ -10,13 +10,13 @@ use bytes::Bytes;
 use serde_json::Value as Json;
 
 use self::patterns::Patterns;
-use self::scalars::fits_count;
+use self::scalars::check_count;
 use super::documents::{Documents, Part};
 use super::text::Text;
 use crate::deadline;
 use crate::embedded::{self, JsonCodec};
 use crate::format::{Definition, FormatError};
-use crate::limits::{Allowance, check_depth};
+use crate::limits::{ValueBudget, check_depth};
 
 /// Keywords, or items of a keyword's list, that count as one step of a check.
 const ITEMS_PER_STEP: usize = 64;
@@ -40,7 +40,7 @@ impl Validator {
 
 impl JsonCodec for Validator {
     fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), FormatError> {
-        let check = Check { of: self, steps: Allowance::for_bytes(json.len()) };
+        let check = Check { of: self, steps: ValueBudget::for_bytes(json.len()) };
         check.value(self.documents.root(), &embedded::parse(json)?, 0)??;
         out.extend(json.as_bytes());
         Ok(())
@@ -54,26 +54,26 @@ impl JsonCodec for Validator {
 
 /// The inner error is a mismatch. The outer error means undecidable, which `not` must not treat as
 /// a mismatch.
-type Verdict = Result<Result<(), FormatError>, FormatError>;
+type ValidationResult = Result<Result<(), FormatError>, FormatError>;
 
-const FITS: Verdict = Ok(Ok(()));
+const VALID: ValidationResult = Ok(Ok(()));
 
-fn misfit(keyword: &str) -> Verdict {
+fn violation(keyword: &str) -> ValidationResult {
     Ok(Err(FormatError::data(format!("the value does not meet the schema's \"{keyword}\""))))
 }
 
-/// The first verdict that is not [`FITS`].
-fn all(mut verdicts: impl Iterator<Item = Verdict>) -> Verdict {
-    verdicts.find(|verdict| !matches!(verdict, Ok(Ok(())))).unwrap_or(FITS)
+/// The first result that is not [`VALID`].
+fn all(mut results: impl Iterator<Item = ValidationResult>) -> ValidationResult {
+    results.find(|result| !matches!(result, Ok(Ok(())))).unwrap_or(VALID)
 }
 
 struct Check<'a> {
     of: &'a Validator,
-    steps: Allowance,
+    steps: ValueBudget,
 }
 
 impl<'a> Check<'a> {
-    fn value(&self, schema: Part<'a>, value: &Json, depth: usize) -> Verdict {
+    fn value(&self, schema: Part<'a>, value: &Json, depth: usize) -> ValidationResult {
         check_depth(depth)?;
         self.steps.take(1)?;
         let keywords = match schema.json {
@@ -81,7 +81,7 @@ impl<'a> Check<'a> {
             Json::Bool(false) => {
                 return Ok(Err(FormatError::data("the schema allows no value here")));
             }
-            _ => return FITS,
+            _ => return VALID,
         };
         self.steps.take(keywords.len() / ITEMS_PER_STEP)?;
         all(keywords.iter().map(|(name, rule)| self.keyword(schema, name, rule, value, depth + 1)))
@@ -94,7 +94,7 @@ impl<'a> Check<'a> {
         rule: &'a Json,
         value: &Json,
         depth: usize,
-    ) -> Verdict {
+    ) -> ValidationResult {
         deadline::step()?;
         self.steps.take(rule.as_array().map_or(0, Vec::len) / ITEMS_PER_STEP)?;
         let check = |part| self.value(part, value, depth);
@@ -103,7 +103,7 @@ impl<'a> Check<'a> {
             schema.list(keyword).into_iter().try_fold(0, count)
         };
         let holds = match (keyword, value) {
-            ("$ref", _) => return self.of.documents.follow(schema)?.map_or(FITS, check),
+            ("$ref", _) => return self.of.documents.follow(schema)?.map_or(VALID, check),
             ("allOf", _) => return all(schema.list(keyword).into_iter().map(check)),
             ("anyOf", _) => fitting()? > 0,
             ("oneOf", _) => fitting()? == 1,
@@ -116,13 +116,13 @@ impl<'a> Check<'a> {
             ("pattern", Json::String(text)) => {
                 self.matches(rule.as_str().unwrap_or_default(), text)?
             }
-            (_, Json::String(text)) => scalars::fits_text(keyword, rule, text),
-            (_, Json::Number(_)) => scalars::fits_number(schema.json, keyword, rule, value),
+            (_, Json::String(text)) => scalars::check_text(keyword, rule, text),
+            (_, Json::Number(_)) => scalars::check_number(schema.json, keyword, rule, value),
             (_, Json::Array(items)) => return self.array(schema, keyword, rule, items, depth),
             (_, Json::Object(_)) => return self.object(schema, keyword, rule, value, depth),
             _ => true,
         };
-        if holds { FITS } else { misfit(keyword) }
+        if holds { VALID } else { violation(keyword) }
     }
 
     fn matches(&self, pattern: &str, text: &str) -> Result<bool, FormatError> {
@@ -137,7 +137,7 @@ impl<'a> Check<'a> {
         rule: &'a Json,
         items: &[Json],
         depth: usize,
-    ) -> Verdict {
+    ) -> ValidationResult {
         let check = |rule, item| self.value(schema.inner(rule), item, depth);
         let behind = |first: usize| all(items.iter().skip(first).map(|item| check(rule, item)));
         let listed = |keyword| schema.json[keyword].as_array().map(Vec::len);
@@ -146,8 +146,8 @@ impl<'a> Check<'a> {
                 return all(rules.iter().zip(items).map(|(rule, item)| check(rule, item)));
             }
             ("items", _) => return behind(listed("prefixItems").unwrap_or(0)),
-            ("additionalItems", _) => return listed("items").map_or(FITS, behind),
-            ("minItems" | "maxItems", _) => fits_count(keyword, rule, items.len()),
+            ("additionalItems", _) => return listed("items").map_or(VALID, behind),
+            ("minItems" | "maxItems", _) => check_count(keyword, rule, items.len()),
             ("uniqueItems", Json::Bool(true)) => {
                 items.iter().collect::<HashSet<_>>().len() == items.len()
             }
@@ -157,11 +157,11 @@ impl<'a> Check<'a> {
                     count += usize::from(check(rule, item)?.is_ok());
                 }
                 count as f64 >= schema.json["minContains"].as_f64().unwrap_or(1.0)
-                    && fits_count("maxContains", &schema.json["maxContains"], count)
+                    && check_count("maxContains", &schema.json["maxContains"], count)
             }
             _ => true,
         };
-        if holds { FITS } else { misfit(keyword) }
+        if holds { VALID } else { violation(keyword) }
     }
 
     fn object(
@@ -171,10 +171,10 @@ impl<'a> Check<'a> {
         rule: &'a Json,
         object: &Json,
         depth: usize,
-    ) -> Verdict {
+    ) -> ValidationResult {
         let members = || object.as_object().into_iter().flatten();
         let rules = || rule.as_object().into_iter().flatten();
-        let check = |rule, name: &str, value: &Json| -> Verdict {
+        let check = |rule, name: &str, value: &Json| -> ValidationResult {
             Ok(self.value(schema.inner(rule), value, depth)?.map_err(|error| error.in_field(name)))
         };
         match keyword {
@@ -184,11 +184,11 @@ impl<'a> Check<'a> {
             "patternProperties" => all(rules().flat_map(|(pattern, rule)| {
                 members().map(move |(name, it)| match self.matches(pattern, name)? {
                     true => check(rule, name, it),
-                    false => FITS,
+                    false => VALID,
                 })
             })),
             "additionalProperties" => all(members().map(|(name, it)| {
-                if self.is_declared(schema.json, name)? { FITS } else { check(rule, name, it) }
+                if self.is_declared(schema.json, name)? { VALID } else { check(rule, name, it) }
             })),
             "propertyNames" => {
                 all(members().map(|(name, _)| check(rule, name, &name.as_str().into())))
@@ -200,10 +200,10 @@ impl<'a> Check<'a> {
                     Json::Array(_) => required(rule, object),
                     _ => self.value(schema.inner(rule), object, depth),
                 })),
-            "minProperties" | "maxProperties" if !fits_count(keyword, rule, members().count()) => {
-                misfit(keyword)
+            "minProperties" | "maxProperties" if !check_count(keyword, rule, members().count()) => {
+                violation(keyword)
             }
-            _ => FITS,
+            _ => VALID,
         }
     }
 
@@ -216,10 +216,10 @@ impl<'a> Check<'a> {
     }
 }
 
-fn required(names: &Json, object: &Json) -> Verdict {
+fn required(names: &Json, object: &Json) -> ValidationResult {
     let mut names = names.as_array().into_iter().flatten().filter_map(Json::as_str);
     match names.find(|name| object.get(name).is_none()) {
         Some(name) => Ok(Err(FormatError::data("it is required").in_field(name))),
-        None => FITS,
+        None => VALID,
     }
 }

@@ -11,15 +11,15 @@ use regex_syntax::hir::{Hir, HirKind};
 
 use crate::deadline;
 use crate::format::FormatError;
-use crate::limits::Allowance;
+use crate::limits::ValueBudget;
 
 /// Cache capacity. Further patterns are compiled on each use.
-const MAX_KEPT: usize = 64;
+const CACHE_CAPACITY: usize = 64;
 const MAX_COMPILED_BYTES: usize = 1 << 20;
 /// Compile time per byte of pattern.
 const COMPILE_TIME: Duration = Duration::from_micros(100);
 /// Minimum assumed pattern length, since short patterns can also reach [`MAX_COMPILED_BYTES`].
-const LEAST_BYTES: usize = 200;
+const MIN_ASSUMED_BYTES: usize = 200;
 /// Match time per input byte and state.
 const MATCH_TIME: Duration = Duration::from_nanos(5);
 
@@ -37,7 +37,7 @@ impl Patterns {
         &self,
         pattern: &str,
         text: &str,
-        steps: &Allowance,
+        steps: &ValueBudget,
     ) -> Result<bool, FormatError> {
         let kept = self.0.lock().get(pattern).cloned();
         let pattern = kept.map_or_else(|| self.compile(pattern, steps), Ok)?;
@@ -45,15 +45,15 @@ impl Patterns {
         Ok(pattern.regex.is_match(text))
     }
 
-    fn compile(&self, pattern: &str, steps: &Allowance) -> Result<Arc<Pattern>, FormatError> {
-        steps.take(MAX_KEPT)?;
-        deadline::reserve(pattern.len().max(LEAST_BYTES), COMPILE_TIME)?;
+    fn compile(&self, pattern: &str, steps: &ValueBudget) -> Result<Arc<Pattern>, FormatError> {
+        steps.take(CACHE_CAPACITY)?;
+        deadline::reserve(pattern.len().max(MIN_ASSUMED_BYTES), COMPILE_TIME)?;
         let unsupported = || FormatError::schema(format!("the pattern {pattern} is not supported"));
         let regex = RegexBuilder::new(pattern).size_limit(MAX_COMPILED_BYTES).build();
         let regex = regex.map_err(|_| unsupported())?;
         let states = states(&regex_syntax::parse(pattern).map_err(|_| unsupported())?);
         let (compiled, mut kept) = (Arc::new(Pattern { regex, states }), self.0.lock());
-        if kept.len() < MAX_KEPT {
+        if kept.len() < CACHE_CAPACITY {
             kept.insert(pattern.to_owned(), Arc::clone(&compiled));
         }
         Ok(compiled)

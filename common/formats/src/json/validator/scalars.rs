@@ -43,17 +43,18 @@ fn compare(one: &Json, other: &Json) -> Option<Ordering> {
 }
 
 /// Whether a count is within a rule such as `minItems`.
-pub(super) fn fits_count(keyword: &str, rule: &Json, count: usize) -> bool {
+pub(super) fn check_count(keyword: &str, rule: &Json, count: usize) -> bool {
     let is_minimum = keyword.starts_with("min");
     let count = count as f64;
     rule.as_f64().is_none_or(|limit| if is_minimum { count >= limit } else { count <= limit })
 }
 
-pub(super) fn fits_text(keyword: &str, rule: &Json, text: &str) -> bool {
-    !matches!(keyword, "minLength" | "maxLength") || fits_count(keyword, rule, text.chars().count())
+pub(super) fn check_text(keyword: &str, rule: &Json, text: &str) -> bool {
+    !matches!(keyword, "minLength" | "maxLength")
+        || check_count(keyword, rule, text.chars().count())
 }
 
-pub(super) fn fits_number(schema: &Json, keyword: &str, rule: &Json, value: &Json) -> bool {
+pub(super) fn check_number(schema: &Json, keyword: &str, rule: &Json, value: &Json) -> bool {
     let Some(order) = compare(value, rule) else { return true };
     match keyword {
         // In draft 4 these are flags.

@@ -28,7 +28,7 @@ pub(super) fn sort_maps(of: &MessageDescriptor, message: &mut [u8]) -> Result<()
         at = end;
     }
     for map in entries.chunk_by(|one, next| one.0 == next.0) {
-        let mut sorted: Vec<_> = map.iter().map(|(_, place)| &message[place.clone()]).collect();
+        let mut sorted: Vec<_> = map.iter().map(|(_, site)| &message[site.clone()]).collect();
         sorted.sort_unstable();
         let sorted = sorted.concat();
         message[map[0].1.start..][..sorted.len()].copy_from_slice(&sorted);

@@ -11,7 +11,7 @@ use crate::format::FormatError;
 
 const NANOS: i32 = 1_000_000_000;
 
-enum Known {
+enum WellKnown {
     /// It is written as its first field: a wrapper, `Struct` or `ListValue`.
     Wrapper,
     Value,
@@ -20,16 +20,16 @@ enum Known {
     FieldMask,
 }
 
-fn known(of: &MessageDescriptor) -> Result<Option<Known>, FormatError> {
+fn known(of: &MessageDescriptor) -> Result<Option<WellKnown>, FormatError> {
     Ok(match of.full_name().strip_prefix("google.protobuf.").unwrap_or_default() {
         "DoubleValue" | "FloatValue" | "Int64Value" | "UInt64Value" | "Int32Value"
         | "UInt32Value" | "BoolValue" | "StringValue" | "BytesValue" | "Struct" | "ListValue" => {
-            Some(Known::Wrapper)
+            Some(WellKnown::Wrapper)
         }
-        "Value" => Some(Known::Value),
-        "Timestamp" => Some(Known::Timestamp),
-        "Duration" => Some(Known::Duration),
-        "FieldMask" => Some(Known::FieldMask),
+        "Value" => Some(WellKnown::Value),
+        "Timestamp" => Some(WellKnown::Timestamp),
+        "Duration" => Some(WellKnown::Duration),
+        "FieldMask" => Some(WellKnown::FieldMask),
         "Any" => return Err(FormatError::data("google.protobuf.Any is not supported")),
         _ => None,
     })
@@ -52,8 +52,8 @@ pub(super) fn fields(
     let Some(known) = known(of)? else { return Ok(None) };
     let time = |(seconds, nanos): (i64, i32)| vec![(1, json!(seconds)), (2, json!(nanos))];
     let fields = match known {
-        Known::Wrapper => Some(vec![(1, json.clone())]),
-        Known::Value => {
+        WellKnown::Wrapper => Some(vec![(1, json.clone())]),
+        WellKnown::Value => {
             let number = match json {
                 Json::Null => 1,
                 Json::Number(_) => 2,
@@ -64,9 +64,9 @@ pub(super) fn fields(
             };
             Some(vec![(number, json.clone())])
         }
-        Known::Timestamp => json.as_str().and_then(timestamp).map(time),
-        Known::Duration => json.as_str().and_then(duration).map(time),
-        Known::FieldMask => json.as_str().map(|text| {
+        WellKnown::Timestamp => json.as_str().and_then(timestamp).map(time),
+        WellKnown::Duration => json.as_str().and_then(duration).map(time),
+        WellKnown::FieldMask => json.as_str().map(|text| {
             vec![(1, text.split(',').filter(|path| !path.is_empty()).map(snake_case).collect())]
         }),
     };
@@ -112,26 +112,26 @@ pub(super) fn write(
     let field = |number| message.get_field_by_number(number).ok_or_else(wrong);
     let time = || field(1)?.as_i64().zip(field(2)?.as_i32()).ok_or_else(wrong);
     match known {
-        Known::Wrapper => {
+        WellKnown::Wrapper => {
             write::value(&of.get_field(1).ok_or_else(wrong)?.kind(), &*field(1)?, depth, out)?;
         }
-        Known::Value => match message.fields().next() {
+        WellKnown::Value => match message.fields().next() {
             Some((field, value)) => write::value(&field.kind(), value, depth, out)?,
             None => put(out, &())?,
         },
-        Known::Timestamp => {
+        WellKnown::Timestamp => {
             let (seconds, nanos) = time()?;
             let whole =
                 Timestamp::from_second(seconds).ok().filter(|_| (0..NANOS).contains(&nanos));
             let whole = whole.ok_or_else(wrong)?.to_string();
             put(out, &format!("{}{}Z", whole.trim_end_matches('Z'), fraction(nanos)))?;
         }
-        Known::Duration => {
+        WellKnown::Duration => {
             let (seconds, nanos) = time()?;
             let sign = if seconds < 0 || nanos < 0 { "-" } else { "" };
             put(out, &format!("{sign}{}{}s", seconds.unsigned_abs(), fraction(nanos)))?;
         }
-        Known::FieldMask => {
+        WellKnown::FieldMask => {
             let paths = field(1)?;
             let paths = paths.as_list().ok_or_else(wrong)?.iter().filter_map(|it| it.as_str());
             put(out, &paths.map(camel_case).collect::<Vec<_>>().join(","))?;

@@ -69,8 +69,8 @@ impl Pair<'_> {
     fn named(&self, walk: &mut Walk, reader: &Node, writer: &Node, path: &str) {
         let (name, written) = (reader.label(), writer.label());
         if !matches(reader, writer) {
-            let what = format!("'{name}' needs the alias '{written}'");
-            walk.report("NAME_MISMATCH", &format!("{path}/name"), what);
+            let message = format!("'{name}' needs the alias '{written}'");
+            walk.report("NAME_MISMATCH", &format!("{path}/name"), message);
         }
         match (&reader.kind, &writer.kind) {
             (Kind::Record(fields), Kind::Record(written)) => {
@@ -80,18 +80,19 @@ impl Pair<'_> {
                 let known: HashSet<_> = symbols.iter().collect();
                 let missing: Vec<_> = written.iter().filter(|s| !known.contains(s)).collect();
                 if reader.text("default").is_none() && !missing.is_empty() {
-                    let what = format!("'{name}' has no default and lacks the symbols {missing:?}");
-                    walk.report("MISSING_ENUM_SYMBOLS", &format!("{path}/symbols"), what);
+                    let message =
+                        format!("'{name}' has no default and lacks the symbols {missing:?}");
+                    walk.report("MISSING_ENUM_SYMBOLS", &format!("{path}/symbols"), message);
                 }
             }
             (Kind::Fixed(size), Kind::Fixed(written)) if size == written => {}
             (Kind::Fixed(size), Kind::Fixed(written)) => {
-                let what = format!("{written} bytes cannot be read as {size}");
-                walk.report("FIXED_SIZE_MISMATCH", &format!("{path}/size"), what);
+                let message = format!("{written} bytes cannot be read as {size}");
+                walk.report("FIXED_SIZE_MISMATCH", &format!("{path}/size"), message);
             }
             _ => {
-                let what = format!("'{name}' is another kind of type than '{written}'");
-                walk.report("TYPE_MISMATCH", path, what);
+                let message = format!("'{name}' is another kind of type than '{written}'");
+                walk.report("TYPE_MISMATCH", path, message);
             }
         }
     }
@@ -104,9 +105,9 @@ impl Pair<'_> {
                 Some(from) => self.types(walk, field.type_, from.type_, &format!("{path}/type")),
                 None if field.attributes.contains_key("default") => {}
                 None => {
-                    let what =
+                    let message =
                         format!("the field '{}' is not written and has no default", field.name);
-                    walk.report("READER_FIELD_MISSING_DEFAULT_VALUE", &path, what);
+                    walk.report("READER_FIELD_MISSING_DEFAULT_VALUE", &path, message);
                 }
             }
         }

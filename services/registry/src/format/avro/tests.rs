@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::format::testing::{any_json, seeded, verdict};
+use crate::format::testing::{any_json, incompatibilities, seeded};
 use crate::format::{AVRO, Import, Parsed};
 
 fn record(name: &str, fields: Value) -> Value {
@@ -9,7 +9,7 @@ fn record(name: &str, fields: Value) -> Value {
 }
 
 fn reads(reader: &Value, writer: &Value) -> Vec<String> {
-    verdict(AVRO, &reader.to_string(), &writer.to_string())
+    incompatibilities(AVRO, &reader.to_string(), &writer.to_string())
 }
 
 fn parse(text: &str) -> Result<Parsed, String> {
@@ -17,7 +17,7 @@ fn parse(text: &str) -> Result<Parsed, String> {
 }
 
 #[test]
-fn spellings_of_one_schema_have_one_canonical_form() {
+fn equivalent_schemas_have_one_canonical_form() {
     let canonical = r#"{"type":"record","name":"A","namespace":"x","doc":"d","fields":[{"name":"n","type":"int","default":1},{"name":"next","type":["null","A"]}],"z":1,"y":2}"#;
     let other = r#" { "z": 1, "name": "x.A", "y": 2, "doc": "d", "type": "record", "fields": [
         { "default": 1, "type": {"type": "int"}, "name": "n", "order": "ascending" },
@@ -43,22 +43,22 @@ fn errors_include_path() {
         ),
         (json!({ "type": "fixed", "name": "F", "size": -1 }), "at /: \"size\""),
     ] {
-        let said = parse(&schema.to_string()).unwrap_err();
-        assert!(said.starts_with(error), "{said}");
+        let output = parse(&schema.to_string()).unwrap_err();
+        assert!(output.starts_with(error), "{output}");
     }
     assert!(parse(&"[".repeat(100_000)).unwrap_err().contains("recursion limit"));
 }
 
 #[test]
 fn rejects_default_of_wrong_type() {
-    let flaw = |type_, default| {
+    let defect = |type_, default| {
         let schema = record("A", json!([{ "name": "f", "type": type_, "default": default }]));
-        parse(&schema.to_string()).unwrap().flaw().map(|flaw| flaw.to_string())
+        parse(&schema.to_string()).unwrap().defect().map(|defect| defect.to_string())
     };
-    assert_eq!(flaw(json!(["null", "int"]), json!(null)), None);
-    assert_eq!(flaw(json!(["null", "int"]), json!(3)), None);
-    assert!(flaw(json!("int"), json!(1_u64 << 31)).is_some());
-    assert!(flaw(json!("string"), json!(null)).unwrap().starts_with("at A.f: the default null"));
+    assert_eq!(defect(json!(["null", "int"]), json!(null)), None);
+    assert_eq!(defect(json!(["null", "int"]), json!(3)), None);
+    assert!(defect(json!("int"), json!(1_u64 << 31)).is_some());
+    assert!(defect(json!("string"), json!(null)).unwrap().starts_with("at A.f: the default null"));
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn uses_only_reader_aliases() {
 }
 
 #[test]
-fn an_enum_with_a_default_reads_unknown_symbols() {
+fn enum_with_default_reads_unknown_symbols() {
     let writer = json!({ "type": "enum", "name": "E", "symbols": ["A", "B"] });
     let mut reader = json!({ "type": "enum", "name": "E", "symbols": ["A"] });
     assert_eq!(reads(&reader, &writer), ["MISSING_ENUM_SYMBOLS /symbols"]);

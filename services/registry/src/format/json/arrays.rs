@@ -10,8 +10,8 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
     sizes(walk, "Items", reader, writer, path);
     let is_unique = |node: Node<'_>| node.get("uniqueItems") == Some(&Value::Bool(true));
     if is_unique(reader) && !is_unique(writer) {
-        let what = "the writer may repeat items";
-        walk.report("UNIQUE_ITEMS_ADDED", &format!("{path}/uniqueItems"), what);
+        let message = "the writer may repeat items";
+        walk.report("UNIQUE_ITEMS_ADDED", &format!("{path}/uniqueItems"), message);
     }
     // One extra position represents all remaining items.
     let positions =

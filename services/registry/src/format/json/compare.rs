@@ -22,10 +22,10 @@ pub(super) fn accepts(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         for (conjunct, path) in reader.conjuncts(path) {
             accepts(walk, conjunct, writer, &path);
         }
-        for (keyword, _) in reader.choices() {
-            follows(walk, Condition { reader, keyword, path }, writer);
+        for (keyword, _) in reader.alternatives() {
+            check_implied(walk, Condition { reader, keyword, path }, writer);
         }
-        follows(walk, Condition { reader, keyword: "", path }, writer);
+        check_implied(walk, Condition { reader, keyword: "", path }, writer);
     });
 }
 
@@ -39,19 +39,19 @@ struct Condition<'a> {
 
 /// A condition holds if it follows from any one part of the writer's schema. If not, the findings
 /// of the last part are reported.
-fn follows(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
+fn check_implied(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
     walk.once((condition.reader.identity(), condition.keyword, writer.identity()), |walk| {
         let conjuncts = writer.conjuncts("").into_iter().map(|(conjunct, _)| vec![conjunct]);
-        let choices =
-            writer.choices().map(|(_, all)| all.iter().map(|v| writer.beside(v)).collect());
-        let parts: Vec<Vec<Node<'_>>> = conjuncts.chain(choices).collect();
+        let alternatives =
+            writer.alternatives().map(|(_, all)| all.iter().map(|v| writer.sibling(v)).collect());
+        let parts: Vec<Vec<Node<'_>>> = conjuncts.chain(alternatives).collect();
         let from_each = |walk: &mut Walk, branches: &[Node<'_>]| {
-            branches.iter().for_each(|branch| follows(walk, condition, *branch));
+            branches.iter().for_each(|branch| check_implied(walk, condition, *branch));
         };
         let Some((last, others)) = parts.split_last() else {
-            return directly(walk, condition, writer);
+            return check_directly(walk, condition, writer);
         };
-        if !walk.fits(|walk| directly(walk, condition, writer))
+        if !walk.fits(|walk| check_directly(walk, condition, writer))
             && !others.iter().any(|part| walk.fits(|walk| from_each(walk, part)))
         {
             from_each(walk, last);
@@ -59,13 +59,17 @@ fn follows(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
     });
 }
 
-fn directly(walk: &mut Walk, Condition { reader, keyword, path }: Condition<'_>, writer: Node<'_>) {
+fn check_directly(
+    walk: &mut Walk,
+    Condition { reader, keyword, path }: Condition<'_>,
+    writer: Node<'_>,
+) {
     if keyword.is_empty() {
         return keywords(walk, reader, writer, path);
     }
     let branches = || {
         let all = reader.list(keyword).iter().enumerate();
-        all.map(|(index, value)| (reader.beside(value), format!("{path}/{keyword}/{index}")))
+        all.map(|(index, value)| (reader.sibling(value), format!("{path}/{keyword}/{index}")))
     };
     let any_accepts = |walk: &mut Walk, writer| {
         branches().any(|(branch, path)| walk.fits(|walk| accepts(walk, branch, writer, &path)))
@@ -80,12 +84,12 @@ fn directly(walk: &mut Walk, Condition { reader, keyword, path }: Condition<'_>,
         if any_accepts(walk, writer) {
             continue;
         }
-        let mut meant = branches().filter(|(branch, _)| branch.allows(type_));
-        match (meant.next(), meant.next()) {
+        let mut candidates = branches().filter(|(branch, _)| branch.allows(type_));
+        match (candidates.next(), candidates.next()) {
             (Some((branch, path)), None) => accepts(walk, branch, writer, &path),
             _ => {
-                let what = format!("no branch accepts every {type_} that is written");
-                walk.report("SUM_TYPE_NARROWED", &format!("{path}/{keyword}"), what);
+                let message = format!("no branch accepts every {type_} that is written");
+                walk.report("SUM_TYPE_NARROWED", &format!("{path}/{keyword}"), message);
             }
         }
     }
@@ -100,8 +104,8 @@ fn keywords(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     }
     let lost: Vec<_> = writer.types().filter(|type_| !reader.allows(type_)).collect();
     if !lost.is_empty() {
-        let what = format!("values of the types {lost:?} are written and not accepted");
-        return walk.report("TYPE_NARROWED", path, what);
+        let message = format!("values of the types {lost:?} are written and not accepted");
+        return walk.report("TYPE_NARROWED", path, message);
     }
     if writer.allows("integer") || writer.allows("number") {
         scalars::numbers(walk, reader, writer, path);

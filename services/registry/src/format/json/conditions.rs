@@ -44,15 +44,16 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
             continue;
         }
         let mut all = own.iter().chain(&IN_PLACE);
-        if let Some(other) = all.find(|other| !evaluates_as_much(walk, other, reader, writer)) {
-            let what = format!("it may hold for more than before, since \"{other}\" has changed");
-            walk.report("CONDITION_CHANGED", &format!("{path}/{keyword}"), what);
+        if let Some(other) = all.find(|other| !evaluates_superset(walk, other, reader, writer)) {
+            let message =
+                format!("it may hold for more than before, since \"{other}\" has changed");
+            walk.report("CONDITION_CHANGED", &format!("{path}/{keyword}"), message);
         }
     }
 }
 
 /// Whether the reader's keyword evaluates all properties or items that the writer's does.
-fn evaluates_as_much(walk: &mut Walk, keyword: &str, reader: Node<'_>, writer: Node<'_>) -> bool {
+fn evaluates_superset(walk: &mut Walk, keyword: &str, reader: Node<'_>, writer: Node<'_>) -> bool {
     let Some(written) = writer.keyword(keyword) else { return true };
     let Some(read) = reader.keyword(keyword) else { return false };
     match (keyword, read.value) {
@@ -79,8 +80,8 @@ pub(super) fn unchanged(
     path: &str,
 ) {
     if reader.is_some_and(|reader| !writer.is_some_and(|writer| is_same(walk, reader, writer))) {
-        let what = format!("the writer does not have the same \"{keyword}\"");
-        walk.report("CONDITION_CHANGED", &format!("{path}/{keyword}"), what);
+        let message = format!("the writer does not have the same \"{keyword}\"");
+        walk.report("CONDITION_CHANGED", &format!("{path}/{keyword}"), message);
     }
 }
 
@@ -100,12 +101,12 @@ fn is_same(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>) -> bool {
             (Value::Object(read), Value::Object(written)) if read.len() == written.len() => {
                 for (key, value) in read {
                     let Some(other) = written.get(key) else { return false };
-                    pairs.push((reader.beside(value), writer.beside(other)));
+                    pairs.push((reader.sibling(value), writer.sibling(other)));
                 }
             }
             (Value::Array(read), Value::Array(written)) if read.len() == written.len() => {
                 let all = read.iter().zip(written);
-                pairs.extend(all.map(|(r, w)| (reader.beside(r), writer.beside(w))));
+                pairs.extend(all.map(|(r, w)| (reader.sibling(r), writer.sibling(w))));
             }
             (read, written) if read == written => {}
             _ => return false,

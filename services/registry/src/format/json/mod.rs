@@ -66,8 +66,8 @@ impl Schema {
     pub(super) fn dangling_reference(&self) -> Option<InvalidSchema> {
         let mut references = self.documents.first()?.references.iter();
         let (path, target) = references.find(|(_, target)| self.resolve(0, target).is_none())?;
-        let what = format!("'{target}' is neither in the schema nor the name of a reference");
-        Some(InvalidSchema::at(path, what))
+        let message = format!("'{target}' is neither in the schema nor the name of a reference");
+        Some(InvalidSchema::at(path, message))
     }
 
     /// Resolves a `$ref` in document `from` to its document and target. Never fetches anything.

@@ -64,7 +64,7 @@ impl<'a> Node<'a> {
     }
 
     /// Another schema for the same value.
-    pub(super) fn beside(self, value: &'a Value) -> Node<'a> {
+    pub(super) fn sibling(self, value: &'a Value) -> Node<'a> {
         Node { value, ..self }
     }
 
@@ -74,12 +74,12 @@ impl<'a> Node<'a> {
         let all = self.list("allOf").iter().enumerate();
         target
             .into_iter()
-            .chain(all.map(|(i, v)| (self.beside(v), format!("{path}/allOf/{i}"))))
+            .chain(all.map(|(i, v)| (self.sibling(v), format!("{path}/allOf/{i}"))))
             .collect()
     }
 
     /// Returns the lists of alternatives. The exclusivity of `oneOf` is ignored.
-    pub(super) fn choices(self) -> impl Iterator<Item = (&'static str, &'a [Value])> {
+    pub(super) fn alternatives(self) -> impl Iterator<Item = (&'static str, &'a [Value])> {
         let present = ["anyOf", "oneOf"].into_iter().filter(move |key| self.get(key).is_some());
         present.map(move |keyword| (keyword, self.list(keyword)))
     }

@@ -9,7 +9,7 @@ use super::conditions::unchanged;
 use super::node::Node;
 use super::properties::Properties;
 use super::scalars::sizes;
-use super::validate::below;
+use super::validate::child_path;
 
 pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     sizes(walk, "Properties", reader, writer, path);
@@ -25,7 +25,7 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
                 _ => unchanged(
                     walk,
                     name,
-                    Some(reader.beside(needs)),
+                    Some(reader.sibling(needs)),
                     written,
                     &format!("{path}/{keyword}"),
                 ),
@@ -40,8 +40,9 @@ fn required(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     for name in reader.list("required").iter().filter_map(Value::as_str) {
         let default = property(reader, name).and_then(|property| property.get("default"));
         if default.is_none() && !written.contains(name) {
-            let what = format!("'{name}' is required, has no default, and is not always written");
-            walk.report("REQUIRED_ATTRIBUTE_ADDED", &format!("{path}/required"), what);
+            let message =
+                format!("'{name}' is required, has no default, and is not always written");
+            walk.report("REQUIRED_ATTRIBUTE_ADDED", &format!("{path}/required"), message);
         }
     }
 }
@@ -66,7 +67,7 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     // A pattern that both have is compared with itself, in `unnamed`.
     let may_hold = of_reader.unknown.iter().filter(|(pattern, _)| !has_pattern(writer, pattern));
     for (name, _) in reader.members("properties").chain(only_written) {
-        let path = below(&format!("{path}/properties"), name);
+        let path = child_path(&format!("{path}/properties"), name);
         let (mut all_read, mut written) = (of_reader.schemas(name), of_writer.schemas(name));
         if all_read.is_empty() {
             all_read.push(additional(reader));
@@ -85,7 +86,7 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
                 continue;
             }
             // The two most common mistakes get dedicated messages.
-            let (kind, what) = match (read.value, first.value) {
+            let (kind, message) = match (read.value, first.value) {
                 (_, Value::Bool(true)) if property(writer, name).is_none() => (
                     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
                     "the writer allows any value there, since its additionalProperties is not false",
@@ -100,7 +101,7 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
                 }
             };
             if !walk.fits(|walk| accepts(walk, read, *first, &path)) {
-                walk.report(kind, &path, what);
+                walk.report(kind, &path, message);
             }
         }
     }
@@ -112,7 +113,7 @@ fn unnamed(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
         || writer.members("patternProperties").filter(|(p, _)| !has_pattern(reader, p));
     for (pattern, schema) in reader.members("patternProperties") {
         let (read, path) =
-            (reader.child(Some(schema)), below(&format!("{path}/patternProperties"), pattern));
+            (reader.child(Some(schema)), child_path(&format!("{path}/patternProperties"), pattern));
         match writer.get("patternProperties").and_then(|all| all.get(pattern)) {
             Some(same) => accepts(walk, read, writer.child(Some(same)), &path),
             None => {

@@ -29,7 +29,7 @@ impl<'a> Properties<'a> {
         let (mut patterns, mut unknown) = (Vec::new(), Vec::new());
         for (pattern, schema) in node.members("patternProperties") {
             if walk.cache.len() >= MAX_PATTERNS && !walk.cache.contains_key(pattern) {
-                walk.give_up(format!("{MAX_PATTERNS} patterns"));
+                walk.abort(format!("{MAX_PATTERNS} patterns"));
             }
             if !walk.step() {
                 return None;

@@ -10,7 +10,7 @@ use super::node::{Node, type_of};
 pub(super) fn values(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) -> bool {
     let Some(accepted) = reader.values() else { return true };
     let accepted: std::collections::HashSet<&Value> = accepted.iter().collect();
-    let what = match writer.values() {
+    let message = match writer.values() {
         None => "the reader accepts listed values only, and the writer has no list".to_owned(),
         Some(written) => {
             let is_lost = |v: &&Value| !accepted.contains(v) && writer.allows(type_of(v));
@@ -18,7 +18,7 @@ pub(super) fn values(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: 
             format!("the value {lost} is written and not accepted")
         }
     };
-    walk.report("ENUM_ARRAY_NARROWED", path, what);
+    walk.report("ENUM_ARRAY_NARROWED", path, message);
     false
 }
 
@@ -36,9 +36,9 @@ pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
             strict.filter(|strict| *strict < plain).unwrap_or(plain)
         };
         if bound(reader) < bound(writer) {
-            let what =
+            let message =
                 format!("numbers beyond {} are written and not accepted", bound(reader).0 * sign);
-            walk.report(kind, &format!("{path}/{keyword}"), what);
+            walk.report(kind, &format!("{path}/{keyword}"), message);
         }
     }
     if let Some(divisor) = reader.number("multipleOf") {
@@ -46,8 +46,8 @@ pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         // Decimal fractions are not exact.
         let is_whole = |n: f64| n.round() >= 1.0 && (n - n.round()).abs() < 1e-9;
         if !step.is_some_and(|step| is_whole(step / divisor)) {
-            let what = format!("numbers are written that are not multiples of {divisor}");
-            walk.report("MULTIPLE_OF_CHANGED", &format!("{path}/multipleOf"), what);
+            let message = format!("numbers are written that are not multiples of {divisor}");
+            walk.report("MULTIPLE_OF_CHANGED", &format!("{path}/multipleOf"), message);
         }
     }
 }
@@ -63,9 +63,9 @@ pub(super) fn sizes(walk: &mut Walk, of: &str, reader: Node<'_>, writer: Node<'_
         let keyword = format!("{end}{of}");
         let limit = |node: Node<'_>| node.number(&keyword).unwrap_or(absent);
         if limit(reader) * sign < limit(writer) * sign {
-            let what =
+            let message =
                 format!("the reader's limit is {}, the writer's {}", limit(reader), limit(writer));
-            walk.report("SIZE_NARROWED", &format!("{path}/{keyword}"), what);
+            walk.report("SIZE_NARROWED", &format!("{path}/{keyword}"), message);
         }
     }
 }

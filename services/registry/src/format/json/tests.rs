@@ -1,15 +1,15 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::format::testing::{any_json, seeded, verdict};
+use crate::format::testing::{any_json, incompatibilities, seeded};
 use crate::format::{Import, JSON, Parsed};
 
 fn reads(reader: &Value, writer: &Value) -> Vec<String> {
-    verdict(JSON, &reader.to_string(), &writer.to_string())
+    incompatibilities(JSON, &reader.to_string(), &writer.to_string())
 }
 
 #[test]
-fn a_wider_schema_reads_a_narrower_one_and_not_the_reverse() {
+fn wider_schema_reads_narrower_one_and_not_reverse() {
     let closed = |properties| json!({ "properties": properties, "additionalProperties": false });
     let (text, nothing) = (json!({ "type": "string" }), json!({ "type": "null" }));
     for (wide, narrow, finding) in [
@@ -67,7 +67,7 @@ fn a_wider_schema_reads_a_narrower_one_and_not_the_reverse() {
 }
 
 #[test]
-fn other_spellings_of_the_same_documents_are_compatible() {
+fn equivalent_schemas_are_compatible() {
     let text = json!({ "type": "string" });
     let by_pattern = json!({ "patternProperties": { "^a": text } });
     for (one, other) in [
@@ -95,9 +95,10 @@ fn references_are_followed_into_the_schema_itself_and_into_imports() {
         Parsed::new(JSON, r#"{"$ref":"a.json"}"#, &[Import { name: "a.json", text }]).unwrap()
     };
     let (wide, narrow) = (with(r#"{"type":"number"}"#), with(r#"{"type":"integer"}"#));
-    assert_eq!((wide.flaw(), wide.read(&narrow).len(), narrow.read(&wide).len()), (None, 0, 1));
-    let flaw = Parsed::new(JSON, r#"{"items":{"$ref":"a.json"}}"#, &[]).unwrap().flaw().unwrap();
-    assert!(flaw.to_string().starts_with("at /items/$ref: 'a.json' is neither"), "{flaw}");
+    assert_eq!((wide.defect(), wide.read(&narrow).len(), narrow.read(&wide).len()), (None, 0, 1));
+    let defect =
+        Parsed::new(JSON, r#"{"items":{"$ref":"a.json"}}"#, &[]).unwrap().defect().unwrap();
+    assert!(defect.to_string().starts_with("at /items/$ref: 'a.json' is neither"), "{defect}");
 }
 
 #[test]
@@ -140,7 +141,7 @@ fn evaluated_members_must_remain_evaluated() {
 }
 
 #[test]
-fn a_pattern_that_cannot_be_compiled_may_match_any_name() {
+fn pattern_that_cannot_be_compiled_may_match_any_name() {
     let (named, pattern) =
         (json!({ "a": { "type": "integer" } }), json!({ "^(?!_)": { "type": "string" } }));
     let closed =

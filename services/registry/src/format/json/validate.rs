@@ -11,8 +11,8 @@ impl Document {
     pub(super) fn validate(&mut self, schema: &Value, path: &str) -> Result<(), InvalidSchema> {
         if path.len() > MAX_NAME_BYTES {
             let start: String = path.chars().take(80).collect();
-            let what = format!("the path has more than {MAX_NAME_BYTES} bytes");
-            return Err(InvalidSchema::at(&format!("{start}…"), what));
+            let message = format!("the path has more than {MAX_NAME_BYTES} bytes");
+            return Err(InvalidSchema::at(&format!("{start}…"), message));
         }
         let keywords = match schema {
             Value::Bool(_) => return Ok(()),
@@ -20,8 +20,8 @@ impl Document {
             _ => return Err(InvalidSchema::at(path, "a schema must be an object, true or false")),
         };
         for (keyword, value) in keywords {
-            let place = below(path, keyword);
-            if let Some(expected) = misfit(keyword, value) {
+            let place = child_path(path, keyword);
+            if let Some(expected) = expected_type(keyword, value) {
                 return Err(InvalidSchema::at(&place, format!("\"{keyword}\" must be {expected}")));
             }
             match (keyword.as_str(), value) {
@@ -43,7 +43,7 @@ impl Document {
                     Value::Object(all),
                 ) => {
                     for (name, schema) in all {
-                        self.validate(schema, &below(&place, name))?;
+                        self.validate(schema, &child_path(&place, name))?;
                     }
                 }
                 (
@@ -68,12 +68,12 @@ impl Document {
 }
 
 /// The JSON pointer of a member.
-pub(super) fn below(path: &str, name: &str) -> String {
+pub(super) fn child_path(path: &str, name: &str) -> String {
     format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
 /// Returns the expected type if the keyword's value is invalid.
-fn misfit(keyword: &str, value: &Value) -> Option<&'static str> {
+fn expected_type(keyword: &str, value: &Value) -> Option<&'static str> {
     let all = |fits: fn(&Value) -> bool| value.as_array().is_some_and(|all| all.iter().all(fits));
     let is_type = |value: &Value| value.as_str().is_some_and(|name| TYPES.contains(&name));
     let (fits, expected) = match keyword {

@@ -19,8 +19,8 @@ type Walk = crate::format::walk::Walk<(String, String)>;
 pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incompatibility> {
     let (package, written) = (reader.file.package_name(), writer.file.package_name());
     if package != written {
-        let what = format!("the reader's package is '{package}', the writer's '{written}'");
-        return vec![Incompatibility::new("PACKAGE_CHANGED", "", what)];
+        let message = format!("the reader's package is '{package}', the writer's '{written}'");
+        return vec![Incompatibility::new("PACKAGE_CHANGED", "", message)];
     }
     let mut walk = Walk::new();
     let mut left: Vec<_> = writer.file.messages().collect();
@@ -58,23 +58,23 @@ fn messages(walk: &mut Walk, reader: &MessageDescriptor, writer: &MessageDescrip
             if is_required(&lost) {
                 walk.report("REQUIRED_FIELD_REMOVED", lost.full_name(), "the reader lacks it");
             } else if oneof_of(&lost).is_some_and(stays) {
-                let what = "the reader would treat the oneof as empty";
-                walk.report("ONEOF_FIELD_REMOVED", lost.full_name(), what);
+                let message = "the reader would treat the oneof as empty";
+                walk.report("ONEOF_FIELD_REMOVED", lost.full_name(), message);
             }
         }
-        reader.oneofs().for_each(|oneof| exclusive(walk, &oneof, writer));
+        reader.oneofs().for_each(|oneof| check_exclusive(walk, &oneof, writer));
     });
 }
 
 /// The writer must never set two fields of the reader's `oneof`.
-fn exclusive(walk: &mut Walk, oneof: &OneofDescriptor, writer: &MessageDescriptor) {
+fn check_exclusive(walk: &mut Walk, oneof: &OneofDescriptor, writer: &MessageDescriptor) {
     let written = oneof.fields().filter_map(|field| writer.get_field(field.number()));
     let groups: HashSet<_> = written
         .map(|f| oneof_of(&f).map_or_else(|| f.name().to_owned(), |o| o.name().to_owned()))
         .collect();
     if groups.len() > 1 {
-        let what = "the writer can set several of its fields, and the reader would keep one";
-        walk.report("MULTIPLE_FIELDS_MOVED_TO_ONEOF", oneof.full_name(), what);
+        let message = "the writer can set several of its fields, and the reader would keep one";
+        walk.report("MULTIPLE_FIELDS_MOVED_TO_ONEOF", oneof.full_name(), message);
     }
 }
 
@@ -101,8 +101,8 @@ fn fields(walk: &mut Walk, reader: &FieldDescriptor, writer: &FieldDescriptor) {
             walk.report("FIELD_SCALAR_KIND_CHANGED", path, changed());
         }
         _ if reader.is_list() != writer.is_list() && encoding(&kind) != Kind::Bytes => {
-            let what = "only one of the two is repeated, and repeated numbers may be packed";
-            walk.report("FIELD_NUMERIC_LABEL_CHANGED", path, what);
+            let message = "only one of the two is repeated, and repeated numbers may be packed";
+            walk.report("FIELD_NUMERIC_LABEL_CHANGED", path, message);
         }
         _ => {}
     }

@@ -1,6 +1,6 @@
 use proptest::prelude::*;
 
-use crate::format::testing::{seeded, verdict};
+use crate::format::testing::{incompatibilities, seeded};
 use crate::format::{Import, PROTOBUF, Parsed};
 
 fn parse(text: &str) -> Parsed {
@@ -13,7 +13,7 @@ fn reads(syntax: u8, reader: &str, writer: &str) -> Vec<String> {
             "syntax = 'proto{syntax}'; message M {{ {body} }} message A {{}} message B {{}} enum E {{ X = 0; }}"
         )
     };
-    verdict(PROTOBUF, &file(reader), &file(writer))
+    incompatibilities(PROTOBUF, &file(reader), &file(writer))
 }
 
 const PROTO3: &str = r#"
@@ -116,7 +116,7 @@ fn detects_wire_format_changes() {
     ] {
         assert_eq!(reads(syntax, reader, writer), [finding]);
     }
-    assert_eq!(verdict(PROTOBUF, "package a;", "package b;"), ["PACKAGE_CHANGED /"]);
+    assert_eq!(incompatibilities(PROTOBUF, "package a;", "package b;"), ["PACKAGE_CHANGED /"]);
 }
 
 #[test]

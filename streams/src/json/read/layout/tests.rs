@@ -94,9 +94,10 @@ fn generate(shape: &mut fastrand::Rng, rng: &mut fastrand::Rng, depth: u32) -> S
     }
 }
 
-fn selected(value: &Value, wanted: &Fields) -> Value {
+fn selected(value: &Value, projection: &Fields) -> Value {
     let Value::Map(map) = value else { return value.clone() };
-    let fields = map.iter().filter_map(|(k, v)| Some((k.clone(), selected(v, wanted.within(k)?))));
+    let fields =
+        map.iter().filter_map(|(k, v)| Some((k.clone(), selected(v, projection.within(k)?))));
     Value::Map(Arc::new(fields.collect()))
 }
 
@@ -104,10 +105,10 @@ fn selected(value: &Value, wanted: &Fields) -> Value {
 fn selected_fields_and_errors_match_serde_json_on_damaged_input() {
     let mut rng = fastrand::Rng::with_seed(1);
     for seed in 0..400 {
-        let mut wanted = Fields::none();
+        let mut projection = Fields::none();
         for _ in 0..rng.u8(..4) {
             let path = (0..rng.u8(..3)).map(|_| Str::from(rng.choice(NAMES).unwrap()));
-            wanted.add(&path.fold(Fields::All, |inner, name| Fields::one(&name, inner)));
+            projection.add(&path.fold(Fields::All, |inner, name| Fields::one(&name, inner)));
         }
         let mut layouts = Layouts::default();
         for _ in 0..60 {
@@ -119,8 +120,9 @@ fn selected_fields_and_errors_match_serde_json_on_damaged_input() {
             let text = Bytes::from(text);
             let scanner = Scanner::new(&text, Numbers::Plain);
             let reader = Reader { scanner, layouts: &mut layouts, reuses_maps: seed % 2 == 0 };
-            let expected = serde_json::from_slice(&text).ok().map(|all| selected(&all, &wanted));
-            assert_eq!(reader.document(&wanted), expected, "{text:?} {wanted:?}");
+            let expected =
+                serde_json::from_slice(&text).ok().map(|all| selected(&all, &projection));
+            assert_eq!(reader.document(&projection), expected, "{text:?} {projection:?}");
         }
     }
 }
@@ -131,7 +133,7 @@ fn skipped_fields_have_the_same_depth_limit() {
         let text = format!(r#"{{"a":{}{}}}"#, "[".repeat(depth), "]".repeat(depth)).into();
         assert_eq!(
             LayoutReader::default()
-                .read(&text, &Decoding { wanted: Fields::none(), ..Decoding::default() })
+                .read(&text, &Decoding { projection: Fields::none(), ..Decoding::default() })
                 .is_ok(),
             is_valid
         );

@@ -12,7 +12,7 @@ mod right;
 
 use super::{Joiner, Kind, Operand, Side};
 use crate::operators::map_values::of_both;
-use crate::processor::{Supplier, ValueFn, pass_on, supply, table_store};
+use crate::processor::{Supplier, ValueFn, pass_through, supply, table_store};
 use crate::store::StoreDefinition;
 use crate::topology::{GraphBuilder, NodeId, Partitioner, Topic, partition_without_key};
 use crate::{Datum, Format, KTable, Serde, Type, Value};
@@ -90,7 +90,7 @@ fn through_topic(
 
 /// Adds a node that responds to the output of `subscriptions`.
 fn respond(graph: &mut GraphBuilder, name: &str, subscriptions: NodeId, right: &Operand) -> NodeId {
-    let (changes, view) = right.viewed(graph, &Side::Right.name(name));
+    let (changes, view) = right.ensure_view(graph, &Side::Right.name(name));
     let store = format!("{name}-subscriptions");
     graph.add_store(StoreDefinition::key_value(&store, Serde::Bytes, Serde::Bytes));
     let stores: Vec<&str> = [store.as_str()].into_iter().chain(view.stores()).collect();
@@ -103,7 +103,7 @@ fn respond(graph: &mut GraphBuilder, name: &str, subscriptions: NodeId, right: &
         graph.processor(&format!("{name}-receive"), subscriptions, receive, &stores, MESSAGE_TYPES),
         graph.processor(&format!("{name}-notify"), changes, notify, &stores, MESSAGE_TYPES),
     ];
-    graph.processor_of(&format!("{name}-respond"), &nodes, pass_on(), &[], MESSAGE_TYPES)
+    graph.processor_of(&format!("{name}-respond"), &nodes, pass_through(), &[], MESSAGE_TYPES)
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {

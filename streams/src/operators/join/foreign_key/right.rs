@@ -90,7 +90,7 @@ impl Processor for Notifier {
 
     fn resume(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
         while let Some(Notification { change, row, subscriptions }) = self.unfinished.front_mut() {
-            if context.room.is_piece_full() {
+            if context.result_budget.is_chunk_full() {
                 context.resume_later();
                 break;
             }
@@ -101,7 +101,7 @@ impl Processor for Notifier {
             let Some(to) = context.or_fail(Subscription::read(&found.value))? else { continue };
             let response = response(to, row.clone(), change.clone());
             let parts = [&response.key, &response.value].into_iter().filter_map(bytes_of);
-            if let Err(error) = context.room.take(parts.map(Bytes::len).sum()) {
+            if let Err(error) = context.result_budget.take(parts.map(Bytes::len).sum()) {
                 context.stop(error.to_string());
             }
             context.forward(response);

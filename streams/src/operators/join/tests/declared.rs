@@ -1,4 +1,4 @@
-use crate::operators::testing::{passes, pipe, refused, spec};
+use crate::operators::testing::{assert_passes, assert_rejected, pipe, spec};
 use crate::{TestDriver, app::compile_app};
 
 #[test]
@@ -55,11 +55,11 @@ fn rejects_invalid_joins() {
             "`value` is int and the key of `rows` is string",
         ),
     ] {
-        refused(from, &format!("[{{name: j, {join}}}]"), message);
+        assert_rejected(from, &format!("[{{name: j, {join}}}]"), message);
     }
     let steps =
         "[{name: k, selectKey: {key: size(value)}}, {name: j, join: {with: rows, value: left}}]";
-    refused("events", steps, "join.with: the keys are int here and string in `rows`");
+    assert_rejected("events", steps, "join.with: the keys are int here and string in `rows`");
 }
 
 #[test]
@@ -92,7 +92,7 @@ pipelines:
 
 #[test]
 fn suppressed_table_exposes_only_emitted_rows() {
-    passes(
+    assert_passes(
         "
 sources: [{name: l, topic: l}]
 tables: [{name: r, topic: r}]
@@ -114,7 +114,7 @@ tests:
 
 #[test]
 fn window_may_be_one_sided() {
-    passes(
+    assert_passes(
         "
 sources: [{name: l, topic: l}, {name: r, topic: r}]
 pipelines:

@@ -47,7 +47,7 @@ fn matches_kafka_documentation() {
 }
 
 #[test]
-fn a_table_is_joined_with_itself() {
+fn supports_table_self_join() {
     let driver = drive(|builder| {
         let staff = builder.table("l", "l");
         join(Kind::Inner, &staff, &staff)

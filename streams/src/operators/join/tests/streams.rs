@@ -42,7 +42,7 @@ fn unmatched_records_are_emitted_one_record_later_than_documented() {
 }
 
 #[test]
-fn a_stream_is_joined_with_itself() {
+fn supports_stream_self_join() {
     let driver = drive(|builder| {
         let stream = builder.stream("l");
         join_streams(Kind::Left, &stream, &stream, JoinWindows::from_millis(5, 5, 0).unwrap())

@@ -103,7 +103,7 @@ fn null_keys_survive_repartition_before_left_join() {
 }
 
 #[test]
-fn a_lookup_reads_a_limited_number_of_stores() {
+fn lookup_reads_limited_number_of_stores() {
     let mut driver = drive(|builder| {
         let join = |table: Table, i| table.join(&format!("j{i}"), &table, |_, left, _| left);
         (0..6).fold(builder.table("l", "l"), join).to_stream()

@@ -52,7 +52,7 @@ fn lookups_match_model_and_old_versions_expire() {
 }
 
 #[test]
-fn updates_out_of_order_are_forwarded_unless_they_are_older_than_the_history() {
+fn forwards_out_of_order_updates_within_history_retention() {
     let mut driver =
         drive(|builder| versioned(builder, "l", 10).filter(|_, row| row != "x").to_stream());
     pipe(&mut driver, &["l:k=A@20", "l:k=B@10", "l:k=C@9", "l:m=x@15"]);

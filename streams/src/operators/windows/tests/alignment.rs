@@ -1,7 +1,7 @@
 //! Offsets, time zones, retention and late records.
 
 use crate::app::compile_app;
-use crate::operators::testing::{pipe, refused, spec, written};
+use crate::operators::testing::{assert_rejected, pipe, spec, written};
 use crate::{TestDriver, Window};
 use jiff::Timestamp;
 
@@ -73,6 +73,6 @@ fn rejects_invalid_alignment_and_retention() {
         ("tumbling: 5m, timeZone: UTC", "whole hours"),
         ("tumbling: 1s, grace: 1s, retention: 1s", "at least 2000 ms"),
     ] {
-        refused("events", &steps(fields), message);
+        assert_rejected("events", &steps(fields), message);
     }
 }

@@ -2,11 +2,11 @@
 
 use crate::TestDriver;
 use crate::app::compile_app;
-use crate::operators::testing::{passes, pipe, refused, spec};
+use crate::operators::testing::{assert_passes, assert_rejected, pipe, spec};
 
 #[test]
-fn sessions_are_aggregated_suppressed_and_given_new_keys() {
-    passes(
+fn sessions_are_aggregated_suppressed_and_rekeyed() {
+    assert_passes(
         "
 sources: [{name: clicks, topic: clicks, value: long}]
 pipelines:
@@ -54,21 +54,25 @@ fn reports_spec_errors() {
         ),
         ("hopping: {size: 1d, advance: 1s}", "a record would be in 86400 windows"),
     ] {
-        refused("events", &steps(windows, "count: {}"), message);
+        assert_rejected("events", &steps(windows, "count: {}"), message);
     }
-    refused(
+    assert_rejected(
         "rows",
         &steps("tumbling: 1s", "count: {}"),
         "a table has no events to put into windows",
     );
-    refused("events", &steps("tumbling: 1s", "windowedBy: {tumbling: 1s}"), "have windows already");
-    refused(
+    assert_rejected(
+        "events",
+        &steps("tumbling: 1s", "windowedBy: {tumbling: 1s}"),
+        "have windows already",
+    );
+    assert_rejected(
         "events",
         &steps("session: 1s", "aggregate: {init: '0', add: agg}"),
         "add aggregate.merge",
     );
-    refused("events", "[{name: w, windowedBy: {tumbling: 1s}}]", "windowedBy needs groups");
-    refused(
+    assert_rejected("events", "[{name: w, windowedBy: {tumbling: 1s}}]", "windowedBy needs groups");
+    assert_rejected(
         "events",
         "[{name: f, filter: {where: window.end > 0}}]",
         "there is no variable `window`",
@@ -76,16 +80,16 @@ fn reports_spec_errors() {
 }
 
 #[test]
-fn the_apps_of_the_manual_pass_their_tests() {
+fn documented_apps_pass_their_tests() {
     let page = include_str!("../../../../../docs/concepts/streams-time.md");
     let apps: Vec<_> =
         page.split("```yaml").skip(1).filter_map(|rest| rest.split("```").next()).collect();
     assert!(!apps.is_empty());
-    apps.into_iter().for_each(passes);
+    apps.into_iter().for_each(assert_passes);
 }
 
 #[test]
-fn keys_are_written_as_json_or_as_kafka_does() {
+fn keys_are_written_in_json_or_kafka_format() {
     let compiled = |windows: &str, to: &str| {
         compile_app(&spec(&format!(
             "

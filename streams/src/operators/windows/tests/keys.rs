@@ -5,7 +5,7 @@ use crate::{Format, Serde, Window};
 use bytes::Bytes;
 
 #[test]
-fn windowed_keys_keep_their_ends_and_are_written_as_kafka_does() {
+fn windowed_keys_keep_end_time_and_match_kafka_encoding() {
     let text = || Format::from(Serde::String);
     for (windows, format, window) in [
         (
@@ -32,7 +32,7 @@ fn windowed_keys_keep_their_ends_and_are_written_as_kafka_does() {
 }
 
 #[test]
-fn sessions_have_kafkas_changelog_keys_and_expire() {
+fn sessions_use_kafka_changelog_keys_and_expire() {
     let builder = concatenation(SessionWindows::new(ms(5)).unwrap(), EmitStrategy::OnWindowClose);
     let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();
     pipe(&mut driver, &["k=a@1", "k=b@2", "l=c@5000", "l=d@5001"]);

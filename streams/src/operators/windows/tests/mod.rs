@@ -36,15 +36,15 @@ fn rejects_invalid_windows() {
     assert_eq!(TimeWindows::tumbling(Duration::from_micros(999)), Err(WindowError::Empty));
     assert_eq!(SlidingWindows::new(ms(0)), Err(WindowError::Empty));
     for advance_ms in [0, 11] {
-        let refused = TimeWindows::hopping(ms(10), ms(advance_ms as u64));
-        assert_eq!(refused, Err(WindowError::Advance { size_ms: 10, advance_ms }));
+        let result = TimeWindows::hopping(ms(10), ms(advance_ms as u64));
+        assert_eq!(result, Err(WindowError::Advance { size_ms: 10, advance_ms }));
     }
     assert_eq!(TimeWindows::hopping(ms(20_001), ms(2)), Err(WindowError::TooMany(10_001)));
     assert_eq!(SessionWindows::new(Duration::MAX), Err(WindowError::TooLong(Duration::MAX)));
 }
 
 #[test]
-fn a_late_record_is_dropped_from_each_closed_window() {
+fn late_record_is_dropped_from_each_closed_window() {
     let windows = TimeWindows::hopping(ms(10), ms(5)).unwrap().with_grace(ms(2)).unwrap();
     let builder = concatenation(windows, EmitStrategy::OnWindowUpdate);
     let mut driver = TestDriver::new(builder.build().unwrap()).unwrap();
@@ -86,7 +86,7 @@ fn merged_sessions_are_deleted_first() {
 }
 
 #[test]
-fn sliding_windows_change_in_kafkas_order() {
+fn sliding_window_update_order_matches_kafka() {
     let windows = SlidingWindows::new(ms(10)).unwrap().with_grace(ms(50)).unwrap();
     let written = run(
         concatenation(windows, EmitStrategy::OnWindowUpdate),

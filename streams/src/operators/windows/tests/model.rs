@@ -114,7 +114,7 @@ fn sliding_windows_end_at_each_record_and_start_after_it() {
 }
 
 #[test]
-fn sessions_are_the_runs_of_records_without_a_longer_gap() {
+fn sessions_split_at_inactivity_gaps() {
     for mut rng in (0..SEEDS).map(fastrand::Rng::with_seed) {
         let (gap, events) = (rng.i64(0..8), events(&mut rng, 10));
         let mut sorted = events.clone();

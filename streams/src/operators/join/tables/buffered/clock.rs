@@ -118,7 +118,7 @@ impl Processor for Follower {
         now_ms: i64,
     ) -> Result<(), ProcessError> {
         self.step.on_timer(context, timer, now_ms)?;
-        let reached = *self.reached.get_or_insert_with(|| context.own_variable(REACHED));
+        let reached = *self.reached.get_or_insert_with(|| context.node_variable(REACHED));
         let common_ms = self.clock.common_ms(context);
         if common_ms > context.load(reached).unwrap_or(-1) {
             self.step.on_watermark(context, common_ms)?;

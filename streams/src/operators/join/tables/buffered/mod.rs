@@ -183,7 +183,7 @@ impl Join {
 impl Processor for Join {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
         let (created, (_, now_ms)) =
-            (context.own_variable("created"), self.observed.bounds_ms(context));
+            (context.node_variable("created"), self.observed.bounds_ms(context));
         self.created_ms = context.load(created).unwrap_or(now_ms);
         context.save(created, Some(self.created_ms));
         context.schedule_after_each_input();
@@ -224,7 +224,7 @@ impl Processor for Join {
             context.or_fail(forwarded)?;
         }
         if !closed.is_exhausted() {
-            let reached = *self.reached.get_or_insert_with(|| context.own_variable(REACHED));
+            let reached = *self.reached.get_or_insert_with(|| context.node_variable(REACHED));
             context.save(reached, Some(now_ms));
         }
         closed.remove(context)

@@ -38,7 +38,7 @@ async fn counts_new_records_at_offsets_of_lost_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_changelog_is_written_again_from_the_local_state() {
+async fn lost_changelog_is_rewritten_from_local_state() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -63,7 +63,7 @@ async fn a_lost_changelog_is_written_again_from_the_local_state() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_changelog_is_written_again_only_once() {
+async fn lost_changelog_is_rewritten_only_once() {
     let mut cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();

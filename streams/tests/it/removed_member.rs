@@ -28,7 +28,7 @@ pub(crate) async fn remove(cluster: &Cluster, member: &str) {
 }
 
 /// Returns how many sessions have failed.
-async fn joins_again_and_counts_on(guarantee: Guarantee) -> u64 {
+async fn rejoins_and_keeps_counting(guarantee: Guarantee) -> u64 {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let dir = tempfile::tempdir().unwrap();
@@ -55,10 +55,10 @@ async fn joins_again_and_counts_on(guarantee: Guarantee) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rejoins_and_continues_counting() {
-    assert_eq!(joins_again_and_counts_on(Guarantee::AtLeastOnce).await, 0);
+    assert_eq!(rejoins_and_keeps_counting(Guarantee::AtLeastOnce).await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn resumes_from_last_commit_with_transactions() {
-    joins_again_and_counts_on(Guarantee::ExactlyOnceV2).await;
+    rejoins_and_keeps_counting(Guarantee::ExactlyOnceV2).await;
 }

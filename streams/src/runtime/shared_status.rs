@@ -17,7 +17,7 @@ const WAITING_FOR_BROKERS: &str =
 
 /// Status shared between the loop and its readers.
 #[derive(Debug, Default)]
-pub(super) struct Board {
+pub(super) struct SharedState {
     state: WorkerState,
     message: Option<String>,
     /// Replaces the message of a failed worker where record data must not appear.
@@ -44,7 +44,7 @@ pub(super) struct Board {
     /// Reason the worker is waiting for the schema registry.
     registry_wait: Option<String>,
     /// Counters of tasks that are gone.
-    past: TaskCounters,
+    closed_task_counters: TaskCounters,
     records: RecordCounts,
     steps: StepCounts,
 }
@@ -56,9 +56,9 @@ struct TaskEntry {
     inputs: BTreeMap<(String, i32), i64>,
 }
 
-impl Board {
+impl SharedState {
     /// Returns the status message of a running worker.
-    fn remark(&self) -> Option<String> {
+    fn status_message(&self) -> Option<String> {
         if self.state != WorkerState::Running {
             return None;
         }
@@ -67,9 +67,9 @@ impl Board {
     }
 }
 
-/// See [`StatusBoard::show_long_wait`].
+/// See [`SharedStatus::report_long_wait`].
 #[derive(Debug)]
-pub(super) struct LongWait(StatusBoard);
+pub(super) struct LongWait(SharedStatus);
 
 impl Drop for LongWait {
     fn drop(&mut self) {
@@ -78,18 +78,24 @@ impl Drop for LongWait {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct StatusBoard(Arc<Mutex<Board>>);
+pub(super) struct SharedStatus(Arc<Mutex<SharedState>>);
 
-impl StatusBoard {
+impl SharedStatus {
     pub(super) fn set_state(&self, state: WorkerState, message: Option<String>) {
-        let mut board = self.0.lock();
-        if board.state != state {
-            tracing::info!(from = board.state.name(), to = state.name(), message, "streams worker");
-        } else if let Some(message) = message.as_ref().filter(|_| message != board.message) {
+        let mut shared_status = self.0.lock();
+        if shared_status.state != state {
+            tracing::info!(
+                from = shared_status.state.name(),
+                to = state.name(),
+                message,
+                "streams worker"
+            );
+        } else if let Some(message) = message.as_ref().filter(|_| message != shared_status.message)
+        {
             tracing::info!(state = state.name(), "{message}");
         }
-        board.state = state;
-        board.message = message;
+        shared_status.state = state;
+        shared_status.message = message;
     }
 
     /// Reports a permanent failure.
@@ -103,7 +109,7 @@ impl StatusBoard {
         self.set_state(WorkerState::Error, Some(error.to_string()));
     }
 
-    /// Like [`StatusBoard::snapshot`], without error details that may quote a record.
+    /// Like [`SharedStatus::snapshot`], without error details that may quote a record.
     pub(super) fn redacted_snapshot(&self) -> WorkerStatus {
         let mut status = self.snapshot();
         status.message = self.0.lock().redacted_message.clone().or(status.message);
@@ -112,11 +118,11 @@ impl StatusBoard {
 
     /// Reports that the worker cannot start until an administrator acts.
     pub(super) fn set_blocked(&self, message: String) {
-        let mut board = self.0.lock();
-        if board.message.as_ref() != Some(&message) {
+        let mut shared_status = self.0.lock();
+        if shared_status.message.as_ref() != Some(&message) {
             tracing::warn!("{message}");
         }
-        (board.state, board.message) = (WorkerState::Created, Some(message));
+        (shared_status.state, shared_status.message) = (WorkerState::Created, Some(message));
     }
 
     pub(super) fn state(&self) -> WorkerState {
@@ -162,7 +168,7 @@ impl StatusBoard {
     }
 
     /// Reports unresponsive brokers until the returned guard is dropped.
-    pub(super) fn show_long_wait(&self) -> LongWait {
+    pub(super) fn report_long_wait(&self) -> LongWait {
         tracing::warn!("{WAITING_FOR_BROKERS}");
         self.0.lock().waits = true;
         LongWait(self.clone())
@@ -170,11 +176,11 @@ impl StatusBoard {
 
     /// Sets or clears the reason for waiting on the schema registry.
     pub(super) fn set_registry_wait(&self, reason: Option<&str>) {
-        let mut board = self.0.lock();
-        if let Some(reason) = reason.filter(|_| reason != board.registry_wait.as_deref()) {
+        let mut shared_status = self.0.lock();
+        if let Some(reason) = reason.filter(|_| reason != shared_status.registry_wait.as_deref()) {
             tracing::warn!("{}", waiting_for_registry(reason));
         }
-        board.registry_wait = reason.map(str::to_owned);
+        shared_status.registry_wait = reason.map(str::to_owned);
     }
 
     pub(super) fn registry_wait(&self) -> Option<String> {
@@ -200,8 +206,8 @@ impl StatusBoard {
     }
 
     pub(super) fn add_step_counts(&self, counts: impl Iterator<Item = (NodeId, u64)>) {
-        let (now_ms, mut board) = (now_ms(), self.0.lock());
-        counts.for_each(|(node, records)| board.steps.add(node, records, now_ms));
+        let (now_ms, mut shared_status) = (now_ms(), self.0.lock());
+        counts.for_each(|(node, records)| shared_status.steps.add(node, records, now_ms));
     }
 
     pub(super) fn step_counts(&self) -> StepCounts {
@@ -222,8 +228,8 @@ impl StatusBoard {
     }
 
     pub(super) fn task_running(&self, id: TaskId, counters: TaskCounters) {
-        let mut board = self.0.lock();
-        let entry = board.tasks.entry(id).or_default();
+        let mut shared_status = self.0.lock();
+        let entry = shared_status.tasks.entry(id).or_default();
         entry.restoring = false;
         entry.counters = counters;
     }
@@ -250,26 +256,30 @@ impl StatusBoard {
     }
 
     pub(super) fn standbys(&self) -> StandbysStatus {
-        let board = self.0.lock();
-        let tasks =
-            board.standbys.iter().map(|(id, lag)| StandbyStatus { id: id.to_string(), lag: *lag });
-        StandbysStatus { tasks: tasks.collect(), records: board.standby_records }
+        let shared_status = self.0.lock();
+        let tasks = shared_status
+            .standbys
+            .iter()
+            .map(|(id, lag)| StandbyStatus { id: id.to_string(), lag: *lag });
+        StandbysStatus { tasks: tasks.collect(), records: shared_status.standby_records }
     }
 
     pub(super) fn remove_task(&self, id: TaskId) {
-        let mut board = self.0.lock();
+        let mut shared_status = self.0.lock();
         // If another task waits too, its next fetch shows that again.
-        board.registry_wait = None;
-        if let Some(entry) = board.tasks.remove(&id) {
-            board.past = sum(board.past, entry.counters);
+        shared_status.registry_wait = None;
+        if let Some(entry) = shared_status.tasks.remove(&id) {
+            shared_status.closed_task_counters =
+                sum(shared_status.closed_task_counters, entry.counters);
         }
     }
 
     pub(super) fn remove_tasks(&self) {
-        let mut board = self.0.lock();
-        board.registry_wait = None;
-        for (_, entry) in std::mem::take(&mut board.tasks) {
-            board.past = sum(board.past, entry.counters);
+        let mut shared_status = self.0.lock();
+        shared_status.registry_wait = None;
+        for (_, entry) in std::mem::take(&mut shared_status.tasks) {
+            shared_status.closed_task_counters =
+                sum(shared_status.closed_task_counters, entry.counters);
         }
     }
 
@@ -283,16 +293,16 @@ impl StatusBoard {
     }
 
     pub(super) fn snapshot(&self) -> WorkerStatus {
-        let board = self.0.lock();
-        let mut counters = board.past;
-        let mut tasks = Vec::with_capacity(board.tasks.len());
-        for (id, entry) in &board.tasks {
+        let shared_status = self.0.lock();
+        let mut counters = shared_status.closed_task_counters;
+        let mut tasks = Vec::with_capacity(shared_status.tasks.len());
+        for (id, entry) in &shared_status.tasks {
             counters = sum(counters, entry.counters);
             let input = |((topic, partition), position): (&(String, i32), &i64)| InputStatus {
                 topic: topic.clone(),
                 partition: *partition,
                 position: *position,
-                end: board.ends.get(&(topic.clone(), *partition)).copied().unwrap_or(-1),
+                end: shared_status.ends.get(&(topic.clone(), *partition)).copied().unwrap_or(-1),
             };
             tasks.push(TaskStatus {
                 id: id.to_string(),
@@ -302,23 +312,23 @@ impl StatusBoard {
             });
         }
         WorkerStatus {
-            state: board.state,
-            message: board
+            state: shared_status.state,
+            message: shared_status
                 .registry_wait
                 .as_deref()
                 .map(waiting_for_registry)
-                .or_else(|| board.message.clone())
-                .or_else(|| board.remark()),
+                .or_else(|| shared_status.message.clone())
+                .or_else(|| shared_status.status_message()),
             lag: tasks.iter().flat_map(|t| &t.inputs).map(InputStatus::lag).sum(),
             tasks,
-            restored: board.restored,
+            restored: shared_status.restored,
             processed: counters.processed,
             emitted: counters.emitted,
-            failed: counters.failed + board.failed,
+            failed: counters.failed + shared_status.failed,
             dropped: counters.dropped,
             duplicates: counters.duplicates,
-            commits: board.commits,
-            restarts: board.restarts,
+            commits: shared_status.commits,
+            restarts: shared_status.restarts,
         }
     }
 }

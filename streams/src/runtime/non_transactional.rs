@@ -7,7 +7,7 @@
 
 use super::deliveries::{Pending, Wait, written};
 use super::error::SessionError;
-use super::guarantee::{record, refused};
+use super::guarantee::{record, rejected};
 use super::results::{Results, chunks};
 use crate::platform::{Client, Deliveries, Lease, Producer};
 use crate::topology::ErrorHandler;
@@ -16,7 +16,7 @@ use client::{ProduceError, ProducerConfig, RecordMetadata};
 use protocol::Str;
 
 #[derive(Debug)]
-pub(super) struct Plain {
+pub(super) struct NonTransactional {
     lease: Lease,
     producer: Producer,
     /// Continues after a rejected dead letter, which is retried in a reduced form.
@@ -26,21 +26,21 @@ pub(super) struct Plain {
     pub pending: Pending<Str>,
 }
 
-impl Plain {
+impl NonTransactional {
     /// `handler` applies to results that their topic rejects.
     pub(super) fn new(
         client: &Client,
         config: ProducerConfig,
         lease: Lease,
         handler: ErrorHandler,
-    ) -> Plain {
+    ) -> NonTransactional {
         let stops = handler == ErrorHandler::Stop;
         let letters = Producer::leased(client, config.clone(), lease.clone());
         let producer = match stops {
             true => Producer::leased_until_failure(client, config, lease.clone()),
             false => letters.clone(),
         };
-        Plain { lease, producer, letters, stops, pending: Pending::new() }
+        NonTransactional { lease, producer, letters, stops, pending: Pending::new() }
     }
 
     pub(super) fn has_ended(&self) -> bool {
@@ -61,12 +61,12 @@ impl Plain {
             if let Err(error) = sent
                 && let Some((record, of)) = results.records.get(next).zip(results.causes.of(next))
             {
-                left_out.push(self.leave_out(&record.topic, of, error)?);
+                left_out.push(self.skip_or_fail(&record.topic, of, error)?);
                 next += 1;
             }
         }
         self.pending.push(results, runs, |record| record.topic);
-        self.check(Wait::ForRoom, left_out).await
+        self.check(Wait::ForCapacity, left_out).await
     }
 
     pub(super) async fn flush(&mut self, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
@@ -77,13 +77,13 @@ impl Plain {
 
     async fn check(&mut self, wait: Wait, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
         for (error, topic, of) in self.pending.take_failed(wait).await {
-            left_out.push(self.leave_out(&topic, &of, error)?);
+            left_out.push(self.skip_or_fail(&topic, &of, error)?);
         }
         Ok(())
     }
 
     /// Fails unless the record may be skipped.
-    fn leave_out(
+    fn skip_or_fail(
         &self,
         topic: &Str,
         of: &Input,
@@ -92,7 +92,7 @@ impl Plain {
         if !error.is_about_record() {
             return Err(error.into());
         }
-        let failure = refused(topic, of, &error);
+        let failure = rejected(topic, of, &error);
         if self.stops { Err(SessionError::Record(Box::new(failure))) } else { Ok(failure) }
     }
 
@@ -110,18 +110,18 @@ impl Plain {
         }
         // Errors are reported per delivery.
         let _ = self.letters.flush().await;
-        let mut refusals = Vec::with_capacity(sent.len());
+        let mut rejections = Vec::with_capacity(sent.len());
         for delivery in sent {
             let written = match delivery {
                 Ok(delivery) => delivery.await.map(|_| ()),
                 Err(error) => Err(error),
             };
-            refusals.push(match written {
+            rejections.push(match written {
                 Err(error) if error.is_about_record() => Some(error),
                 written => written.map(|()| None)?,
             });
         }
-        Ok(refusals)
+        Ok(rejections)
     }
 }
 

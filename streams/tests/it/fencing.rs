@@ -8,7 +8,7 @@ use streams::WorkerState;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_worker_whose_name_is_taken_joins_under_another_one() {
+async fn fenced_worker_rejoins_with_new_instance_id() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (first, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -40,7 +40,7 @@ async fn a_worker_whose_name_is_taken_joins_under_another_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn fenced_worker_does_not_reclaim_its_name_after_failed_commit() {
+async fn fenced_worker_does_not_reclaim_instance_id_after_failed_commit() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
     let (first, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

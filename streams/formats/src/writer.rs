@@ -14,26 +14,26 @@ use crate::to_connect::to_connect;
 pub(crate) struct UnusableSchema(#[from] SchemaError);
 
 #[derive(Debug)]
-pub(crate) struct Writing {
+pub(crate) struct SchemaWriter {
     decoder: Box<dyn Decoder>,
     /// `None` for JSON, which is written as it is: Connect would write null for each property that
     /// is absent.
     encoder: Option<(Schema, Box<dyn Encoder>)>,
 }
 
-impl Writing {
+impl SchemaWriter {
     pub(crate) fn new(
         language: Language,
         definition: &Definition,
-    ) -> Result<Writing, UnusableSchema> {
+    ) -> Result<SchemaWriter, UnusableSchema> {
         let format = language.format();
         let decoder = format.decoder(definition, None)?;
         if language == Language::JsonSchema {
-            return Ok(Writing { decoder, encoder: None });
+            return Ok(SchemaWriter { decoder, encoder: None });
         }
         let schema = decoder.schema()?;
         let encoder = format.encoder(Some(&schema), definition, Fit::Lenient)?;
-        Ok(Writing { decoder, encoder: Some((schema, encoder)) })
+        Ok(SchemaWriter { decoder, encoder: Some((schema, encoder)) })
     }
 
     /// Appends the payload of `value` to `out`.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// Created by the brokers on the first transaction coordinator lookup.
 const STATE_TOPIC: &str = "__transaction_state";
-const CREATION: Duration = Duration::from_secs(10);
+const CREATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The reason why transactions are unavailable.
 #[derive(Debug, thiserror::Error)]
@@ -28,9 +28,9 @@ pub(super) enum InitError {
 
 /// At most one running attempt, which yields a producer or an error.
 #[derive(Debug, Default)]
-pub(super) struct Attempt(JoinSet<Result<Transactions, InitError>>);
+pub(super) struct PendingInit(JoinSet<Result<Transactions, InitError>>);
 
-impl Attempt {
+impl PendingInit {
     pub(super) fn start(
         &mut self,
         client: Client,
@@ -48,7 +48,7 @@ impl Attempt {
     }
 
     pub(super) fn cancel(&mut self) {
-        *self = Attempt::default();
+        *self = PendingInit::default();
     }
 
     /// Returns the outcome without blocking, if it is ready.
@@ -65,13 +65,13 @@ impl Attempt {
 /// If the state topic exists, the coordinator is only unavailable, so wait for the client's full
 /// retry timeout.
 async fn find_coordinator(admin: &Admin, id: &str) -> Result<(), InitError> {
-    let mut asked = std::pin::pin!(admin.refusal_of_transactions(id));
-    let answer = match timeout(CREATION, &mut asked).await {
-        Ok(answer) => answer,
+    let mut lookup = std::pin::pin!(admin.refusal_of_transactions(id));
+    let result = match timeout(CREATION_TIMEOUT, &mut lookup).await {
+        Ok(result) => result,
         Err(_) if lacks_state_topic(admin).await => return Err(InitError::NoStateTopic),
-        Err(_) => asked.await,
+        Err(_) => lookup.await,
     };
-    match answer {
+    match result {
         Ok(None) => Ok(()),
         Ok(Some(error)) => Err(InitError::Rejected(error)),
         Err(error) => Err(InitError::NoCoordinator(error)),

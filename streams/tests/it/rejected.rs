@@ -13,7 +13,7 @@ const LINES: usize = 4_000;
 const HOUR_MS: i64 = 3_600_000;
 
 /// Lets `topic` accept timestamps up to `ms` in the future.
-async fn take_early(cluster: &Cluster, topic: &str, ms: i64) {
+async fn accept_future_timestamps(cluster: &Cluster, topic: &str, ms: i64) {
     let limit = ConfigOp::Set(ms.to_string());
     let change = vec![("message.timestamp.after.max.ms".to_owned(), limit)];
     cluster.admin.alter_topic_configs(topic, change).await.unwrap();
@@ -28,7 +28,8 @@ fn tomorrow() -> i64 {
 async fn skips_only_the_rejected_result() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
-    let timestamps = async |topic: &str, limit: i64| take_early(&cluster, topic, limit).await;
+    let timestamps =
+        async |topic: &str, limit: i64| accept_future_timestamps(&cluster, topic, limit).await;
     timestamps("lines", i64::MAX).await;
     let dir = tempfile::tempdir().unwrap();
     let worker = cluster.worker("app", &word_count(), dir.path()).await;
@@ -61,12 +62,12 @@ async fn skips_only_the_rejected_result() {
 async fn discards_commit_with_rejected_changelog_record() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("word-counts", 1)]).await;
-    take_early(&cluster, "lines", i64::MAX).await;
-    take_early(&cluster, "word-counts", i64::MAX).await;
+    accept_future_timestamps(&cluster, "lines", i64::MAX).await;
+    accept_future_timestamps(&cluster, "word-counts", i64::MAX).await;
     let (topology, dir) = (word_count(), tempfile::tempdir().unwrap());
     let worker = cluster.worker("app", &topology, dir.path()).await;
     worker.caught_up().await.unwrap();
-    take_early(&cluster, "app-counts-changelog", HOUR_MS).await;
+    accept_future_timestamps(&cluster, "app-counts-changelog", HOUR_MS).await;
     // Changes are written in key order, so the rejected one is in the middle.
     let early = ProducerRecord { timestamp_ms: Some(tomorrow()), ..line("early") };
     cluster.produce(vec![line("a b c"), early.clone(), line("x y z")]).await;
@@ -90,7 +91,7 @@ fn line(text: &'static str) -> ProducerRecord {
 }
 
 /// Sets the maximum record size of `topic`.
-async fn take_large(cluster: &Cluster, topic: &str, bytes: usize) {
+async fn accept_large_records(cluster: &Cluster, topic: &str, bytes: usize) {
     let limit = ConfigOp::Set(bytes.to_string());
     let change = vec![("max.message.bytes".to_owned(), limit)];
     cluster.admin.alter_topic_configs(topic, change).await.unwrap();
@@ -117,7 +118,7 @@ fn numbers() -> Arc<Topology> {
 async fn writes_dead_letter_regardless_of_record_content() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("numbers", 1), ("app-dead-letters", 1)]).await;
-    take_large(&cluster, "lines", 5_000_000).await;
+    accept_large_records(&cluster, "lines", 5_000_000).await;
     let limit = ConfigOp::Set(HOUR_MS.to_string());
     let change = vec![("message.timestamp.before.max.ms".to_owned(), limit)];
     cluster.admin.alter_topic_configs("app-dead-letters", change).await.unwrap();
@@ -154,7 +155,7 @@ async fn writes_dead_letter_regardless_of_record_content() {
 async fn compacted_topic_accepts_dead_letters_of_keyless_records() {
     let cluster = Cluster::start().await;
     cluster.create(&[("lines", 1), ("numbers", 1), ("app-dead-letters", 1)]).await;
-    take_large(&cluster, "lines", 5_000_000).await;
+    accept_large_records(&cluster, "lines", 5_000_000).await;
     let compact = ConfigOp::Set("compact".to_owned());
     let change = vec![("cleanup.policy".to_owned(), compact)];
     cluster.admin.alter_topic_configs("app-dead-letters", change).await.unwrap();

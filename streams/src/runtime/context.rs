@@ -14,9 +14,9 @@ use client::{ApiError, ConsumerRecord};
 use protocol::Str;
 use tokio_util::sync::CancellationToken;
 
-use super::board::StatusBoard;
 use super::error::SessionError;
 use super::plan::Plan;
+use super::shared_status::SharedStatus;
 use super::thread::Session;
 use super::volume::Volume;
 use crate::platform::{Admin, Client, Consumer, Handle, sleep, timeout};
@@ -32,11 +32,11 @@ const LONG_WAIT: Duration = Duration::from_secs(10);
 /// Backoff between registry attempts.
 const PAUSE: Duration = Duration::from_millis(500);
 /// Wait after which a slow registry is reported.
-const SLOW: Duration = Duration::from_secs(1);
+const SLOW_FETCH: Duration = Duration::from_secs(1);
 
 /// Resources shared by a worker's tasks.
 #[derive(Clone, Debug)]
-pub(super) struct Workshop {
+pub(super) struct WorkerContext {
     pub runtime: Handle,
     pub client: Client,
     pub admin: Admin,
@@ -44,7 +44,7 @@ pub(super) struct Workshop {
     pub topology: Arc<Topology>,
     pub registry_formats: RegistryFormats,
     pub application_id: Str,
-    pub board: StatusBoard,
+    pub shared_status: SharedStatus,
     /// The stores that queries may read.
     pub queried: Arc<LocalStores>,
     pub stop: CancellationToken,
@@ -53,15 +53,15 @@ pub(super) struct Workshop {
 }
 
 /// Queries are served until this guard is dropped.
-pub(super) struct Answering<'a>(&'a LocalStores);
+pub(super) struct QueryGuard<'a>(&'a LocalStores);
 
-impl Drop for Answering<'_> {
+impl Drop for QueryGuard<'_> {
     fn drop(&mut self) {
         self.0.close();
     }
 }
 
-impl Workshop {
+impl WorkerContext {
     /// Blocks on a cluster request, giving up shortly after shutdown. Reports long waits in the
     /// status.
     pub(super) fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, SessionError> {
@@ -69,16 +69,16 @@ impl Workshop {
             let done = self.runtime.block_on(self.stop.run_until_cancelled(work));
             return done.ok_or(SessionError::Stopped);
         }
-        let shown = async {
+        let report_fetch = async {
             sleep(LONG_WAIT).await;
-            let _shown = self.board.show_long_wait();
+            let _shown = self.shared_status.report_long_wait();
             std::future::pending::<()>().await;
         };
         self.runtime.block_on(async {
             tokio::select! {
                 biased;
                 done = work => Ok(done),
-                () = shown => Err(SessionError::Stopped),
+                () = report_fetch => Err(SessionError::Stopped),
                 () = async {
                     self.stop.cancelled().await;
                     sleep(STOP_GRACE).await;
@@ -88,8 +88,8 @@ impl Workshop {
     }
 
     /// Enables queries for a session, after the global tables are loaded.
-    pub(super) fn answer_queries(&self, plan: &Plan) -> Result<Answering<'_>, StoreError> {
-        let answering = Answering(&self.queried);
+    pub(super) fn serve_queries(&self, plan: &Plan) -> Result<QueryGuard<'_>, StoreError> {
+        let answering = QueryGuard(&self.queried);
         self.queried.set_partitions(plan.inputs.clone());
         for table in &self.topology.globals.tables {
             let Some(store) = self.topology.queryable.get(&table.name) else { continue };
@@ -99,7 +99,7 @@ impl Workshop {
     }
 
     /// Enables queries on restored tasks.
-    pub(super) fn answer_from_tasks(
+    pub(super) fn serve_from_tasks(
         &self,
         session: &Session,
         ids: &[TaskId],
@@ -139,7 +139,7 @@ impl Workshop {
         // The schemas may be mutually incompatible, and a sink without a schema would wait for a
         // later sink's.
         if let Some(subject) = self.registry_formats.subject_with_two_schemas() {
-            return Err(SessionError::TwoSchemas(subject.to_owned()));
+            return Err(SessionError::ConflictingSchemas(subject.to_owned()));
         }
         while !self.fetch_all(self.registry_formats.for_writing())? {}
         Ok(())
@@ -173,7 +173,7 @@ impl Workshop {
             .flat_map(|r| formats.for_reading(&r.topic, r.key.as_ref(), r.value.as_ref()));
         // A stopping worker still commits its processed input.
         if self.fetch_all(fetches).unwrap_or(false) {
-            self.board.set_registry_wait(None);
+            self.shared_status.set_registry_wait(None);
             return Ok(records);
         }
         let firsts: BTreeMap<_, _> =
@@ -191,7 +191,8 @@ impl Workshop {
         fetches: impl Iterator<Item = Fetch<'a>>,
     ) -> Result<bool, SessionError> {
         for fetch in fetches {
-            let fetched = self.runtime.block_on(self.stop.run_until_cancelled(self.shown(fetch)));
+            let fetched =
+                self.runtime.block_on(self.stop.run_until_cancelled(self.report_fetch(fetch)));
             if !fetched.ok_or(SessionError::Stopped)? {
                 return Ok(false);
             }
@@ -199,17 +200,17 @@ impl Workshop {
         Ok(true)
     }
 
-    async fn shown(&self, mut fetch: Fetch<'_>) -> bool {
-        let fetched = match timeout(SLOW, &mut fetch).await {
+    async fn report_fetch(&self, mut fetch: Fetch<'_>) -> bool {
+        let fetched = match timeout(SLOW_FETCH, &mut fetch).await {
             Ok(fetched) => fetched,
             Err(_) => {
-                if self.board.registry_wait().is_none() {
-                    self.board.set_registry_wait(Some("it has not answered yet"));
+                if self.shared_status.registry_wait().is_none() {
+                    self.shared_status.set_registry_wait(Some("it has not answered yet"));
                 }
                 fetch.await
             }
         };
-        self.board.set_registry_wait(fetched.as_ref().err().map(String::as_str));
+        self.shared_status.set_registry_wait(fetched.as_ref().err().map(String::as_str));
         if fetched.is_err() {
             sleep(PAUSE).await;
         }

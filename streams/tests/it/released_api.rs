@@ -74,7 +74,7 @@ fn app() -> app::AppSpec {
 }
 
 #[test]
-fn an_app_of_the_released_types_compiles_and_passes_its_tests() {
+fn app_with_released_types_compiles_and_passes_its_tests() {
     let topology = app::compile(&app()).unwrap();
     assert_eq!(topology.dead_letter_topic().unwrap().as_str(), "broken");
     let report = app::run_tests(&app());
@@ -82,7 +82,7 @@ fn an_app_of_the_released_types_compiles_and_passes_its_tests() {
 }
 
 #[test]
-fn a_released_step_without_exactly_one_operation_is_reported_with_its_path() {
+fn released_step_without_exactly_one_operation_is_reported_with_its_path() {
     let mut app = app();
     app.pipelines[0].steps[0].filter = None;
     app.pipelines[0].steps[2].count = Some(app::Count {});

@@ -8,7 +8,7 @@ use client::ProduceError;
 use protocol::{ErrorCode, Str};
 
 /// Sentinel that makes the producer use the send time.
-const WHEN_SENT: i64 = -1;
+const SEND_TIME: i64 = -1;
 /// An older record is sent with the current time, or retention could delete it before it is seen.
 const MAX_AGE_MS: i64 = 24 * 60 * 60 * 1000;
 
@@ -16,20 +16,20 @@ type Headers = Vec<(Str, Option<Bytes>)>;
 
 /// How much of the record a dead letter includes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Form {
-    Whole,
-    Untimed,
+enum LetterForm {
+    Full,
+    WithoutTimestamp,
     /// Only headers with the record's location.
-    Bare,
+    Minimal,
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Letter {
+pub(super) struct DeadLetter {
     topic: Str,
     input: Input,
     /// Headers with the record's origin and error.
     reasons: Headers,
-    form: Form,
+    form: LetterForm,
     /// Compacted topics require a key, so a keyless record is keyed by its location.
     needs_key: bool,
 }
@@ -38,8 +38,8 @@ fn header(name: &'static str, value: String) -> (Str, Option<Bytes>) {
     (Str::from_static(name), Some(Bytes::from(value.into_bytes())))
 }
 
-impl Letter {
-    pub(super) fn new(topic: Str, failure: Failure) -> Letter {
+impl DeadLetter {
+    pub(super) fn new(topic: Str, failure: Failure) -> DeadLetter {
         let Failure { step, message, input } = failure;
         let mut reasons = vec![
             header("__streams.errors.message", message),
@@ -48,12 +48,12 @@ impl Letter {
             header("__streams.errors.offset", input.offset.to_string()),
             header("__streams.errors.step", step.to_string()),
         ];
-        let mut form = Form::Whole;
+        let mut form = LetterForm::Full;
         if (0..now_ms() - MAX_AGE_MS).contains(&input.timestamp_ms) {
             reasons.push(header("__streams.errors.timestamp", input.timestamp_ms.to_string()));
-            form = Form::Untimed;
+            form = LetterForm::WithoutTimestamp;
         }
-        Letter { topic, input, reasons, form, needs_key: false }
+        DeadLetter { topic, input, reasons, form, needs_key: false }
     }
 
     pub(super) fn input(&self) -> &Input {
@@ -61,8 +61,8 @@ impl Letter {
     }
 
     pub(super) fn record(&self) -> Output {
-        let Letter { topic, input, reasons, form, needs_key } = self;
-        let is_bare = *form == Form::Bare;
+        let DeadLetter { topic, input, reasons, form, needs_key } = self;
+        let is_bare = *form == LetterForm::Minimal;
         let place = || format!("{}-{}@{}", input.topic, input.partition, input.offset).into();
         let mut headers = if is_bare { Headers::new() } else { input.headers.clone() };
         headers.extend(reasons.iter().cloned());
@@ -71,8 +71,8 @@ impl Letter {
             partition: None,
             // By default, topics reject future timestamps.
             timestamp_ms: match form {
-                Form::Whole => input.timestamp_ms.min(now_ms()),
-                Form::Untimed | Form::Bare => WHEN_SENT,
+                LetterForm::Full => input.timestamp_ms.min(now_ms()),
+                LetterForm::WithoutTimestamp | LetterForm::Minimal => SEND_TIME,
             },
             key: input.key.clone().filter(|_| !is_bare).or_else(|| needs_key.then(place)),
             // A null value would be a tombstone.
@@ -82,25 +82,27 @@ impl Letter {
     }
 
     /// Returns a reduced form of a rejected dead letter, or `None` if it cannot be reduced further.
-    pub(super) fn after_refusal(mut self, error: &ProduceError) -> Option<Letter> {
+    pub(super) fn after_rejection(mut self, error: &ProduceError) -> Option<DeadLetter> {
         let is_about =
             |code| matches!(error, ProduceError::Refused { error, .. } if error.code == code);
-        let has_key = self.form != Form::Bare && self.input.key.is_some();
+        let has_key = self.form != LetterForm::Minimal && self.input.key.is_some();
         if is_about(ErrorCode::INVALID_RECORD) && !has_key && !self.needs_key {
             self.needs_key = true;
             return Some(self);
         }
         self.form = match self.form {
-            Form::Whole if is_about(ErrorCode::INVALID_TIMESTAMP) => Form::Untimed,
-            Form::Whole | Form::Untimed => {
+            LetterForm::Full if is_about(ErrorCode::INVALID_TIMESTAMP) => {
+                LetterForm::WithoutTimestamp
+            }
+            LetterForm::Full | LetterForm::WithoutTimestamp => {
                 let text = format!(
                     "the record, {} bytes, is too large for this topic",
                     self.input.bytes()
                 );
                 self.reasons.push(header("__streams.errors.left.out", text));
-                Form::Bare
+                LetterForm::Minimal
             }
-            Form::Bare => return None,
+            LetterForm::Minimal => return None,
         };
         Some(self)
     }
@@ -115,14 +117,14 @@ mod tests {
     fn old_timestamp_moves_to_a_header() {
         let record = |timestamp_ms| {
             let input = Input { timestamp_ms, ..Input::default() };
-            Letter::new(
+            DeadLetter::new(
                 "letters".into(),
                 Failure { step: "s".into(), message: String::new(), input },
             )
             .record()
         };
         let recent_ms = now_ms() - 60_000;
-        assert_eq!([recent_ms, 7].map(|ms| record(ms).timestamp_ms), [recent_ms, WHEN_SENT]);
+        assert_eq!([recent_ms, 7].map(|ms| record(ms).timestamp_ms), [recent_ms, SEND_TIME]);
         assert!(record(7).headers.contains(&header("__streams.errors.timestamp", "7".into())));
     }
 
@@ -130,13 +132,13 @@ mod tests {
     fn empty_dead_letter_is_not_a_tombstone_in_compacted_topic() {
         let input = Input { topic: "lines".into(), ..Input::default() };
         let failure = Failure { step: "reading".into(), message: "no value".to_owned(), input };
-        let letter = Letter::new("letters".into(), failure);
+        let letter = DeadLetter::new("letters".into(), failure);
         assert_eq!((letter.record().key, letter.record().value), (None, None));
         let error = ProduceError::Refused {
             partition: client::TopicPartition::new("letters", 0),
             error: ApiError::new(ErrorCode::INVALID_RECORD),
         };
-        let record = letter.after_refusal(&error).unwrap().record();
+        let record = letter.after_rejection(&error).unwrap().record();
         assert_eq!(record.key.as_deref(), Some(&b"lines-0@0"[..]));
         assert_eq!(record.value.as_deref(), Some(&b""[..]));
     }

@@ -2,47 +2,56 @@
 
 use connect_api::{Schema, Type, logical};
 
-use super::decode::{Reading, Step};
+use super::decode::{ReadPlan, Step};
 use super::{JsonSchema, is_union};
 use crate::format::FormatError;
 use crate::{model, recursion};
 
-type Held = Result<(), FormatError>;
+type CheckResult = Result<(), FormatError>;
 
 /// Ignores top-level nullability, since a null key or value has no payload.
-pub(super) fn holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Held {
+pub(super) fn check_compatible(
+    format: &JsonSchema,
+    theirs: &ReadPlan,
+    ours: &Schema,
+) -> CheckResult {
     if is_union(ours) {
-        return ours.fields().iter().try_for_each(|member| holds(format, theirs, &member.schema));
+        return ours
+            .fields()
+            .iter()
+            .try_for_each(|member| check_compatible(format, theirs, &member.schema));
     }
     let fits = match &theirs.step {
-        Step::Union(members) => members.iter().any(|member| holds(format, member, ours).is_ok()),
+        Step::Union(members) => {
+            members.iter().any(|member| check_compatible(format, member, ours).is_ok())
+        }
         Step::Placeholder | Step::AnyValue => true,
         Step::AnyObject => {
             ours.type_() == Type::Struct || ours.key_schema().is_some_and(model::is_text)
         }
-        _ => type_holds(&theirs.schema, ours),
+        _ => accepts_type(&theirs.schema, ours),
     };
     if !fits {
-        let why = format!("{} cannot be written as its {}", ours.type_(), theirs.schema.type_());
-        return Err(FormatError::schema(why));
+        let reason = format!("{} cannot be written as its {}", ours.type_(), theirs.schema.type_());
+        return Err(FormatError::schema(reason));
     }
     match &theirs.step {
         Step::Placeholder => Err(recursion::too_shallow()),
         Step::Primitive | Step::AnyValue | Step::AnyObject | Step::Union(_) => Ok(()),
-        Step::Array(item) | Step::Object(item) => part_holds(format, item, model::items(ours)?),
+        Step::Array(item) | Step::Object(item) => check_nested(format, item, model::items(ours)?),
         Step::Pairs(pair) => {
-            part_holds(format, &pair.0, model::keys(ours)?)?;
-            part_holds(format, &pair.1, model::items(ours)?)
+            check_nested(format, &pair.0, model::keys(ours)?)?;
+            check_nested(format, &pair.1, model::items(ours)?)
         }
         Step::Struct { fields, places, required, closed } => {
             let mut needed = theirs.schema.fields().iter().zip(required).filter(|(_, is)| **is);
             if let Some((field, _)) = needed.find(|(field, _)| ours.field(&field.name).is_none()) {
-                let why = "it is required there, and missing here";
-                return Err(FormatError::schema(why).in_field(&field.name));
+                let reason = "it is required there, and missing here";
+                return Err(FormatError::schema(reason).in_field(&field.name));
             }
             ours.fields().iter().try_for_each(|own| {
                 let held = match places.get(own.name.as_str()) {
-                    Some(place) => part_holds(format, &fields[*place], &own.schema),
+                    Some(site) => check_nested(format, &fields[*site], &own.schema),
                     None if *closed => Err(FormatError::schema(
                         "the registered schema allows no further properties",
                     )),
@@ -55,17 +64,17 @@ pub(super) fn holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Hel
 }
 
 /// Null is written as `null`, which a non-required property does not necessarily allow.
-fn part_holds(format: &JsonSchema, theirs: &Reading, ours: &Schema) -> Held {
+fn check_nested(format: &JsonSchema, theirs: &ReadPlan, ours: &Schema) -> CheckResult {
     let writes_null = ours.is_optional() && (format.keep_nulls || ours.default_value().is_none());
     if writes_null && !theirs.schema.is_optional() {
         return Err(FormatError::schema(
             "it is optional, and the registered schema does not allow null",
         ));
     }
-    holds(format, theirs, ours)
+    check_compatible(format, theirs, ours)
 }
 
-fn type_holds(theirs: &Schema, ours: &Schema) -> bool {
+fn accepts_type(theirs: &Schema, ours: &Schema) -> bool {
     use Type::{Float32, Float64, Int8, Int16, Int32, Int64};
     let width =
         |type_| [Int8, Int16, Int32, Int64, Float32, Float64].iter().position(|t| *t == type_);

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Metadata that a member sends when joining.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Introduction {
+pub(super) struct MemberMetadata {
     pub(super) url: Option<String>,
     /// Registries with different topics may share the default group id. Each topic gets a leader.
     pub(super) topic: String,
@@ -20,10 +20,11 @@ pub(super) struct Elected {
 }
 
 /// Elects a leader, preferring the previous one if it is reachable.
-pub(super) fn elect(members: &[(&str, Introduction)], topic: &str) -> Option<Elected> {
-    let candidates = members.iter().filter(|(_, said)| said.topic == topic);
-    let (id, said) = candidates.max_by_key(|(id, said)| (said.url.is_some(), said.led_in, *id))?;
-    Some(Elected { member_id: (*id).to_owned(), url: said.url.clone() })
+pub(super) fn elect(members: &[(&str, MemberMetadata)], topic: &str) -> Option<Elected> {
+    let candidates = members.iter().filter(|(_, metadata)| metadata.topic == topic);
+    let (id, metadata) =
+        candidates.max_by_key(|(id, metadata)| (metadata.url.is_some(), metadata.led_in, *id))?;
+    Some(Elected { member_id: (*id).to_owned(), url: metadata.url.clone() })
 }
 
 #[cfg(test)]
@@ -34,7 +35,7 @@ mod tests {
     fn elects_most_recent_reachable_leader_per_topic() {
         let member = |id, topic: &str, reachable: bool, led_in| {
             let url = reachable.then(|| format!("http://{id}"));
-            (id, Introduction { url, topic: topic.to_owned(), led_in })
+            (id, MemberMetadata { url, topic: topic.to_owned(), led_in })
         };
         let members = [
             member("a", "one", true, Some(7)),

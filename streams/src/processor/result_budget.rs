@@ -1,7 +1,7 @@
 //! The limit on the results of one record, which are in memory until they are sent.
 
 /// A step that emits in chunks uses this fraction of the limit per chunk.
-const PIECES: usize = 64;
+const CHUNKS_PER_LIMIT: usize = 64;
 
 #[derive(Debug, thiserror::Error)]
 #[error(
@@ -11,14 +11,14 @@ pub(crate) struct ResultsTooLarge(usize);
 
 /// Counts the bytes of a record's results.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Room {
+pub(crate) struct ResultBudget {
     max_bytes: usize,
     taken_bytes: usize,
 }
 
-impl Room {
-    pub(crate) fn new(max_bytes: usize) -> Room {
-        Room { max_bytes, taken_bytes: 0 }
+impl ResultBudget {
+    pub(crate) fn new(max_bytes: usize) -> ResultBudget {
+        ResultBudget { max_bytes, taken_bytes: 0 }
     }
 
     /// Charges a result's key and value `bytes`. Fails if the limit is exceeded.
@@ -36,7 +36,7 @@ impl Room {
     }
 
     /// Whether the results so far should be sent before more are made.
-    pub(crate) fn is_piece_full(self) -> bool {
-        self.taken_bytes > self.max_bytes / PIECES
+    pub(crate) fn is_chunk_full(self) -> bool {
+        self.taken_bytes > self.max_bytes / CHUNKS_PER_LIMIT
     }
 }
