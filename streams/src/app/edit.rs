@@ -3,7 +3,8 @@
 //! Stores and repartition topics are matched by name. Expressions are not compared, so a store
 //! keeps its rows when its step's logic changes.
 
-use crate::topology::{NodeId, NodeKind, RowLayout, StoreDefinition, Topic, Topology};
+use crate::store::{RowLayout, StoreDefinition};
+use crate::topology::{NodeId, NodeKind, Topic, Topology};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -51,7 +52,7 @@ impl fmt::Display for StateChange {
             Fate::Kept => f.write_str("kept"),
             Fate::New => f.write_str("new"),
             Fate::Dropped => f.write_str("dropped"),
-            Fate::Incompatible(why) => write!(f, "incompatible: {why}"),
+            Fate::Incompatible(reason) => write!(f, "incompatible: {reason}"),
         }
     }
 }
@@ -131,7 +132,8 @@ mod tests {
     use crate::Serde;
     use crate::app::compile_app;
     use crate::operators::testing::spec;
-    use crate::topology::{GraphBuilder, StoreKind};
+    use crate::store::StoreKind;
+    use crate::topology::GraphBuilder;
 
     fn changes(running: &Topology, edited: &Topology) -> Vec<String> {
         state_changes(running, edited).iter().map(ToString::to_string).collect()
@@ -184,15 +186,15 @@ mod tests {
             )))
             .unwrap()
         };
-        let (ints, longs, anew) =
+        let (ints, longs, rekeyed) =
             (with("int", ""), with("long", ""), "{name: k, selectKey: {key: key}},");
         assert_eq!(
-            changes(&ints, &with("int", anew))[0],
+            changes(&ints, &with("int", rekeyed))[0],
             "store `c` is incompatible: its key was long (partitioned as int) and is long"
         );
         assert!(changes(&longs, &ints)[0].contains("incompatible"));
         assert_eq!(changes(&ints, &ints), ["store `c` is kept"]);
-        assert_eq!(changes(&longs, &with("long", anew))[0], "store `c` is kept");
+        assert_eq!(changes(&longs, &with("long", rekeyed))[0], "store `c` is kept");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Compiles pipelines, checking each step against its input.
 
-use super::compiler::Compiler;
-use super::{Ending, Flow, Shape, queries, sink, step};
+use super::{queries, sink, step};
+use crate::compiler::{Compiler, Ending, Flow, Shape};
 use app_spec::Pipeline;
 
 pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
@@ -12,7 +12,7 @@ pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
     let mut all_compiled = true;
     for (i, pipeline) in pipelines.iter().enumerate() {
         let path = format!("pipelines[{i}]");
-        compiler.take_name(&pipeline.name, &path);
+        compiler.reserve_name(&pipeline.name, &path);
         let result = compile_steps(compiler, pipeline, &path);
         all_compiled &= result.is_some();
         if let Some(to) = &pipeline.to {

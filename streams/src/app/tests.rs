@@ -1,4 +1,5 @@
-use super::{Diagnostic, compile_app as compile, test_app as run_tests};
+use super::{compile_app as compile, test_app as run_tests};
+use crate::compiler::Diagnostic;
 use app_spec::AppSpec;
 use serde_json::json;
 
@@ -32,7 +33,7 @@ fn example(path: &str) -> AppSpec {
 }
 
 #[test]
-fn the_examples_pass_their_own_tests() {
+fn examples_pass_embedded_tests() {
     for path in ["wordcount/app.yaml", "users-per-region/app.yaml"] {
         let report = run_tests(&example(path));
         assert!(report.passed() && !report.tests.is_empty(), "{path}:\n{report}");
@@ -40,7 +41,7 @@ fn the_examples_pass_their_own_tests() {
 }
 
 #[test]
-fn word_count_counts_the_tutorials_words() {
+fn word_count_matches_tutorial() {
     let mut word_count = example("wordcount/app.yaml");
     let lines = [
         "Hello Kafka Streams",

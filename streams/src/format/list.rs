@@ -11,8 +11,8 @@ use crate::{Type, Value};
 use bytes::{Buf, BufMut, Bytes};
 use std::collections::BTreeSet;
 
-const ONE_SIZE: u8 = 0;
-const WITH_LENGTHS: u8 = 1;
+const FIXED_SIZE: u8 = 0;
+const VARIABLE_SIZE: u8 = 1;
 const NULL_LENGTH: i32 = -1;
 /// Maximum serialized size. It exceeds any topic's limit, but lists of shared strings can reach it.
 const MAX_BYTES: usize = 128 * 1024 * 1024;
@@ -32,6 +32,23 @@ impl Format {
     }
 }
 
+/// The reason why bytes are not a serialized list.
+#[derive(Debug, thiserror::Error)]
+enum ListError {
+    #[error("it begins with the byte {0:#04x}")]
+    Strategy(u8),
+    #[error("the bytes end before the list does")]
+    Truncated,
+    #[error("{0} is not a valid length")]
+    Length(i32),
+    #[error("{NULL_LENGTH} is not a valid count")]
+    NullCount,
+    #[error("element {0}: {1}")]
+    Element(usize, FormatError),
+    #[error("{0} bytes follow its last element")]
+    TrailingBytes(usize),
+}
+
 #[derive(Debug)]
 struct List {
     element: Format,
@@ -40,15 +57,15 @@ struct List {
 }
 
 impl List {
-    fn elements(&self, mut input: Bytes) -> Result<Vec<Value>, String> {
+    fn elements(&self, mut input: Bytes) -> Result<Vec<Value>, ListError> {
         let (element_bytes, mut nulls) = match (input.try_get_u8(), self.element_bytes) {
-            (Ok(WITH_LENGTHS), _) => (None, BTreeSet::new()),
-            (Ok(ONE_SIZE), Some(bytes)) => {
+            (Ok(VARIABLE_SIZE), _) => (None, BTreeSet::new()),
+            (Ok(FIXED_SIZE), Some(bytes)) => {
                 let indexes = (0..take_count(&mut input)?).map(|_| take_count(&mut input));
                 (Some(bytes), indexes.collect::<Result<_, _>>()?)
             }
-            (Ok(other), _) => return Err(format!("it begins with the byte {other:#04x}")),
-            (Err(_), _) => return Err(ENDED.to_owned()),
+            (Ok(other), _) => return Err(ListError::Strategy(other)),
+            (Err(_), _) => return Err(ListError::Truncated),
         };
         // Each element takes bytes of the input, so a wrong count ends the loop soon.
         let mut elements = Vec::new();
@@ -58,14 +75,14 @@ impl List {
                 None => take_length(&mut input)?,
             };
             if length.is_some_and(|length| length > input.len()) {
-                return Err(ENDED.to_owned());
+                return Err(ListError::Truncated);
             }
             let element = self.element.read(length.map(|length| input.split_to(length)).as_ref());
-            elements.push(element.map_err(|error| format!("element {index}: {error}"))?);
+            elements.push(element.map_err(|error| ListError::Element(index, error))?);
         }
         match input.len() {
             0 => Ok(elements),
-            left => Err(format!("{left} bytes follow its last element")),
+            left => Err(ListError::TrailingBytes(left)),
         }
     }
 }
@@ -80,7 +97,7 @@ impl Codec for List {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        let unreadable = |why| FormatError::Codec(format!("not a {}: {why}", self.name()));
+        let unreadable = |reason| FormatError::Codec(format!("not a {}: {reason}", self.name()));
         self.elements(bytes.clone()).map(Value::list).map_err(unreadable)
     }
 
@@ -90,7 +107,7 @@ impl Codec for List {
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
         let Value::List(elements) = value else { return Err(FormatError::wrong_type(value, self)) };
-        let mut out = vec![if self.element_bytes.is_some() { ONE_SIZE } else { WITH_LENGTHS }];
+        let mut out = vec![if self.element_bytes.is_some() { FIXED_SIZE } else { VARIABLE_SIZE }];
         if self.element_bytes.is_some() {
             let nulls = || elements.iter().enumerate().filter(|(_, element)| element.is_null());
             put_count(&mut out, nulls().count())?;
@@ -114,20 +131,16 @@ impl Codec for List {
     }
 }
 
-const ENDED: &str = "the bytes end before the list does";
-
 /// `None` for null.
-fn take_length(input: &mut Bytes) -> Result<Option<usize>, String> {
-    match input.try_get_i32().map_err(|_| ENDED)? {
+fn take_length(input: &mut Bytes) -> Result<Option<usize>, ListError> {
+    match input.try_get_i32().map_err(|_| ListError::Truncated)? {
         NULL_LENGTH => Ok(None),
-        length => {
-            length.try_into().map(Some).map_err(|_| format!("{length} is not a valid length"))
-        }
+        length => length.try_into().map(Some).map_err(|_| ListError::Length(length)),
     }
 }
 
-fn take_count(input: &mut Bytes) -> Result<usize, String> {
-    take_length(input)?.ok_or_else(|| format!("{NULL_LENGTH} is not a valid count"))
+fn take_count(input: &mut Bytes) -> Result<usize, ListError> {
+    take_length(input)?.ok_or(ListError::NullCount)
 }
 
 fn put_count(out: &mut Vec<u8>, count: usize) -> Result<(), FormatError> {

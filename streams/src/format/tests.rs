@@ -14,8 +14,7 @@ fn value(text: &str) -> Value {
 }
 
 fn unhex(text: &str) -> Bytes {
-    let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
-    (0..text.len()).step_by(2).map(byte).collect()
+    hex::decode(text).unwrap().into()
 }
 
 #[test]
@@ -32,7 +31,7 @@ fn bytes_match_kafka_serializers() {
 }
 
 #[test]
-fn a_uuid_is_in_lower_case() {
+fn uuid_is_lowercased() {
     let upper = "123E4567-E89B-12D3-A456-426614174000";
     let lower = upper.to_lowercase();
     assert_eq!(format("uuid").write(&upper.into()).unwrap().unwrap(), lower);

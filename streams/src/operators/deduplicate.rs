@@ -3,10 +3,9 @@
 use super::deadlines::{Deadlines, keyed, period};
 use super::parts;
 use super::windows::event_time;
-use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{Late, ValueFn};
+use crate::compiler::{Flow, Operator, StepCompiler, expressions};
+use crate::processor::{Late, Supplier, ValueFn};
 use crate::record::{Headers, Record};
-use crate::topology::Supplier;
 use crate::{Context, ProcessError, Processor, Serde};
 use app_spec::operations::Deduplicate;
 use bytes::{Bytes, BytesMut};
@@ -36,7 +35,7 @@ impl Deduplicator {
 
 impl Processor for Deduplicator {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
-        context.stores.go_by_time = true;
+        context.stores.expire_by_stream_time = true;
         Ok(())
     }
 

@@ -1,9 +1,8 @@
 //! `flatMapValues`: transforms each record into zero or more values.
 
-use crate::app::{Flow, Operator, StepCompiler, expressions};
-use crate::processor::{Forwarded, ValuesFn, supply};
+use crate::compiler::{Flow, Operator, StepCompiler, expressions};
+use crate::processor::{Forwarded, Supplier, ValuesFn, supply};
 use crate::record::Record;
-use crate::topology::Supplier;
 use crate::{Datum, KStream, Type};
 use app_spec::operations::FlatMapValues;
 use std::sync::Arc;
@@ -75,7 +74,7 @@ pub(super) fn list(
             let message = format!(
                 "`{source}` is {other} and {operation} needs a list: use [{source}], or {single}"
             );
-            return step.refuse(field, message);
+            return step.reject(field, message);
         }
     };
     Some((expressions::values(expression), element))
@@ -83,11 +82,11 @@ pub(super) fn list(
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn requires_list() {
         let message = "`value` is string and flatMapValues needs a list: use [value], or mapValues";
-        refused("events", "[{name: f, flatMapValues: {value: value}}]", message);
+        assert_rejected("events", "[{name: f, flatMapValues: {value: value}}]", message);
     }
 }

@@ -1,10 +1,10 @@
 //! Global tables, and joins with them: each event looks up any key, without a repartition topic.
 
-use crate::processor::{Context, ProcessError, ValueFn, supply};
+use crate::processor::{Context, ProcessError, Supplier, ValueFn, supply};
 use crate::record::Record;
-use crate::topology::{GlobalTable, GraphBuilder, Supplier};
+use crate::store::GlobalTable;
+use crate::topology::GlobalRows;
 use crate::{Datum, Format, KStream, StreamsBuilder, Value};
-use protocol::Str;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -16,22 +16,7 @@ pub struct GlobalKTable<K, V> {
     types: PhantomData<fn() -> (K, V)>,
 }
 
-/// A global table as its joins see it.
-#[derive(Clone, Debug)]
-pub(crate) struct GlobalRows {
-    /// Index into the topology's global tables.
-    pub index: usize,
-    name: Str,
-    pub key: Format,
-    pub value: Format,
-}
-
 impl GlobalRows {
-    pub(crate) fn add(graph: &mut GraphBuilder, table: GlobalTable) -> GlobalRows {
-        let (name, (key, value)) = (table.name.clone(), table.formats.clone());
-        GlobalRows { index: graph.add_global_table(table), name, key, value }
-    }
-
     /// Returns the row, or null if there is none.
     fn get(&self, context: &Context<'_>, key: &Value) -> Result<Value, ProcessError> {
         let Some((globals, key)) = context.stores.globals.as_ref().zip(self.key.write(key)?) else {
@@ -111,7 +96,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         key_of: impl Fn(K, V) -> Option<G> + Send + Sync + 'static,
         f: impl Fn(K, V, Option<W>) -> R + Send + Sync + 'static,
     ) -> KStream<K, R> {
-        self.graph.lock().keep_null_keys_above(self.node);
+        self.graph.lock().allow_null_keys_upstream(self.node);
         self.look_up_global(table, key_of, move |key, value, row| Some(f(key, value, row)))
     }
 
@@ -122,8 +107,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         f: impl Fn(K, V, Option<W>) -> Option<R> + Send + Sync + 'static,
     ) -> KStream<K, R> {
         let key_of: ValueFn = Arc::new(move |record, _| {
-            let wanted = key_of(K::from_value(&record.key)?, V::from_value(&record.value)?);
-            Ok(wanted.map_or(Value::Null, G::into_value))
+            let foreign_key = key_of(K::from_value(&record.key)?, V::from_value(&record.value)?);
+            Ok(foreign_key.map_or(Value::Null, G::into_value))
         });
         let supplier = table.rows.clone().joined(key_of, move |record, row| {
             let row = Option::<W>::from_value(row)?;
@@ -143,7 +128,7 @@ mod tests {
     use bytes::Bytes;
 
     #[test]
-    fn events_find_the_latest_rows_of_any_key() {
+    fn looks_up_latest_row_for_any_key() {
         let builder = StreamsBuilder::new();
         let names = builder.global_table::<String, String>("products", "names");
         let orders = builder.stream::<Option<String>, String>("orders");

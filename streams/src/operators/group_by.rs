@@ -2,10 +2,10 @@
 
 use super::map::{map, pair_fn, pair_of};
 use super::{StreamGroups, TableGroups};
-use crate::app::{Flow, Operator, Shape, StepCompiler};
-use crate::processor::{PairFn, ProcessError, TableView, in_place};
+use crate::compiler::{Flow, Operator, Shape, StepCompiler};
+use crate::processor::{PairFn, ProcessError, Supplier, TableView, in_place};
 use crate::record::Record;
-use crate::topology::{GraphBuilder, NodeId, Supplier};
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{
     Datum, Format, KGroupedStream, KGroupedTable, KStream, KTable, Serde, Type, Value, json,
 };
@@ -137,7 +137,7 @@ tests:
         let key = key?;
         if *key.type_of() == Type::Null {
             let message = "the key is always null: records without a key belong to no group";
-            return step.refuse("key", message);
+            return step.reject("key", message);
         }
         let types =
             (key.type_of().clone(), value.as_ref().map_or(&flow.value, |v| v.type_of()).clone());

@@ -1,8 +1,7 @@
 //! `print`: writes every record as a line of text, at the end of a stream.
 
-use crate::app::{Ending, Flow, Operator, StepCompiler};
-use crate::processor::{ProcessError, supply};
-use crate::topology::Supplier;
+use crate::compiler::{Ending, Flow, Operator, StepCompiler};
+use crate::processor::{ProcessError, Supplier, supply};
 use crate::{Datum, KStream};
 use app_spec::operations::Print;
 use parking_lot::Mutex;
@@ -57,7 +56,7 @@ mod tests {
     use crate::operators::testing::run;
 
     #[test]
-    fn a_record_is_one_line() {
+    fn prints_one_line_per_record() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let builder = StreamsBuilder::new();
         builder.stream::<String, String>("in").print_to("seen", file.reopen().unwrap());

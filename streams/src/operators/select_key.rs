@@ -1,9 +1,8 @@
 //! `selectKey`: sets a new key for each record.
 
 use super::map_values::of_both;
-use crate::app::{Flow, Operator, Shape, StepCompiler, expressions};
-use crate::processor::{ValueFn, in_place};
-use crate::topology::Supplier;
+use crate::compiler::{Flow, Operator, Shape, StepCompiler, expressions};
+use crate::processor::{Supplier, ValueFn, in_place};
 use crate::{Datum, KStream};
 use app_spec::operations::SelectKey;
 
@@ -50,12 +49,12 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::refused;
+    use crate::operators::testing::assert_rejected;
 
     #[test]
     fn requires_stream() {
         let message =
             "selectKey needs a stream, and this is a table: put a step {toStream: {}} before it";
-        refused("rows", "[{name: s, selectKey: {key: value}}]", message);
+        assert_rejected("rows", "[{name: s, selectKey: {key: value}}]", message);
     }
 }

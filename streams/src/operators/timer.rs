@@ -4,10 +4,9 @@ use super::deadlines::{Deadlines, keyed, period};
 use super::parts;
 use super::time_queue::Queued;
 use super::windows::event_time;
-use crate::app::{Flow, Operator, StepCompiler};
-use crate::processor::{HeldRecord, Late, Predicate};
+use crate::compiler::{Flow, Operator, StepCompiler};
+use crate::processor::{HeldRecord, Late, Predicate, Supplier};
 use crate::record::Record;
-use crate::topology::Supplier;
 use crate::{Context, Format, ProcessError, Processor, Serde, Value};
 use app_spec::operations::Timer;
 use bytes::{Bytes, BytesMut};
@@ -88,7 +87,7 @@ impl KeyTimers {
 
 impl Processor for KeyTimers {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
-        context.stores.go_by_time = true;
+        context.stores.expire_by_stream_time = true;
         Ok(())
     }
 

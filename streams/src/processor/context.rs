@@ -1,12 +1,14 @@
 //! The processor context: forwarding, store access and timers.
 
 use super::{
-    Forwarded, KeyValueStore, ProcessError, Resume, SessionStore, StepFailure, VersionedStore,
-    WindowStore,
+    Clock, Forwarded, MAX_TIMERS, ProcessError, ResultBudget, Resume, StepFailure, Timer, Timers,
+    next_after,
 };
 use crate::record::{Origin, Record};
-use crate::task::{Clock, MAX_TIMERS, Room, TaskStores, Timer, Timers, Variable, next_after};
-use crate::topology::StoreDefinition;
+use crate::state::{
+    KeyValueStore, Row, Rows, SessionStore, TaskStores, Variable, VersionedStore, WindowStore,
+};
+use crate::store::StoreDefinition;
 use crate::{Serde, Value};
 use protocol::Str;
 
@@ -27,7 +29,7 @@ pub struct Context<'a> {
     pub(crate) failures: &'a mut Vec<StepFailure>,
     /// Result budget used before this call. A processor whose output grows with its store charges
     /// it while forwarding.
-    pub(crate) room: Room,
+    pub(crate) result_budget: ResultBudget,
     pub(crate) resume: &'a mut Option<Resume>,
 }
 
@@ -117,7 +119,7 @@ impl Context<'_> {
     }
 
     /// Returns a variable private to this node.
-    pub(crate) fn own_variable(&mut self, name: &str) -> Variable {
+    pub(crate) fn node_variable(&mut self, name: &str) -> Variable {
         self.variable(&format!("{}/{name}", self.name))
     }
 
@@ -193,5 +195,11 @@ impl Context<'_> {
         self.connected.get(store).copied().ok_or_else(|| {
             ProcessError::Record(format!("the processor has no store number {store}"))
         })
+    }
+}
+
+impl Rows {
+    pub fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Row>, ProcessError> {
+        self.next_in(context.stores)
     }
 }

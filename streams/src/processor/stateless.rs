@@ -1,9 +1,8 @@
 //! Building blocks for stateless steps.
 
-use super::{Context, Forwarded, ProcessError, Processor};
+use super::{Context, Forwarded, ProcessError, Processor, Supplier};
 use crate::Value;
 use crate::record::{Origin, Record};
-use crate::topology::Supplier;
 use std::sync::Arc;
 
 /// A supplier of processors that share `step`.
@@ -85,6 +84,6 @@ pub(crate) fn with_value(record: &Record, value: &Value) -> Record {
 pub(crate) type PairFn =
     Arc<dyn Fn(&Record, &Origin) -> Result<(Value, Value), ProcessError> + Send + Sync>;
 
-pub(crate) fn pass_on() -> Supplier {
+pub(crate) fn pass_through() -> Supplier {
     in_place(|_, _| Ok(true))
 }

@@ -1,7 +1,7 @@
 //! A serialized query, sent to each relevant partition.
 
 use super::{Cursor, QueryError};
-use crate::topology::{StoreDefinition, StoreKind};
+use crate::store::{StoreDefinition, StoreKind};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
@@ -68,9 +68,9 @@ impl<K> Selection<K> {
             }
         };
         let (name, kind) = (&store.name, kind_name(store.kind));
-        let refusal =
+        let invalid =
             || QueryError::Invalid(format!("`{name}` is a {kind} store: query {queries}"));
-        fits.then_some(()).ok_or_else(refusal)
+        fits.then_some(()).ok_or_else(invalid)
     }
 }
 

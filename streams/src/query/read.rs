@@ -3,13 +3,10 @@
 use super::lookup::{Blob, Lookup, Selection};
 use super::page::{Page, PageRow};
 use super::{Cursor, InputPosition, OpenStore, QueryError};
-use crate::processor::{
-    KeyValueStore, ProcessError, Row, SessionStore, VersionedStore, WindowStore,
-};
+use crate::processor::ProcessError;
+use crate::state::{KeyValueStore, Row, SessionStore, TaskStores, VersionedStore, WindowStore};
 use crate::store::meta::{Progress, StoreMeta};
-use crate::store::{KeyRange, StateStore};
-use crate::task::TaskStores;
-use crate::topology::{StoreDefinition, StoreKind};
+use crate::store::{KeyRange, StateStore, StoreDefinition, StoreKind};
 use crate::{Rows, Serde, Value};
 use std::ops::Bound;
 use std::time::Instant;
@@ -67,7 +64,7 @@ fn find(stores: &mut TaskStores, partition: i32, lookup: &Lookup) -> Result<Page
             (key, VersionedStore::new(stores, STORE)?.get_as_of(&value(key), *time_ms)?)
         }
         Selection::Range(low, high) => {
-            let rows = Rows::new(STORE, rest_of_range(lookup, low, high));
+            let rows = Rows::new(STORE, remaining_range(lookup, low, high));
             return page_of(rows, stores, partition, lookup);
         }
         Selection::Windows(key, starts_ms) => {
@@ -98,7 +95,7 @@ fn find(stores: &mut TaskStores, partition: i32, lookup: &Lookup) -> Result<Page
 
 /// Returns the range starting at the cursor's key, inclusive since another partition may have that
 /// key.
-fn rest_of_range(lookup: &Lookup, low: &Bound<Blob>, high: &Bound<Blob>) -> KeyRange {
+fn remaining_range(lookup: &Lookup, low: &Bound<Blob>, high: &Bound<Blob>) -> KeyRange {
     let mut range = KeyRange::new((low.clone().map(|key| key.0), high.clone().map(|key| key.0)));
     range.descending = lookup.descending;
     if let Some(after) = lookup.after.as_ref().filter(|after| range.contains(&after.key.0)) {

@@ -1,8 +1,8 @@
 //! Point-in-time store snapshots for readers on other threads.
 
 use super::fjall::{META, copy_row, row, row_bounds};
+use super::timestamped::stored;
 use super::{GLOBAL_PARTITION, KeyRange, StateStore, StoreError, Write};
-use crate::task::stored;
 use bytes::Bytes;
 use fjall::{Database, Keyspace, Readable, Snapshot};
 use std::fmt;
@@ -110,7 +110,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn a_snapshot_has_the_rows_and_metadata_of_one_commit_until_its_deadline() {
+    fn snapshot_is_consistent_until_its_deadline() {
         let dir = tempfile::tempdir().unwrap();
         let engine = FjallStores::open(dir.path()).unwrap();
         let mut store = engine.open(&["a"], 0).unwrap();

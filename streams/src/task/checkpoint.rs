@@ -1,10 +1,11 @@
 //! Checkpoints a partial restoration, so that the next one can resume from it.
 
+use super::Restoring;
 use super::compare::Local;
-use super::{Restoring, TaskStores};
+use crate::state::TaskStores;
 use crate::store::changelog::{Row, take_finished};
 use crate::store::checkpoint::{Checkpoint, Resume};
-use crate::store::meta::StoreMeta;
+use crate::store::meta::{MetaError, StoreMeta};
 use crate::store::{RestoredRows, StoreError};
 use bytes::Bytes;
 use protocol::Uuid;
@@ -53,7 +54,7 @@ impl Restoring {
         if !matches!(self.mode, Local::Followed) || !std::mem::take(&mut self.has_moved) {
             return Ok(());
         }
-        if self.is_cut {
+        if self.is_truncated {
             return self.write_rows(None);
         }
         self.take_finished_commits();
@@ -80,7 +81,7 @@ impl Restoring {
 
     /// Records that the task has caught up as of its wall clock. Resets the state's age unless a
     /// commit that was read is still unapplied, and returns whether it did.
-    pub(crate) fn note_caught_up(&mut self) -> bool {
+    pub(crate) fn record_caught_up(&mut self) -> bool {
         self.take_finished_commits();
         let has_all = self.readers.iter().all(|reader| reader.held_rows() == 0);
         if has_all {
@@ -109,23 +110,34 @@ impl Restoring {
 
 /// The metadata of a task's stores.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct LocalMetadata {
     /// One per store. Empty for new stores.
     pub stores: Vec<Checkpoint>,
     /// Some store is at a checkpoint, and not at a commit.
     pub is_partial: bool,
 }
 
+/// The reason why local state must be rebuilt.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UnusableState {
+    #[error("its changelog topic was recreated")]
+    ChangelogRecreated,
+    #[error("its metadata cannot be read: {0}")]
+    Metadata(MetaError),
+    #[error("its stores are at different commits")]
+    DifferentCommits,
+}
+
 /// Returns the stores' metadata if it is complete and consistent, or why the state is unusable.
 pub(super) fn read_metas(
     stores: &mut TaskStores,
     changelog_ids: &[Uuid],
-) -> Result<Result<Found, String>, StoreError> {
+) -> Result<Result<LocalMetadata, UnusableState>, StoreError> {
     let of_commit = |meta: StoreMeta| Checkpoint {
         resume: Resume::at(meta.changelog_next, meta.claim.unwrap_or(-1)),
         meta,
     };
-    let mut found = Found::default();
+    let mut found = LocalMetadata::default();
     for (store, id) in changelog_ids.iter().enumerate() {
         let Some(bytes) = stores.engine().meta(store)? else { continue };
         found.is_partial |= Checkpoint::is(&bytes);
@@ -135,10 +147,10 @@ pub(super) fn read_metas(
         };
         match decoded {
             Ok(of) if of.meta.changelog_id != *id => {
-                return Ok(Err("its changelog topic was recreated".to_owned()));
+                return Ok(Err(UnusableState::ChangelogRecreated));
             }
             Ok(of) => found.stores.push(of),
-            Err(error) => return Ok(Err(format!("its metadata cannot be read: {error}"))),
+            Err(error) => return Ok(Err(UnusableState::Metadata(error))),
         }
     }
     let Some(first) = found.stores.first() else {
@@ -148,7 +160,7 @@ pub(super) fn read_metas(
     };
     let agree = found.stores.iter().all(|of| of.meta.progress == first.meta.progress);
     if found.stores.len() < changelog_ids.len() || !agree {
-        return Ok(Err("its stores are at different commits".to_owned()));
+        return Ok(Err(UnusableState::DifferentCommits));
     }
     Ok(Ok(found))
 }

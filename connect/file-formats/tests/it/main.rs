@@ -7,7 +7,7 @@ mod invalid_values;
 mod lines;
 mod parquet;
 mod parsers;
-#[path = "../../../formats/tests/it/random.rs"]
+#[path = "../../../../common/formats/tests/it/random.rs"]
 mod random;
 mod round_trip;
 mod support;

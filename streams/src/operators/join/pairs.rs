@@ -3,10 +3,9 @@
 use super::buffer::Entry;
 use super::unmatched::Unmatched;
 use super::{JoinWindows, Kind, Operand, Side};
-use crate::processor::{Context, HeldRecord, Late, ProcessError, Processor};
+use crate::processor::{Context, HeldRecord, Late, ProcessError, Processor, Supplier};
 use crate::record::{Headers, Record};
-use crate::task::Variable;
-use crate::topology::Supplier;
+use crate::state::Variable;
 use crate::{Format, Value};
 use protocol::Str;
 use std::sync::Arc;
@@ -72,7 +71,9 @@ impl Processor for Pairs {
             return Ok(());
         }
         match self.unmatched {
-            Some(unmatched) if *self.windows.partners_ms(side, time_ms).end() >= stream_time_ms => {
+            Some(unmatched)
+                if *self.windows.matching_range_ms(side, time_ms).end() >= stream_time_ms =>
+            {
                 let key = self.key.write(&record.key)?.unwrap_or_default();
                 let value = self.value(side).write(&record.value)?.unwrap_or_default();
                 let put = unmatched.put(context, side, Entry { time_ms, key, value });
@@ -154,15 +155,15 @@ impl Pairs {
         record: &Record,
     ) -> Result<bool, ProcessError> {
         let (other, times_ms) =
-            (self.side.other(), self.windows.partners_ms(self.side, record.timestamp_ms));
+            (self.side.other(), self.windows.matching_range_ms(self.side, record.timestamp_ms));
         let mut partners =
             context.window_store(other.pick(WINDOW_STORES))?.fetch(&record.key, times_ms)?;
         let mut last_ms = None;
         while let Some(partner) = partners.next(context).transpose() {
             // An unreadable match must not discard the events already released.
             let Some(partner) = context.or_fail(partner)? else { continue };
-            if let Err(message) = context.room.take(partners.last_bytes) {
-                context.stop(message);
+            if let Err(error) = context.result_budget.take(partners.last_bytes) {
+                context.stop(error.to_string());
                 break;
             }
             let is_new_time = last_ms.replace(partner.timestamp_ms) != Some(partner.timestamp_ms);

@@ -3,8 +3,9 @@
 use super::buffer::Buffer;
 use super::pairs::Pairs;
 use super::{JoinWindows, Joiner, Kind, Operand, Side};
-use crate::processor::in_place;
-use crate::topology::{GraphBuilder, NodeId, StoreDefinition, Supplier};
+use crate::processor::{Supplier, in_place};
+use crate::store::StoreDefinition;
+use crate::topology::{GraphBuilder, NodeId};
 use crate::{Datum, KStream, Type, Value};
 
 fn join_pairs(joiner: Joiner) -> Supplier {
@@ -108,7 +109,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         joiner: Joiner,
     ) -> KStream<K, R> {
         let (mut graph, right) = (self.graph.lock(), Operand::stream(other));
-        let left = Operand::stream(self).stream_to_meet(&graph, &right);
+        let left = Operand::stream(self).copartition_stream(&graph, &right);
         KStream::at(&self.graph, add(&mut graph, name, (&left, &right), windows, joiner), false)
     }
 }

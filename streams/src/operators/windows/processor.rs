@@ -1,7 +1,7 @@
 //! Logic shared by windowed aggregations: stream time, late records and emit strategies.
 
 use super::{EmitStrategy, TimeWindows, WindowedGroups, Windows, session, sliding, time, zoned};
-use crate::operators::Aggregation;
+use crate::compiler::Aggregation;
 use crate::operators::time_queue::{Queued, TimeQueue};
 use crate::processor::{Forwarded, HeldRecord};
 use crate::record::{Headers, Record};
@@ -103,7 +103,7 @@ impl WindowAggregate {
     }
 
     fn advance(&mut self, context: &mut Context<'_>, time_ms: i64) -> i64 {
-        let observed = *self.observed.get_or_insert_with(|| context.own_variable("observed"));
+        let observed = *self.observed.get_or_insert_with(|| context.node_variable("observed"));
         let last_closed_ms =
             context.raise(observed, time_ms) - self.windows.windowing().final_after_ms();
         last_closed_ms.saturating_add(1)

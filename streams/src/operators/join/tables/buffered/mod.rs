@@ -12,9 +12,9 @@ pub(super) use clock::synchronize;
 
 use super::{Side, Tables, related};
 use crate::operators::time_queue::{Queued, TimeQueue};
-use crate::processor::{HeldRecord, Lookup};
+use crate::processor::{HeldRecord, Lookup, Supplier};
 use crate::record::Record;
-use crate::topology::{Emission, GraphBuilder, Supplier, WindowTiming};
+use crate::topology::{Emission, GraphBuilder, WindowTiming};
 use crate::{Context, Format, ProcessError, Processor, Timer, Value, Variable, Window};
 use bytes::{Buf, Bytes};
 use clock::{REACHED, Times};
@@ -62,7 +62,9 @@ impl Settings {
     fn write(&self, side: Side, value: &Value) -> Cell {
         Cell::new(side.pick((&self.values.0, &self.values.1)).write(value).map_err(|error| {
             let side = side.pick(("left", "right"));
-            format!("cannot buffer the {side} row: {error}; convert or filter it before the join")
+            ProcessError::Record(format!(
+                "cannot buffer the {side} row: {error}; convert or filter it before the join"
+            ))
         }))
     }
 
@@ -181,7 +183,7 @@ impl Join {
 impl Processor for Join {
     fn init(&mut self, context: &mut Context<'_>) -> Result<(), ProcessError> {
         let (created, (_, now_ms)) =
-            (context.own_variable("created"), self.observed.bounds_ms(context));
+            (context.node_variable("created"), self.observed.bounds_ms(context));
         self.created_ms = context.load(created).unwrap_or(now_ms);
         context.save(created, Some(self.created_ms));
         context.schedule_after_each_input();
@@ -222,7 +224,7 @@ impl Processor for Join {
             context.or_fail(forwarded)?;
         }
         if !closed.is_exhausted() {
-            let reached = *self.reached.get_or_insert_with(|| context.own_variable(REACHED));
+            let reached = *self.reached.get_or_insert_with(|| context.node_variable(REACHED));
             context.save(reached, Some(now_ms));
         }
         closed.remove(context)

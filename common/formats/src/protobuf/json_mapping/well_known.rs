@@ -1,0 +1,147 @@
+//! Well-known `google.protobuf` types with a special JSON representation.
+
+use jiff::Timestamp;
+use protox::prost_reflect::{DynamicMessage, Kind, MessageDescriptor, ReflectMessage as _};
+use serde_json::{Value as Json, json};
+
+use super::read::expected;
+use super::write;
+use crate::embedded::put;
+use crate::format::FormatError;
+
+const NANOS: i32 = 1_000_000_000;
+
+enum WellKnown {
+    /// It is written as its first field: a wrapper, `Struct` or `ListValue`.
+    Wrapper,
+    Value,
+    Timestamp,
+    Duration,
+    FieldMask,
+}
+
+fn known(of: &MessageDescriptor) -> Result<Option<WellKnown>, FormatError> {
+    Ok(match of.full_name().strip_prefix("google.protobuf.").unwrap_or_default() {
+        "DoubleValue" | "FloatValue" | "Int64Value" | "UInt64Value" | "Int32Value"
+        | "UInt32Value" | "BoolValue" | "StringValue" | "BytesValue" | "Struct" | "ListValue" => {
+            Some(WellKnown::Wrapper)
+        }
+        "Value" => Some(WellKnown::Value),
+        "Timestamp" => Some(WellKnown::Timestamp),
+        "Duration" => Some(WellKnown::Duration),
+        "FieldMask" => Some(WellKnown::FieldMask),
+        "Any" => return Err(FormatError::data("google.protobuf.Any is not supported")),
+        _ => None,
+    })
+}
+
+/// Whether null is a value of the type, and not the absence of one.
+pub(super) fn has_null(kind: &Kind) -> bool {
+    match kind {
+        Kind::Message(of) => of.full_name() == "google.protobuf.Value",
+        Kind::Enum(of) => of.full_name() == "google.protobuf.NullValue",
+        _ => false,
+    }
+}
+
+/// Converts JSON to fields by number. Returns `None` for an ordinary message.
+pub(super) fn fields(
+    of: &MessageDescriptor,
+    json: &Json,
+) -> Result<Option<Vec<(u32, Json)>>, FormatError> {
+    let Some(known) = known(of)? else { return Ok(None) };
+    let time = |(seconds, nanos): (i64, i32)| vec![(1, json!(seconds)), (2, json!(nanos))];
+    let fields = match known {
+        WellKnown::Wrapper => Some(vec![(1, json.clone())]),
+        WellKnown::Value => {
+            let number = match json {
+                Json::Null => 1,
+                Json::Number(_) => 2,
+                Json::String(_) => 3,
+                Json::Bool(_) => 4,
+                Json::Object(_) => 5,
+                Json::Array(_) => 6,
+            };
+            Some(vec![(number, json.clone())])
+        }
+        WellKnown::Timestamp => json.as_str().and_then(timestamp).map(time),
+        WellKnown::Duration => json.as_str().and_then(duration).map(time),
+        WellKnown::FieldMask => json.as_str().map(|text| {
+            vec![(1, text.split(',').filter(|path| !path.is_empty()).map(snake_case).collect())]
+        }),
+    };
+    fields.map(Some).ok_or_else(|| expected(of.full_name()))
+}
+
+fn timestamp(text: &str) -> Option<(i64, i32)> {
+    let nanos = text.trim().parse::<Timestamp>().ok()?.as_nanosecond();
+    Some((nanos.div_euclid(NANOS.into()) as i64, nanos.rem_euclid(NANOS.into()) as i32))
+}
+
+/// Parses a duration such as `-1.5s`.
+fn duration(text: &str) -> Option<(i64, i32)> {
+    let number = text.trim().strip_suffix('s')?;
+    let (seconds, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let is_fraction = fraction.len() <= 9 && fraction.bytes().all(|digit| digit.is_ascii_digit());
+    let nanos: i32 = format!("{fraction:0<9}").parse().ok().filter(|_| is_fraction)?;
+    Some((seconds.parse().ok()?, if number.starts_with('-') { -nanos } else { nanos }))
+}
+
+fn snake_case(path: &str) -> String {
+    let letters = path.chars().flat_map(|letter| {
+        letter.is_ascii_uppercase().then_some('_').into_iter().chain([letter.to_ascii_lowercase()])
+    });
+    letters.collect()
+}
+
+fn camel_case(path: &str) -> String {
+    let before = std::iter::once(' ').chain(path.chars());
+    let letters = path.chars().zip(before).filter(|(letter, _)| *letter != '_');
+    letters.map(|(it, before)| if before == '_' { it.to_ascii_uppercase() } else { it }).collect()
+}
+
+/// Writes nothing and returns `false` for an ordinary message.
+pub(super) fn write(
+    message: &DynamicMessage,
+    depth: usize,
+    out: &mut Vec<u8>,
+) -> Result<bool, FormatError> {
+    let of = message.descriptor();
+    let Some(known) = known(&of)? else { return Ok(false) };
+    let wrong = || expected(of.full_name());
+    let field = |number| message.get_field_by_number(number).ok_or_else(wrong);
+    let time = || field(1)?.as_i64().zip(field(2)?.as_i32()).ok_or_else(wrong);
+    match known {
+        WellKnown::Wrapper => {
+            write::value(&of.get_field(1).ok_or_else(wrong)?.kind(), &*field(1)?, depth, out)?;
+        }
+        WellKnown::Value => match message.fields().next() {
+            Some((field, value)) => write::value(&field.kind(), value, depth, out)?,
+            None => put(out, &())?,
+        },
+        WellKnown::Timestamp => {
+            let (seconds, nanos) = time()?;
+            let whole =
+                Timestamp::from_second(seconds).ok().filter(|_| (0..NANOS).contains(&nanos));
+            let whole = whole.ok_or_else(wrong)?.to_string();
+            put(out, &format!("{}{}Z", whole.trim_end_matches('Z'), fraction(nanos)))?;
+        }
+        WellKnown::Duration => {
+            let (seconds, nanos) = time()?;
+            let sign = if seconds < 0 || nanos < 0 { "-" } else { "" };
+            put(out, &format!("{sign}{}{}s", seconds.unsigned_abs(), fraction(nanos)))?;
+        }
+        WellKnown::FieldMask => {
+            let paths = field(1)?;
+            let paths = paths.as_list().ok_or_else(wrong)?.iter().filter_map(|it| it.as_str());
+            put(out, &paths.map(camel_case).collect::<Vec<_>>().join(","))?;
+        }
+    }
+    Ok(true)
+}
+
+/// With 0, 3, 6 or 9 digits.
+fn fraction(nanos: i32) -> String {
+    let digits = format!(".{:09}", nanos.unsigned_abs());
+    digits.trim_end_matches("000").trim_end_matches('.').to_owned()
+}

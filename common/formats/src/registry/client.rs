@@ -1,0 +1,206 @@
+//! Registry requests used by serializers and deserializers.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use super::endpoint::subject_path;
+use super::transport::{GUIDS, Transport};
+use super::{Endpoint, Patience, RegistryError, TrustStore};
+use crate::format::Definition;
+use crate::wire::SchemaId;
+
+/// Maximum number of direct and transitive references of a schema.
+pub const MAX_REFERENCES: usize = 100;
+
+/// Schema type of a client that reads all types and registers none.
+pub const ANY_TYPE: &str = "*";
+
+/// A registered schema with its references resolved.
+#[derive(Clone, Debug)]
+pub struct Registered {
+    pub definition: Definition,
+    /// The schema type, such as `AVRO`.
+    pub schema_type: String,
+    /// The version, if the schema was fetched by subject.
+    pub version: Option<i32>,
+    references: Vec<Reference>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Reference {
+    name: String,
+    subject: String,
+    version: i32,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct SchemaResponse {
+    id: Option<i32>,
+    guid: Option<String>,
+    version: Option<i32>,
+    schema: String,
+    schema_type: Option<String>,
+    references: Option<Vec<Reference>>,
+    rule_set: Option<serde_json::Map<String, Json>>,
+}
+
+#[derive(Deserialize)]
+struct IdResponse {
+    id: i32,
+}
+
+#[derive(Deserialize)]
+struct VersionResponse {
+    version: i32,
+}
+
+/// A registry client for one schema type. Methods fail with [`RegistryError`].
+#[derive(Debug)]
+pub struct RegistryClient {
+    transport: Transport,
+    schema_type: &'static str,
+}
+
+impl RegistryClient {
+    /// Creates a client without connecting. `endpoints` lists at least one instance of the same
+    /// registry.
+    pub fn new(
+        endpoints: Vec<Endpoint>,
+        trust: TrustStore,
+        timeouts: Patience,
+        schema_type: &'static str,
+    ) -> Result<RegistryClient, RegistryError> {
+        Ok(RegistryClient { transport: Transport::new(endpoints, trust, timeouts)?, schema_type })
+    }
+
+    /// Registers a schema under the subject unless it is already there, and returns its ID.
+    pub async fn register(
+        &self,
+        subject: &str,
+        text: &str,
+        normalize: bool,
+    ) -> Result<i32, RegistryError> {
+        self.id(format!("{}/versions?normalize={normalize}", subject_path(subject)?), text).await
+    }
+
+    /// Returns the ID of a schema registered under the subject.
+    pub async fn look_up(
+        &self,
+        subject: &str,
+        text: &str,
+        normalize: bool,
+    ) -> Result<i32, RegistryError> {
+        self.id(format!("{}?normalize={normalize}", subject_path(subject)?), text).await
+    }
+
+    /// Returns the subject's latest version and its ID.
+    pub async fn latest(&self, subject: &str) -> Result<(i32, Registered), RegistryError> {
+        self.of_subject(subject, None).await
+    }
+
+    /// Returns the given or latest version of the subject, and its ID.
+    pub async fn of_subject(
+        &self,
+        subject: &str,
+        version: Option<i32>,
+    ) -> Result<(i32, Registered), RegistryError> {
+        let version = version.map_or("latest".to_owned(), |number| number.to_string());
+        let path = format!("{}/versions/{version}", subject_path(subject)?);
+        let stored: SchemaResponse = self.transport.request(&path, None).await?;
+        let no_id = || RegistryError::Unusable("the registry's response has no id".to_owned());
+        Ok((stored.id.ok_or_else(no_id)?, self.complete(stored).await?))
+    }
+
+    pub async fn schema(&self, id: SchemaId) -> Result<Registered, RegistryError> {
+        let path = match id {
+            SchemaId::Id(_) => format!("/schemas/ids/{id}"),
+            SchemaId::Guid(_) => format!("{GUIDS}{id}"),
+        };
+        self.complete(self.transport.request(&path, None).await?).await
+    }
+
+    pub(crate) async fn guid(&self, id: i32) -> Result<[u8; 16], RegistryError> {
+        let SchemaResponse { guid, .. } =
+            self.transport.request(&format!("/schemas/ids/{id}"), None).await?;
+        let guid = guid.and_then(|text| u128::from_str_radix(&text.replace('-', ""), 16).ok());
+        let why = "the registry returns no GUID; upgrade it, or use PrefixSchemaIdSerializer";
+        guid.map(u128::to_be_bytes).ok_or_else(|| RegistryError::Unusable(why.to_owned()))
+    }
+
+    /// Returns a schema's version in a subject. Returns `None` if it is absent or access is denied,
+    /// as for records copied from another topic.
+    pub async fn version(
+        &self,
+        subject: &str,
+        schema: &Registered,
+    ) -> Result<Option<i32>, RegistryError> {
+        let path = format!("{}?deleted=true", subject_path(subject)?);
+        let body = body(&schema.schema_type, &schema.definition.text, &schema.references);
+        match self.transport.request(&path, Some(&body)).await {
+            Ok(VersionResponse { version }) => Ok(Some(version)),
+            Err(RegistryError::Refused { .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn id(&self, path: String, text: &str) -> Result<i32, RegistryError> {
+        let body = body(self.schema_type, text, &[]);
+        let IdResponse { id } = self.transport.request(&path, Some(&body)).await?;
+        Ok(id)
+    }
+
+    async fn complete(&self, stored: SchemaResponse) -> Result<Registered, RegistryError> {
+        let found = stored.schema_type.as_deref().unwrap_or("AVRO");
+        if ![found, ANY_TYPE].contains(&self.schema_type) {
+            return Err(RegistryError::Unusable(format!(
+                "the schema is of type {found}, not {}; use the converter for {found}",
+                self.schema_type
+            )));
+        }
+        // A rule may require field encryption, so fail rather than ignore it.
+        let mut rules = stored.rule_set.iter().flat_map(|set| set.values());
+        if rules.any(|rules| rules.as_array().is_some_and(|rules| !rules.is_empty())) {
+            let why = "the schema has a rule set, and rules are not supported";
+            return Err(RegistryError::Unusable(why.to_owned()));
+        }
+        let references = stored.references.unwrap_or_default();
+        let mut imports = Vec::new();
+        self.import(&references, &mut Vec::new(), &mut imports).await?;
+        let definition = Definition { text: stored.schema, imports };
+        Ok(Registered {
+            definition,
+            schema_type: found.to_owned(),
+            version: stored.version,
+            references,
+        })
+    }
+
+    async fn import(
+        &self,
+        references: &[Reference],
+        seen: &mut Vec<Reference>,
+        imports: &mut Vec<(String, String)>,
+    ) -> Result<(), RegistryError> {
+        for reference in references {
+            if seen.contains(reference) {
+                continue;
+            }
+            if seen.len() == MAX_REFERENCES {
+                let why = format!("the schema refers to more than {MAX_REFERENCES} others");
+                return Err(RegistryError::Unusable(why));
+            }
+            seen.push(reference.clone());
+            let Reference { name, subject, version } = reference;
+            let path = format!("{}/versions/{version}?deleted=true", subject_path(subject)?);
+            let stored: SchemaResponse = self.transport.request(&path, None).await?;
+            Box::pin(self.import(&stored.references.unwrap_or_default(), seen, imports)).await?;
+            imports.push((name.clone(), stored.schema));
+        }
+        Ok(())
+    }
+}
+
+fn body(schema_type: &str, text: &str, references: &[Reference]) -> Json {
+    json!({ "schema": text, "schemaType": schema_type, "references": references })
+}

@@ -1,0 +1,126 @@
+//! Sends requests with failover between instances.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use backoff::Backoff;
+use hyper::StatusCode;
+use serde::de::DeserializeOwned;
+use serde_json::Value as Json;
+
+use super::http::Http;
+use super::{Endpoint, RegistryError, TrustStore};
+
+const MAX_MESSAGE_CHARS: usize = 2000;
+
+pub(super) const GUIDS: &str = "/schemas/guids/";
+
+/// Timeout and retry settings.
+#[derive(Clone, Copy, Debug)]
+pub struct Patience {
+    pub connect_timeout: Duration,
+    /// Timeout for the whole response.
+    pub read_timeout: Duration,
+    /// Number of retry rounds when no instance is available.
+    pub retries: u32,
+    /// Initial backoff, which doubles up to `max_wait`.
+    pub wait: Duration,
+    pub max_wait: Duration,
+}
+
+#[derive(Debug)]
+pub(super) struct Transport {
+    http: Http,
+    endpoints: Vec<Endpoint>,
+    /// The last instance that responded successfully. It is tried first.
+    preferred: AtomicUsize,
+    timeouts: Patience,
+}
+
+impl Transport {
+    pub(super) fn new(
+        endpoints: Vec<Endpoint>,
+        trust: TrustStore,
+        timeouts: Patience,
+    ) -> Result<Transport, RegistryError> {
+        if endpoints.is_empty() {
+            return Err(RegistryError::Unusable("at least one URL is needed".to_owned()));
+        }
+        let http = Http::new(trust, timeouts)?;
+        Ok(Transport { http, endpoints, preferred: AtomicUsize::new(0), timeouts })
+    }
+
+    /// Sends a GET, or a POST of `body`. The request must be idempotent.
+    pub(super) async fn request<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: Option<&Json>,
+    ) -> Result<T, RegistryError> {
+        let count = self.endpoints.len();
+        let first = self.preferred.load(Ordering::Relaxed);
+        let (mut at, mut retries) = (first, self.timeouts.retries);
+        let mut backoff = Backoff::new(self.timeouts.wait, self.timeouts.max_wait);
+        loop {
+            let response = self.request_endpoint(&self.endpoints[at], path, body).await;
+            if response.is_ok() {
+                self.preferred.store(at, Ordering::Relaxed);
+            }
+            if !response.as_ref().is_err_and(RegistryError::is_retriable) {
+                return response;
+            }
+            at = (at + 1) % count;
+            if at == first {
+                let forbidden = matches!(response, Err(RegistryError::Refused { .. }));
+                let Some(left) = retries.checked_sub(1).filter(|_| !forbidden) else {
+                    return response;
+                };
+                tokio::time::sleep(backoff.next_delay()).await;
+                retries = left;
+            }
+        }
+    }
+
+    async fn request_endpoint<T: DeserializeOwned>(
+        &self,
+        endpoint: &Endpoint,
+        path: &str,
+        body: Option<&Json>,
+    ) -> Result<T, RegistryError> {
+        let (status, response) = self.http.send(endpoint, path, body).await?;
+        let unavailable = |why| RegistryError::Unavailable { url: endpoint.url.clone(), why };
+        if status.is_success() {
+            return serde_json::from_slice(&response).map_err(|error| {
+                unavailable(format!("the response is not from a schema registry: {error}"))
+            });
+        }
+        let response: Json = serde_json::from_slice(&response).unwrap_or_default();
+        let message = message(status, &response);
+        if !is_rejection(path, status, &response) {
+            return Err(unavailable(format!("status {}: {message}", status.as_u16())));
+        }
+        Err(RegistryError::Refused { status: status.as_u16(), message })
+    }
+}
+
+/// Returns whether the registry rejected the request itself. A proxy error or wrong URL must not
+/// fail a record.
+fn is_rejection(path: &str, status: StatusCode, response: &Json) -> bool {
+    match (status.as_u16(), response["error_code"].as_u64()) {
+        (403, _) => true,
+        // Code 404 means an unknown path, whereas unknown subjects and IDs have codes like 40401.
+        // Registries without GUID support lack that path, and any record starting with 1 refers to
+        // a GUID.
+        (404, Some(404)) => path.starts_with(GUIDS),
+        (401 | 408 | 426 | 429, _) => false,
+        (_, code) => status.is_client_error() && code.is_some(),
+    }
+}
+
+fn message(status: StatusCode, response: &Json) -> String {
+    // Omit the server's message, which may echo the credentials.
+    if status == StatusCode::UNAUTHORIZED {
+        return "the user or the password is missing or wrong".to_owned();
+    }
+    let message = response["message"].as_str().or(status.canonical_reason()).unwrap_or_default();
+    message.chars().take(MAX_MESSAGE_CHARS).collect()
+}

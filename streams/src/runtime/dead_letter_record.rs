@@ -1,0 +1,145 @@
+//! Dead letters: the original record with KIP-1034 headers, and fallbacks if the topic rejects it.
+
+use crate::platform::now_ms;
+use crate::raw_record::{Input, Output};
+use crate::task::Failure;
+use bytes::Bytes;
+use client::ProduceError;
+use protocol::{ErrorCode, Str};
+
+/// Sentinel that makes the producer use the send time.
+const SEND_TIME: i64 = -1;
+/// An older record is sent with the current time, or retention could delete it before it is seen.
+const MAX_AGE_MS: i64 = 24 * 60 * 60 * 1000;
+
+type Headers = Vec<(Str, Option<Bytes>)>;
+
+/// How much of the record a dead letter includes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum LetterForm {
+    Full,
+    WithoutTimestamp,
+    /// Only headers with the record's location.
+    Minimal,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct DeadLetter {
+    topic: Str,
+    input: Input,
+    /// Headers with the record's origin and error.
+    reasons: Headers,
+    form: LetterForm,
+    /// Compacted topics require a key, so a keyless record is keyed by its location.
+    needs_key: bool,
+}
+
+fn header(name: &'static str, value: String) -> (Str, Option<Bytes>) {
+    (Str::from_static(name), Some(Bytes::from(value.into_bytes())))
+}
+
+impl DeadLetter {
+    pub(super) fn new(topic: Str, failure: Failure) -> DeadLetter {
+        let Failure { step, message, input } = failure;
+        let mut reasons = vec![
+            header("__streams.errors.message", message),
+            header("__streams.errors.topic", input.topic.to_string()),
+            header("__streams.errors.partition", input.partition.to_string()),
+            header("__streams.errors.offset", input.offset.to_string()),
+            header("__streams.errors.step", step.to_string()),
+        ];
+        let mut form = LetterForm::Full;
+        if (0..now_ms() - MAX_AGE_MS).contains(&input.timestamp_ms) {
+            reasons.push(header("__streams.errors.timestamp", input.timestamp_ms.to_string()));
+            form = LetterForm::WithoutTimestamp;
+        }
+        DeadLetter { topic, input, reasons, form, needs_key: false }
+    }
+
+    pub(super) fn input(&self) -> &Input {
+        &self.input
+    }
+
+    pub(super) fn record(&self) -> Output {
+        let DeadLetter { topic, input, reasons, form, needs_key } = self;
+        let is_bare = *form == LetterForm::Minimal;
+        let place = || format!("{}-{}@{}", input.topic, input.partition, input.offset).into();
+        let mut headers = if is_bare { Headers::new() } else { input.headers.clone() };
+        headers.extend(reasons.iter().cloned());
+        Output {
+            topic: topic.clone(),
+            partition: None,
+            // By default, topics reject future timestamps.
+            timestamp_ms: match form {
+                LetterForm::Full => input.timestamp_ms.min(now_ms()),
+                LetterForm::WithoutTimestamp | LetterForm::Minimal => SEND_TIME,
+            },
+            key: input.key.clone().filter(|_| !is_bare).or_else(|| needs_key.then(place)),
+            // A null value would be a tombstone.
+            value: input.value.clone().filter(|_| !is_bare).or_else(|| needs_key.then(Bytes::new)),
+            headers,
+        }
+    }
+
+    /// Returns a reduced form of a rejected dead letter, or `None` if it cannot be reduced further.
+    pub(super) fn after_rejection(mut self, error: &ProduceError) -> Option<DeadLetter> {
+        let is_about =
+            |code| matches!(error, ProduceError::Refused { error, .. } if error.code == code);
+        let has_key = self.form != LetterForm::Minimal && self.input.key.is_some();
+        if is_about(ErrorCode::INVALID_RECORD) && !has_key && !self.needs_key {
+            self.needs_key = true;
+            return Some(self);
+        }
+        self.form = match self.form {
+            LetterForm::Full if is_about(ErrorCode::INVALID_TIMESTAMP) => {
+                LetterForm::WithoutTimestamp
+            }
+            LetterForm::Full | LetterForm::WithoutTimestamp => {
+                let text = format!(
+                    "the record, {} bytes, is too large for this topic",
+                    self.input.bytes()
+                );
+                self.reasons.push(header("__streams.errors.left.out", text));
+                LetterForm::Minimal
+            }
+            LetterForm::Minimal => return None,
+        };
+        Some(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use client::ApiError;
+
+    #[test]
+    fn old_timestamp_moves_to_a_header() {
+        let record = |timestamp_ms| {
+            let input = Input { timestamp_ms, ..Input::default() };
+            DeadLetter::new(
+                "letters".into(),
+                Failure { step: "s".into(), message: String::new(), input },
+            )
+            .record()
+        };
+        let recent_ms = now_ms() - 60_000;
+        assert_eq!([recent_ms, 7].map(|ms| record(ms).timestamp_ms), [recent_ms, SEND_TIME]);
+        assert!(record(7).headers.contains(&header("__streams.errors.timestamp", "7".into())));
+    }
+
+    #[test]
+    fn empty_dead_letter_is_not_a_tombstone_in_compacted_topic() {
+        let input = Input { topic: "lines".into(), ..Input::default() };
+        let failure = Failure { step: "reading".into(), message: "no value".to_owned(), input };
+        let letter = DeadLetter::new("letters".into(), failure);
+        assert_eq!((letter.record().key, letter.record().value), (None, None));
+        let error = ProduceError::Refused {
+            partition: client::TopicPartition::new("letters", 0),
+            error: ApiError::new(ErrorCode::INVALID_RECORD),
+        };
+        let record = letter.after_rejection(&error).unwrap().record();
+        assert_eq!(record.key.as_deref(), Some(&b"lines-0@0"[..]));
+        assert_eq!(record.value.as_deref(), Some(&b""[..]));
+    }
+}

@@ -1,0 +1,144 @@
+//! Sends results without transactions.
+//!
+//! No record may be acknowledged after a failed one, because repartition topic readers treat a gap
+//! as already seen. Deliveries therefore never time out, and the first failure stops the producer
+//! and ends the session. Only permanently rejected records (too large, or without a key) are
+//! skipped, unless the error handler stops the app.
+
+use super::deliveries::{Pending, Wait, written};
+use super::error::SessionError;
+use super::guarantee::{record, rejected};
+use super::results::{Results, chunks};
+use crate::platform::{Client, Deliveries, Lease, Producer};
+use crate::topology::ErrorHandler;
+use crate::{Failure, Input, Output};
+use client::{ProduceError, ProducerConfig, RecordMetadata};
+use protocol::Str;
+
+#[derive(Debug)]
+pub(super) struct NonTransactional {
+    lease: Lease,
+    producer: Producer,
+    /// Continues after a rejected dead letter, which is retried in a reduced form.
+    letters: Producer,
+    stops: bool,
+    /// In-flight results and their topics.
+    pub pending: Pending<Str>,
+}
+
+impl NonTransactional {
+    /// `handler` applies to results that their topic rejects.
+    pub(super) fn new(
+        client: &Client,
+        config: ProducerConfig,
+        lease: Lease,
+        handler: ErrorHandler,
+    ) -> NonTransactional {
+        let stops = handler == ErrorHandler::Stop;
+        let letters = Producer::leased(client, config.clone(), lease.clone());
+        let producer = match stops {
+            true => Producer::leased_until_failure(client, config, lease.clone()),
+            false => letters.clone(),
+        };
+        NonTransactional { lease, producer, letters, stops, pending: Pending::new() }
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.lease.has_ended()
+    }
+
+    pub(super) async fn send(
+        &mut self,
+        results: &mut Results,
+        left_out: &mut Vec<Failure>,
+    ) -> Result<(), SessionError> {
+        let (mut runs, mut next) = (Vec::new(), 0);
+        while let Some(rest) = results.records.get(next..).filter(|rest| !rest.is_empty()) {
+            let (first, mut taken) = (next, Deliveries::default());
+            let sent = self.producer.send_all(rest, &mut taken).await;
+            next += taken.len();
+            runs.push((first, taken));
+            if let Err(error) = sent
+                && let Some((record, of)) = results.records.get(next).zip(results.causes.of(next))
+            {
+                left_out.push(self.skip_or_fail(&record.topic, of, error)?);
+                next += 1;
+            }
+        }
+        self.pending.push(results, runs, |record| record.topic);
+        self.check(Wait::ForCapacity, left_out).await
+    }
+
+    pub(super) async fn flush(&mut self, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
+        // Errors are reported per delivery.
+        let _ = self.producer.flush().await;
+        self.check(Wait::ForAll, left_out).await
+    }
+
+    async fn check(&mut self, wait: Wait, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
+        for (error, topic, of) in self.pending.take_failed(wait).await {
+            left_out.push(self.skip_or_fail(&topic, &of, error)?);
+        }
+        Ok(())
+    }
+
+    /// Fails unless the record may be skipped.
+    fn skip_or_fail(
+        &self,
+        topic: &Str,
+        of: &Input,
+        error: ProduceError,
+    ) -> Result<Failure, SessionError> {
+        if !error.is_about_record() {
+            return Err(error.into());
+        }
+        let failure = rejected(topic, of, &error);
+        if self.stops { Err(SessionError::Record(Box::new(failure))) } else { Ok(failure) }
+    }
+
+    /// Writes records and returns each one's rejection, if any.
+    pub(super) async fn write(
+        &mut self,
+        outputs: Vec<Output>,
+    ) -> Result<Vec<Option<ProduceError>>, ProduceError> {
+        let mut sent = Vec::with_capacity(outputs.len());
+        for output in outputs {
+            sent.push(match self.letters.send(record(output)).await {
+                Err(error) if error.is_about_record() => Err(error),
+                delivery => Ok(delivery?),
+            });
+        }
+        // Errors are reported per delivery.
+        let _ = self.letters.flush().await;
+        let mut rejections = Vec::with_capacity(sent.len());
+        for delivery in sent {
+            let written = match delivery {
+                Ok(delivery) => delivery.await.map(|_| ()),
+                Err(error) => Err(error),
+            };
+            rejections.push(match written {
+                Err(error) if error.is_about_record() => Some(error),
+                written => written.map(|()| None)?,
+            });
+        }
+        Ok(rejections)
+    }
+}
+
+/// Writes records and returns where each was written.
+pub(super) async fn write_all(
+    producer: &Producer,
+    outputs: impl Iterator<Item = Output>,
+) -> Result<Vec<RecordMetadata>, ProduceError> {
+    let mut sent = Vec::new();
+    for records in chunks(outputs) {
+        let mut deliveries = Deliveries::default();
+        producer.send_all(&records, &mut deliveries).await?;
+        sent.push(deliveries);
+    }
+    if !sent.is_empty() {
+        // Errors are reported per delivery. A partition's first failure has the cause.
+        let _ = producer.flush().await;
+    }
+    written(sent).await
+}

@@ -1,0 +1,349 @@
+//! Shared worker status, written by the worker thread.
+
+use super::error::SessionError;
+use super::status::{
+    InputStatus, StandbyStatus, StandbysStatus, TaskStatus, WorkerState, WorkerStatus,
+};
+use super::steps::StepCounts;
+use crate::platform::now_ms;
+use crate::task::{Failure, RecordCounts, TaskCounters};
+use crate::topology::{Guarantee, NodeId, TaskId};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+const WAITING_FOR_BROKERS: &str =
+    "waiting for the brokers: they do not acknowledge what is written, or do not answer";
+
+/// Status shared between the loop and its readers.
+#[derive(Debug, Default)]
+pub(super) struct SharedState {
+    state: WorkerState,
+    message: Option<String>,
+    /// Replaces the message of a failed worker where record data must not appear.
+    redacted_message: Option<String>,
+    tasks: BTreeMap<TaskId, TaskEntry>,
+    /// Standby tasks and their lag.
+    standbys: BTreeMap<TaskId, Option<u64>>,
+    standby_records: u64,
+    ends: BTreeMap<(String, i32), i64>,
+    restored: u64,
+    unreadable: u64,
+    restarts: u64,
+    commits: u64,
+    /// Records that failed outside a task, while reading or because a topic rejected a result.
+    failed: u64,
+    has_transactions: bool,
+    dead_letter_topic: Option<String>,
+    /// A non-fatal notice for administrators.
+    notice: Option<String>,
+    /// A warning that lasts while a particular member is in the group.
+    group_warning: Option<String>,
+    /// Whether the worker is waiting for the brokers.
+    waits: bool,
+    /// Reason the worker is waiting for the schema registry.
+    registry_wait: Option<String>,
+    /// Counters of tasks that are gone.
+    closed_task_counters: TaskCounters,
+    records: RecordCounts,
+    steps: StepCounts,
+}
+
+#[derive(Debug, Default, Clone)]
+struct TaskEntry {
+    restoring: bool,
+    counters: TaskCounters,
+    inputs: BTreeMap<(String, i32), i64>,
+}
+
+impl SharedState {
+    /// Returns the status message of a running worker.
+    fn status_message(&self) -> Option<String> {
+        if self.state != WorkerState::Running {
+            return None;
+        }
+        let notice = self.group_warning.as_ref().or(self.notice.as_ref());
+        if self.waits { Some(WAITING_FOR_BROKERS.to_owned()) } else { notice.cloned() }
+    }
+}
+
+/// See [`SharedStatus::report_long_wait`].
+#[derive(Debug)]
+pub(super) struct LongWait(SharedStatus);
+
+impl Drop for LongWait {
+    fn drop(&mut self) {
+        self.0.0.lock().waits = false;
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct SharedStatus(Arc<Mutex<SharedState>>);
+
+impl SharedStatus {
+    pub(super) fn set_state(&self, state: WorkerState, message: Option<String>) {
+        let mut shared_status = self.0.lock();
+        if shared_status.state != state {
+            tracing::info!(
+                from = shared_status.state.name(),
+                to = state.name(),
+                message,
+                "streams worker"
+            );
+        } else if let Some(message) = message.as_ref().filter(|_| message != shared_status.message)
+        {
+            tracing::info!(state = state.name(), "{message}");
+        }
+        shared_status.state = state;
+        shared_status.message = message;
+    }
+
+    /// Reports a permanent failure.
+    pub(super) fn set_failed(&self, error: &SessionError) {
+        if let SessionError::Record(failure) = error {
+            let message = "see the worker's log for the cause".to_owned();
+            let redacted =
+                SessionError::Record(Box::new(Failure { message, ..(**failure).clone() }));
+            self.0.lock().redacted_message = Some(redacted.to_string());
+        }
+        self.set_state(WorkerState::Error, Some(error.to_string()));
+    }
+
+    /// Like [`SharedStatus::snapshot`], without error details that may quote a record.
+    pub(super) fn redacted_snapshot(&self) -> WorkerStatus {
+        let mut status = self.snapshot();
+        status.message = self.0.lock().redacted_message.clone().or(status.message);
+        status
+    }
+
+    /// Reports that the worker cannot start until an administrator acts.
+    pub(super) fn set_blocked(&self, message: String) {
+        let mut shared_status = self.0.lock();
+        if shared_status.message.as_ref() != Some(&message) {
+            tracing::warn!("{message}");
+        }
+        (shared_status.state, shared_status.message) = (WorkerState::Created, Some(message));
+    }
+
+    pub(super) fn state(&self) -> WorkerState {
+        self.0.lock().state
+    }
+
+    pub(super) fn restarted(&self) {
+        self.0.lock().restarts += 1;
+    }
+
+    pub(super) fn set_guarantee(&self, guarantee: Guarantee) {
+        self.0.lock().has_transactions = guarantee == Guarantee::ExactlyOnceV2;
+    }
+
+    pub(super) fn guarantee(&self) -> Guarantee {
+        if self.0.lock().has_transactions {
+            Guarantee::ExactlyOnceV2
+        } else {
+            Guarantee::AtLeastOnce
+        }
+    }
+
+    pub(super) fn add_failed(&self, records: u64) {
+        self.0.lock().failed += records;
+    }
+
+    pub(super) fn set_dead_letter_topic(&self, topic: &str) {
+        self.0.lock().dead_letter_topic.get_or_insert_with(|| topic.to_owned());
+    }
+
+    /// Returns the dead-letter topic once it has been written to.
+    pub(super) fn dead_letter_topic(&self) -> Option<String> {
+        self.0.lock().dead_letter_topic.clone()
+    }
+
+    /// Sets the notice shown when a running worker has no other message.
+    pub(super) fn set_notice(&self, notice: String) {
+        self.0.lock().notice = Some(notice);
+    }
+
+    pub(super) fn set_group_warning(&self, warning: Option<String>) {
+        self.0.lock().group_warning = warning;
+    }
+
+    /// Reports unresponsive brokers until the returned guard is dropped.
+    pub(super) fn report_long_wait(&self) -> LongWait {
+        tracing::warn!("{WAITING_FOR_BROKERS}");
+        self.0.lock().waits = true;
+        LongWait(self.clone())
+    }
+
+    /// Sets or clears the reason for waiting on the schema registry.
+    pub(super) fn set_registry_wait(&self, reason: Option<&str>) {
+        let mut shared_status = self.0.lock();
+        if let Some(reason) = reason.filter(|_| reason != shared_status.registry_wait.as_deref()) {
+            tracing::warn!("{}", waiting_for_registry(reason));
+        }
+        shared_status.registry_wait = reason.map(str::to_owned);
+    }
+
+    pub(super) fn registry_wait(&self) -> Option<String> {
+        self.0.lock().registry_wait.clone()
+    }
+
+    pub(super) fn committed(&self) {
+        self.0.lock().commits += 1;
+    }
+
+    pub(super) fn task_restoring(&self, id: TaskId, inputs: Vec<(String, i32)>) {
+        let inputs = inputs.into_iter().map(|input| (input, -1)).collect();
+        let entry = TaskEntry { restoring: true, counters: TaskCounters::default(), inputs };
+        self.0.lock().tasks.insert(id, entry);
+    }
+
+    pub(super) fn add_record_counts(&self, counts: RecordCounts) {
+        self.0.lock().records += counts;
+    }
+
+    pub(super) fn record_counts(&self) -> RecordCounts {
+        self.0.lock().records
+    }
+
+    pub(super) fn add_step_counts(&self, counts: impl Iterator<Item = (NodeId, u64)>) {
+        let (now_ms, mut shared_status) = (now_ms(), self.0.lock());
+        counts.for_each(|(node, records)| shared_status.steps.add(node, records, now_ms));
+    }
+
+    pub(super) fn step_counts(&self) -> StepCounts {
+        self.0.lock().steps.clone()
+    }
+
+    pub(super) fn add_restored(&self, records: u64) {
+        self.0.lock().restored += records;
+    }
+
+    pub(super) fn add_unreadable(&self, records: u64) {
+        self.0.lock().unreadable += records;
+    }
+
+    /// State records whose header could not be read.
+    pub(super) fn unreadable(&self) -> u64 {
+        self.0.lock().unreadable
+    }
+
+    pub(super) fn task_running(&self, id: TaskId, counters: TaskCounters) {
+        let mut shared_status = self.0.lock();
+        let entry = shared_status.tasks.entry(id).or_default();
+        entry.restoring = false;
+        entry.counters = counters;
+    }
+
+    /// Records the next offset of an input partition.
+    pub(super) fn set_position(&self, topic: &str, partition: i32, position: i64) {
+        for entry in self.0.lock().tasks.values_mut() {
+            if let Some(known) = entry.inputs.get_mut(&(topic.to_owned(), partition)) {
+                *known = position;
+            }
+        }
+    }
+
+    pub(super) fn set_standbys(&self, tasks: &BTreeSet<TaskId>) {
+        self.0.lock().standbys = tasks.iter().map(|id| (*id, None)).collect();
+    }
+
+    pub(super) fn set_standby_lag(&self, id: TaskId, lag: Option<u64>) {
+        self.0.lock().standbys.insert(id, lag);
+    }
+
+    pub(super) fn add_standby_records(&self, records: u64) {
+        self.0.lock().standby_records += records;
+    }
+
+    pub(super) fn standbys(&self) -> StandbysStatus {
+        let shared_status = self.0.lock();
+        let tasks = shared_status
+            .standbys
+            .iter()
+            .map(|(id, lag)| StandbyStatus { id: id.to_string(), lag: *lag });
+        StandbysStatus { tasks: tasks.collect(), records: shared_status.standby_records }
+    }
+
+    pub(super) fn remove_task(&self, id: TaskId) {
+        let mut shared_status = self.0.lock();
+        // If another task waits too, its next fetch shows that again.
+        shared_status.registry_wait = None;
+        if let Some(entry) = shared_status.tasks.remove(&id) {
+            shared_status.closed_task_counters =
+                sum(shared_status.closed_task_counters, entry.counters);
+        }
+    }
+
+    pub(super) fn remove_tasks(&self) {
+        let mut shared_status = self.0.lock();
+        shared_status.registry_wait = None;
+        for (_, entry) in std::mem::take(&mut shared_status.tasks) {
+            shared_status.closed_task_counters =
+                sum(shared_status.closed_task_counters, entry.counters);
+        }
+    }
+
+    /// Input partitions of this worker.
+    pub(super) fn inputs(&self) -> Vec<(String, i32)> {
+        self.0.lock().tasks.values().flat_map(|entry| entry.inputs.keys().cloned()).collect()
+    }
+
+    pub(super) fn set_ends(&self, ends: BTreeMap<(String, i32), i64>) {
+        self.0.lock().ends = ends;
+    }
+
+    pub(super) fn snapshot(&self) -> WorkerStatus {
+        let shared_status = self.0.lock();
+        let mut counters = shared_status.closed_task_counters;
+        let mut tasks = Vec::with_capacity(shared_status.tasks.len());
+        for (id, entry) in &shared_status.tasks {
+            counters = sum(counters, entry.counters);
+            let input = |((topic, partition), position): (&(String, i32), &i64)| InputStatus {
+                topic: topic.clone(),
+                partition: *partition,
+                position: *position,
+                end: shared_status.ends.get(&(topic.clone(), *partition)).copied().unwrap_or(-1),
+            };
+            tasks.push(TaskStatus {
+                id: id.to_string(),
+                restoring: entry.restoring,
+                processed: entry.counters.processed,
+                inputs: entry.inputs.iter().map(input).collect(),
+            });
+        }
+        WorkerStatus {
+            state: shared_status.state,
+            message: shared_status
+                .registry_wait
+                .as_deref()
+                .map(waiting_for_registry)
+                .or_else(|| shared_status.message.clone())
+                .or_else(|| shared_status.status_message()),
+            lag: tasks.iter().flat_map(|t| &t.inputs).map(InputStatus::lag).sum(),
+            tasks,
+            restored: shared_status.restored,
+            processed: counters.processed,
+            emitted: counters.emitted,
+            failed: counters.failed + shared_status.failed,
+            dropped: counters.dropped,
+            duplicates: counters.duplicates,
+            commits: shared_status.commits,
+            restarts: shared_status.restarts,
+        }
+    }
+}
+
+fn waiting_for_registry(reason: &str) -> String {
+    format!("waiting for the schema registry: {reason}")
+}
+
+fn sum(a: TaskCounters, b: TaskCounters) -> TaskCounters {
+    TaskCounters {
+        processed: a.processed + b.processed,
+        emitted: a.emitted + b.emitted,
+        failed: a.failed + b.failed,
+        dropped: a.dropped + b.dropped,
+        duplicates: a.duplicates + b.duplicates,
+        commits: a.commits + b.commits,
+    }
+}
