@@ -7,14 +7,14 @@ use clap::Args;
 use client::{
     Admin, ApiError, CallError, Client, ClientConfig, ClientError, ClusterDescription, Node,
 };
-use protocol::messages::DescribeClusterRequest;
-use protocol::{ErrorCode, Request, Str};
+use protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
+use protocol::{ErrorCode, Request};
 
 use super::settings::Settings;
 
 /// Time that the controller may take to apply a change.
 pub(super) const CHANGE_TIMEOUT_MS: i32 = 30_000;
-pub(super) const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
+const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
 const CLIENT_ID: &str = "adminclient";
 
 #[derive(Debug, Args)]
@@ -74,11 +74,23 @@ impl ClusterOptions {
     }
 }
 
-async fn describe_controllers(admin: &Admin) -> anyhow::Result<ClusterDescription> {
-    let request =
-        DescribeClusterRequest { endpoint_type: ENDPOINT_TYPE_CONTROLLER, ..Default::default() };
+/// Lists the controllers or the brokers, with the DescribeCluster API.
+pub(super) async fn endpoints(
+    admin: &Admin,
+    is_controllers: bool,
+    include_fenced_brokers: bool,
+) -> anyhow::Result<DescribeClusterResponse> {
+    let mut request = DescribeClusterRequest { include_fenced_brokers, ..Default::default() };
+    if is_controllers {
+        request.endpoint_type = ENDPOINT_TYPE_CONTROLLER;
+    }
     let response = admin.request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
+    ApiError::check_with(response.error_code, response.error_message.as_ref())?;
+    Ok(response)
+}
+
+async fn describe_controllers(admin: &Admin) -> anyhow::Result<ClusterDescription> {
+    let response = endpoints(admin, true, false).await?;
     let nodes = response.brokers.iter().map(|node| Node {
         id: node.broker_id,
         host: node.host.to_string(),
@@ -122,9 +134,14 @@ impl Cluster {
         node: Option<i32>,
         request: &R,
     ) -> anyhow::Result<R::Response> {
+        let (admin, broker) = self.route(node);
+        Ok(admin.request(broker, request).await?)
+    }
+
+    /// Returns the client and the broker id with which a request reaches the given node, or any.
+    pub(super) fn route(&self, node: Option<i32>) -> (Admin, Option<i32>) {
         let controller = node.and_then(|id| self.controller(id));
-        let broker = node.filter(|_| self.controllers.is_none());
-        Ok(controller.as_ref().unwrap_or(&self.admin).request(broker, request).await?)
+        (controller.unwrap_or_else(|| self.admin.clone()), node.filter(|_| !self.is_controllers()))
     }
 
     fn controller(&self, id: i32) -> Option<Admin> {
@@ -139,12 +156,6 @@ impl Cluster {
 
 pub(super) fn address(host: &str, port: i32) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}
-
-/// Converts the error fields of a response to a result.
-pub(super) fn check(code: i16, message: Option<&Str>) -> Result<(), ApiError> {
-    let message = message.filter(|text| !text.is_empty()).map(ToString::to_string);
-    ErrorCode(code).ok().map_err(|code| ApiError { code, message })
 }
 
 /// Returns whether the broker is too old for a request, or the user lacks cluster permissions.

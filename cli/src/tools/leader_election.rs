@@ -6,13 +6,13 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 use clap::{ArgGroup, Args, ValueEnum};
-use client::TopicPartition;
+use client::{ApiError, TopicPartition};
 use protocol::ErrorCode;
 use protocol::messages::elect_leaders_request::TopicPartitions;
 use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse};
 use serde::Deserialize;
 
-use super::cluster::{BrokerOptions, CHANGE_TIMEOUT_MS, check};
+use super::cluster::{BrokerOptions, CHANGE_TIMEOUT_MS};
 use super::json_file;
 use super::print::{self, join, outln, plural};
 
@@ -81,7 +81,7 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
         timeout_ms: CHANGE_TIMEOUT_MS,
     };
     let response = options.brokers.admin()?.request(None, &request).await?;
-    check(response.error_code, None)?;
+    ApiError::check(response.error_code)?;
     report(&format!("{:?}", options.election_type).to_uppercase(), response)?;
     Ok(ExitCode::SUCCESS)
 }
@@ -92,7 +92,7 @@ fn report(kind: &str, response: ElectLeadersResponse) -> anyhow::Result<()> {
     for topic in response.replica_election_results {
         for result in topic.partition_result {
             let id = TopicPartition::new(topic.topic.clone(), result.partition_id);
-            match check(result.error_code, result.error_message.as_ref()) {
+            match ApiError::check_with(result.error_code, result.error_message.as_ref()) {
                 Ok(()) => elected.insert(id),
                 Err(error) if error.code == ErrorCode::ELECTION_NOT_NEEDED => unchanged.insert(id),
                 Err(error) => failed.insert((id, print::message(&error))),

@@ -4,9 +4,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
-use protocol::messages::{DescribeClusterRequest, UnregisterBrokerRequest};
+use client::ApiError;
+use protocol::messages::UnregisterBrokerRequest;
 
-use super::cluster::{Cluster, ClusterOptions, ENDPOINT_TYPE_CONTROLLER, check};
+use super::cluster::{Cluster, ClusterOptions, endpoints};
 use super::print::Width::Fixed;
 use super::print::{self, outln};
 
@@ -50,7 +51,7 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
         Action::Unregister { id } => {
             let response =
                 cluster.request(None, &UnregisterBrokerRequest { broker_id: id }).await?;
-            check(response.error_code, response.error_message.as_ref())
+            ApiError::check_with(response.error_code, response.error_message.as_ref())
                 .with_context(|| format!("cannot unregister broker {id}"))?;
             outln!("Broker {id} is no longer registered.")?;
         }
@@ -62,14 +63,13 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
 }
 
 async fn list(cluster: &Cluster, include_fenced_brokers: bool) -> anyhow::Result<()> {
-    let mut request = DescribeClusterRequest { include_fenced_brokers, ..Default::default() };
-    if cluster.is_controllers() {
-        ensure!(!include_fenced_brokers, "--include-fenced-brokers requires --bootstrap-server");
-        request.endpoint_type = ENDPOINT_TYPE_CONTROLLER;
-    }
-    let response = cluster.request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
-    let mut nodes = response.brokers;
+    let is_controllers = cluster.is_controllers();
+    ensure!(
+        !(is_controllers && include_fenced_brokers),
+        "--include-fenced-brokers requires --bootstrap-server"
+    );
+    let mut nodes =
+        endpoints(&cluster.admin, is_controllers, include_fenced_brokers).await?.brokers;
     nodes.sort_by_key(|node| node.broker_id);
     let host_width = nodes.iter().map(|node| node.host.len()).max();
     let rack_width = nodes.iter().filter_map(|node| node.rack.as_deref()).map(str::len).max();
@@ -78,7 +78,7 @@ async fn list(cluster: &Cluster, include_fenced_brokers: bool) -> anyhow::Result
         ("HOST", Fixed(host_width.unwrap_or(100))),
         ("PORT", Fixed(10)),
         ("RACK", Fixed(rack_width.unwrap_or(10))),
-        ("STATE", Fixed(10).only_if(!cluster.is_controllers())),
+        ("STATE", Fixed(10).only_if(!is_controllers)),
         ("ENDPOINT_TYPE", Fixed(15)),
     ];
     let rows = nodes.iter().map(|node| {
@@ -88,7 +88,7 @@ async fn list(cluster: &Cluster, include_fenced_brokers: bool) -> anyhow::Result
             node.port.to_string(),
             node.rack.as_deref().unwrap_or("null").to_owned(),
             if node.is_fenced { "fenced" } else { "unfenced" }.to_owned(),
-            if cluster.is_controllers() { "controller" } else { "broker" }.to_owned(),
+            if is_controllers { "controller" } else { "broker" }.to_owned(),
         ]
     });
     print::table(columns, &Vec::from_iter(rows), " ")

@@ -5,12 +5,12 @@ use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
 use clap::{ArgGroup, Args, Subcommand};
-use client::RaftVoter;
+use client::{QuorumInfo, RaftVoter};
 use protocol::Uuid;
+use protocol::messages::add_raft_voter_request::Listener;
 use protocol::messages::describe_quorum_response::{Node, PartitionData, ReplicaState};
-use protocol::messages::{AddRaftVoterRequest, DescribeQuorumRequest, describe_quorum_request};
 
-use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions, address, check};
+use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions, address};
 use super::print::{self, Width, join, outln};
 use super::settings::Settings;
 use super::syntax::parse_listener;
@@ -97,25 +97,9 @@ struct Quorum {
 
 impl Quorum {
     async fn fetch(cluster: &Cluster) -> anyhow::Result<Self> {
-        let topics = vec![describe_quorum_request::TopicData {
-            topic_name: "__cluster_metadata".into(),
-            partitions: vec![describe_quorum_request::PartitionData { partition_index: 0 }],
-        }];
-        let response = cluster.admin.request(None, &DescribeQuorumRequest { topics }).await?;
-        check(response.error_code, response.error_message.as_ref())?;
-        let log = response
-            .topics
-            .into_iter()
-            .flat_map(|topic| topic.partitions)
-            .next()
-            .unwrap_or_default();
-        check(log.error_code, log.error_message.as_ref())?;
+        let QuorumInfo { log, nodes, .. } = cluster.admin.describe_quorum_replication().await?;
         let leader = log.current_voters.iter().find(|voter| voter.replica_id == log.leader_id);
-        Ok(Self {
-            leader: leader.context("the quorum has no leader")?.clone(),
-            log,
-            nodes: response.nodes,
-        })
+        Ok(Self { leader: leader.context("the quorum has no leader")?.clone(), log, nodes })
     }
 
     fn print_status(&self, cluster_id: &str) -> anyhow::Result<()> {
@@ -204,24 +188,26 @@ fn endpoint(name: &str, host: &str, port: u16) -> String {
 
 async fn add(options: &ClusterOptions, dry_run: bool) -> anyhow::Result<()> {
     let mut settings = options.brokers.settings(&[])?;
-    let request =
+    let (voter, listeners) =
         new_voter(&mut settings).context("--command-config must describe the new controller")?;
     let cluster = options.connect_with(settings).await?;
     if !dry_run {
-        let response = cluster.admin.request(None, &request).await?;
-        check(response.error_code, response.error_message.as_ref())?;
+        cluster
+            .admin
+            .add_raft_voter_with_listeners(&voter, listeners.clone(), CHANGE_TIMEOUT_MS)
+            .await?;
     }
     outln!(
         "{} controller {} with directory id {} and endpoints: {}",
         if dry_run { "DRY RUN of adding" } else { "Added" },
-        request.voter_id,
-        request.voter_directory_id,
-        join(request.listeners.iter().map(|at| endpoint(&at.name, &at.host, at.port)), ", "),
+        voter.id,
+        voter.directory_id,
+        join(listeners.iter().map(|at| endpoint(&at.name, &at.host, at.port)), ", "),
     )
 }
 
-fn new_voter(settings: &mut Settings) -> anyhow::Result<AddRaftVoterRequest> {
-    let voter_id = settings.parse("node.id")?.context("node.id is missing")?;
+fn new_voter(settings: &mut Settings) -> anyhow::Result<(RaftVoter, Vec<Listener>)> {
+    let id = settings.parse("node.id")?.context("node.id is missing")?;
     ensure!(
         settings.take_or("process.roles", "").contains("controller"),
         "process.roles lacks 'controller'"
@@ -243,13 +229,7 @@ fn new_voter(settings: &mut Settings) -> anyhow::Result<AddRaftVoterRequest> {
             .find(|listener| listener.name.eq_ignore_ascii_case(name.trim()))
             .with_context(|| format!("listeners lacks {name}://HOST:PORT"))
     });
-    Ok(AddRaftVoterRequest {
-        cluster_id: None,
-        timeout_ms: CHANGE_TIMEOUT_MS,
-        voter_id,
-        voter_directory_id: directory_id
-            .with_context(|| format!("{} has no valid directory.id", path.display()))?,
-        listeners: listeners.collect::<Result<_, _>>()?,
-        ..Default::default()
-    })
+    let directory_id =
+        directory_id.with_context(|| format!("{} has no valid directory.id", path.display()))?;
+    Ok((RaftVoter { id, directory_id }, listeners.collect::<Result<_, _>>()?))
 }

@@ -22,7 +22,7 @@ impl ApiError {
     }
 
     /// Converts a non-zero code to an error.
-    pub(crate) fn check(code: i16) -> Result<(), Self> {
+    pub fn check(code: i16) -> Result<(), Self> {
         ErrorCode(code).ok().map_err(Self::new)
     }
 
@@ -43,7 +43,7 @@ impl ApiError {
     }
 
     /// Converts a non-zero code to an error with the broker's message.
-    pub(crate) fn check_with(code: i16, message: Option<&protocol::Str>) -> Result<(), Self> {
+    pub fn check_with(code: i16, message: Option<&protocol::Str>) -> Result<(), Self> {
         let message = message.filter(|m| !m.is_empty()).map(ToString::to_string);
         ErrorCode(code).ok().map_err(|code| Self { code, message })
     }

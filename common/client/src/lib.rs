@@ -43,9 +43,11 @@ pub mod secret;
 mod types;
 
 pub use admin::{
-    Admin, ClusterDescription, ConfigEntry, ConfigOp, GroupDescription, GroupListing,
-    GroupMemberDescription, ListedOffset, NewTopic, OffsetSpec, OffsetWithEpoch, PartitionInfo,
-    QuorumDescription, RaftVoter, TopicConfigs, TopicDescription, TopicListing, same_config_value,
+    Admin, AlterOptions, ClusterDescription, ConfigEntry, ConfigOp, ConfigResourceType,
+    DescribeConfigsOptions, GroupDescription, GroupListing, GroupMemberDescription, ListedOffset,
+    LogDirDescription, NewPartitions, NewTopic, OffsetSpec, OffsetWithEpoch, PartitionInfo,
+    PartitionReassignment, QuorumDescription, QuorumInfo, RaftVoter, ReplicaInfo, TopicConfigs,
+    TopicDescription, TopicListing, TopicQuery, TopicSpec, config_source_name, same_config_value,
 };
 pub use cluster::{Client, Node, PartitionMetadata, TopicMetadata};
 pub use config::{ClientConfig, ConfigError};

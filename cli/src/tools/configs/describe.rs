@@ -3,24 +3,24 @@
 use std::collections::BTreeSet;
 
 use anyhow::ensure;
-use client::{Admin, ClientError};
+use client::{Admin, ApiError, ClientError, ConfigResourceType, config_source_name};
 use protocol::messages::ListConfigResourcesRequest;
 
 use super::entity::EntityType;
-use crate::tools::cluster::{Cluster, check, is_unavailable};
-use crate::tools::config_resource::ConfigResource;
+use crate::tools::cluster::{Cluster, is_unavailable};
+use crate::tools::config_resource::owner;
 use crate::tools::print::{join, outln};
 
 pub(super) async fn print(
     cluster: &Cluster,
     entity: &EntityType,
-    resource: ConfigResource,
+    resource: ConfigResourceType,
     name: Option<&str>,
     all: bool,
 ) -> anyhow::Result<()> {
     let singular = entity.singular();
     let names = if let Some(name) = name {
-        resource.node(name)?;
+        owner(resource, name)?;
         if !all && !existing(cluster, resource).await?.iter().any(|known| known == name) {
             return outln!(
                 "The {singular} '{name}' doesn't exist and doesn't have dynamic config."
@@ -28,7 +28,10 @@ pub(super) async fn print(
         }
         vec![name.to_owned()]
     } else {
-        ensure!(resource != ConfigResource::BrokerLogger, "broker-loggers requires --entity-name");
+        ensure!(
+            resource != ConfigResourceType::BrokerLogger,
+            "broker-loggers requires --entity-name"
+        );
         existing(cluster, resource).await?
     };
     for name in names {
@@ -37,16 +40,16 @@ pub(super) async fn print(
         } else {
             outln!("{} configs for {singular} {name} are:", if all { "All" } else { "Dynamic" })?;
         }
-        for config in resource.describe(cluster, &name).await? {
-            let (_, owner) = source(config.config_source);
+        for config in cluster.describe_configs(resource, &name).await? {
             // The cluster-wide defaults are described only with the configs that they set.
-            if !(all || name.is_empty() || owner == Some(resource)) {
+            if !(all || name.is_empty() || source_resource(config.config_source) == Some(resource))
+            {
                 continue;
             }
             let synonyms = config.synonyms.iter().map(|synonym| {
                 format!(
                     "{}:{}={}",
-                    source(synonym.source).0,
+                    config_source_name(synonym.source),
                     synonym.name,
                     synonym.value.as_deref().unwrap_or("null")
                 )
@@ -63,32 +66,28 @@ pub(super) async fn print(
     Ok(())
 }
 
-/// Returns the name of a config source, and the type of named resource that it belongs to.
-fn source(code: i8) -> (&'static str, Option<ConfigResource>) {
-    match code {
-        1 => ("DYNAMIC_TOPIC_CONFIG", Some(ConfigResource::Topic)),
-        2 => ("DYNAMIC_BROKER_CONFIG", Some(ConfigResource::Broker)),
-        3 => ("DYNAMIC_DEFAULT_BROKER_CONFIG", None),
-        4 => ("STATIC_BROKER_CONFIG", None),
-        5 => ("DEFAULT_CONFIG", None),
-        6 => ("DYNAMIC_BROKER_LOGGER_CONFIG", Some(ConfigResource::BrokerLogger)),
-        7 => ("DYNAMIC_CLIENT_METRICS_CONFIG", Some(ConfigResource::ClientMetrics)),
-        8 => ("DYNAMIC_GROUP_CONFIG", Some(ConfigResource::Group)),
-        _ => ("UNKNOWN", None),
+/// Returns the type of named resource that a config source belongs to.
+fn source_resource(source: i8) -> Option<ConfigResourceType> {
+    match source {
+        1 => Some(ConfigResourceType::Topic),
+        2 => Some(ConfigResourceType::Broker),
+        6 => Some(ConfigResourceType::BrokerLogger),
+        7 => Some(ConfigResourceType::ClientMetrics),
+        8 => Some(ConfigResourceType::Group),
+        _ => None,
     }
 }
 
-async fn existing(cluster: &Cluster, resource: ConfigResource) -> anyhow::Result<Vec<String>> {
+async fn existing(cluster: &Cluster, resource: ConfigResourceType) -> anyhow::Result<Vec<String>> {
     let admin = &cluster.admin;
     Ok(match resource {
-        ConfigResource::Topic => {
+        ConfigResourceType::Topic => {
             admin.list_topics().await?.into_iter().map(|topic| topic.name).collect()
         }
-        ConfigResource::Broker | ConfigResource::BrokerLogger => {
+        ConfigResourceType::Broker | ConfigResourceType::BrokerLogger => {
             cluster.node_ids().await?.iter().map(i32::to_string).chain([String::new()]).collect()
         }
-        ConfigResource::ClientMetrics => Vec::from_iter(configured(admin, resource).await?),
-        ConfigResource::Group => {
+        ConfigResourceType::Group => {
             let mut names = match configured(admin, resource).await {
                 Err(error) if is_unavailable(&error) => BTreeSet::new(),
                 result => result?,
@@ -96,15 +95,16 @@ async fn existing(cluster: &Cluster, resource: ConfigResource) -> anyhow::Result
             names.extend(admin.list_groups().await?.into_iter().map(|group| group.group_id));
             Vec::from_iter(names)
         }
+        _ => Vec::from_iter(configured(admin, resource).await?),
     })
 }
 
 async fn configured(
     admin: &Admin,
-    resource: ConfigResource,
+    resource: ConfigResourceType,
 ) -> Result<BTreeSet<String>, ClientError> {
     let request = ListConfigResourcesRequest { resource_types: vec![resource as i8] };
     let response = admin.request(None, &request).await?;
-    check(response.error_code, None)?;
+    ApiError::check(response.error_code)?;
     Ok(response.config_resources.iter().map(|found| found.resource_name.to_string()).collect())
 }

@@ -4,12 +4,11 @@
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
-
-use crate::tools::config_resource::ConfigResource;
+use client::ConfigResourceType;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    Resource(ConfigResource),
+    Resource(ConfigResourceType),
     /// A quota entity type, by its name in the protocol.
     Quota(&'static str),
 }
@@ -38,23 +37,23 @@ impl EntityType {
 }
 
 static TYPES: [EntityType; 8] = [
-    EntityType::new("topics", "topic", Kind::Resource(ConfigResource::Topic)),
+    EntityType::new("topics", "topic", Kind::Resource(ConfigResourceType::Topic)),
     EntityType::new("clients", "client", Kind::Quota("client-id")).with_default("client-defaults"),
     EntityType::new("users", "user", Kind::Quota("user")).with_default("user-defaults"),
-    EntityType::new("brokers", "broker", Kind::Resource(ConfigResource::Broker))
+    EntityType::new("brokers", "broker", Kind::Resource(ConfigResourceType::Broker))
         .with_default("broker-defaults"),
     EntityType::new(
         "broker-loggers",
         "broker-logger",
-        Kind::Resource(ConfigResource::BrokerLogger),
+        Kind::Resource(ConfigResourceType::BrokerLogger),
     ),
     EntityType::new("ips", "ip", Kind::Quota("ip")).with_default("ip-defaults"),
     EntityType::new(
         "client-metrics",
         "client-metrics",
-        Kind::Resource(ConfigResource::ClientMetrics),
+        Kind::Resource(ConfigResourceType::ClientMetrics),
     ),
-    EntityType::new("groups", "group", Kind::Resource(ConfigResource::Group)),
+    EntityType::new("groups", "group", Kind::Resource(ConfigResourceType::Group)),
 ];
 
 /// A type with a name. The empty name selects the default entity, and `None` every entity.

@@ -86,7 +86,7 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     );
     let (name, changes) = (name.as_deref().unwrap_or_default(), options.changes()?);
     match first.kind {
-        Kind::Resource(resource) => resource.alter(&cluster, name, &changes).await?,
+        Kind::Resource(resource) => cluster.alter_configs(resource, name, &changes).await?,
         Kind::Quota(_) => quotas::alter(&cluster.admin, parts, &changes).await?,
     }
     if name.is_empty() {

@@ -7,11 +7,12 @@ use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
 use clap::{Args, Subcommand};
+use client::ApiError;
 use protocol::messages::ApiVersionsRequest;
 
 use self::releases::{METADATA, Release};
 use self::update::Change;
-use super::cluster::{Cluster, ClusterOptions, check};
+use super::cluster::{Cluster, ClusterOptions};
 use super::print::{or_dash, outln};
 
 /// Kafka's tool to describe and change feature levels
@@ -148,7 +149,7 @@ async fn describe(cluster: &Cluster, node: Option<i32>) -> anyhow::Result<()> {
         client_software_version: env!("CARGO_PKG_VERSION").into(),
     };
     let mut response = cluster.request(node, &request).await?;
-    check(response.error_code, None)?;
+    ApiError::check(response.error_code)?;
     let epoch = or_dash(Some(response.finalized_features_epoch).filter(|epoch| *epoch >= 0));
     response.supported_features.sort_by(|a, b| a.name.cmp(&b.name));
     for feature in &response.supported_features {

@@ -1,11 +1,12 @@
 //! `kafka-features upgrade`, `downgrade` and `disable`.
 
 use anyhow::{bail, ensure};
+use client::ApiError;
 use protocol::Str;
 use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
 
-use crate::tools::cluster::{CHANGE_TIMEOUT_MS, ClusterOptions, check};
+use crate::tools::cluster::{CHANGE_TIMEOUT_MS, ClusterOptions};
 use crate::tools::print::{self, outln};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,8 +65,12 @@ pub(super) async fn run(
     for (name, level) in levels {
         // Since version 2, the features succeed or fail together.
         let mut own = response.results.iter().filter(|result| result.feature == name);
-        let result = check(response.error_code, response.error_message.as_ref())
-            .and_then(|()| own.try_for_each(|it| check(it.error_code, it.error_message.as_ref())));
+        let result = ApiError::check_with(response.error_code, response.error_message.as_ref())
+            .and_then(|()| {
+                own.try_for_each(|it| {
+                    ApiError::check_with(it.error_code, it.error_message.as_ref())
+                })
+            });
         let target = match change {
             Change::Disable { .. } => String::new(),
             _ => format!(" to {level}"),

@@ -7,8 +7,6 @@ use anyhow::{Context, ensure};
 use client::{
     Admin, Client, Consumer, ConsumerConfig, GroupDescription, OffsetSpec, TopicPartition,
 };
-use protocol::Str;
-use protocol::messages::ConsumerGroupDescribeRequest;
 use protocol::messages::consumer_group_describe_response::DescribedGroup;
 
 use super::Options;
@@ -105,11 +103,9 @@ async fn print_offsets(
 
 /// Returns the epochs and target assignment, which only KIP-848 groups have.
 async fn details(admin: &Admin, id: &str) -> anyhow::Result<Option<DescribedGroup>> {
-    let request =
-        ConsumerGroupDescribeRequest { group_ids: vec![Str::copy(id)], ..Default::default() };
-    match admin.request(Some(admin.coordinator_of(id).await?), &request).await {
+    match admin.describe_consumer_groups_at(admin.coordinator_of(id).await?, &[id]).await {
         Err(error) if is_unavailable(&error) => Ok(None),
-        result => Ok(result?.groups.pop().filter(|group| group.error_code == 0)),
+        result => Ok(result?.pop().and_then(|(_, group)| group.ok())),
     }
 }
 

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 
 use client::Admin;
-use protocol::messages::ListGroupsRequest;
 use protocol::messages::list_groups_response::ListedGroup;
 
-use crate::tools::cluster::check;
 use crate::tools::print::Width::Fixed;
 use crate::tools::print::{self, outln};
 
@@ -24,9 +22,8 @@ pub(super) const STATES: [&str; 7] = [
 pub(super) async fn fetch(admin: &Admin) -> anyhow::Result<BTreeMap<String, ListedGroup>> {
     let mut groups = BTreeMap::new();
     for broker in admin.describe_cluster().await?.brokers {
-        let response = admin.request(Some(broker.id), &ListGroupsRequest::default()).await?;
-        check(response.error_code, None)?;
-        groups.extend(response.groups.into_iter().map(|group| (group.group_id.to_string(), group)));
+        let listed = admin.list_groups_at(broker.id).await?;
+        groups.extend(listed.into_iter().map(|group| (group.group_id.to_string(), group)));
     }
     groups.retain(|_, group| matches!(&*group.protocol_type, "" | "consumer"));
     Ok(groups)

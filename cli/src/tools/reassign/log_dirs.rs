@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use client::{Admin, TopicPartition};
+use client::{Admin, ApiError};
 use protocol::ErrorCode;
+use protocol::messages::AlterReplicaLogDirsRequest;
 use protocol::messages::alter_replica_log_dirs_request::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic,
 };
-use protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest};
 
 use super::plan::{LogDirs, Replica};
-use crate::tools::cluster::{Cluster, check};
+use crate::tools::cluster::Cluster;
 use crate::tools::print::outln;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -29,20 +29,11 @@ impl Locations {
     pub(super) async fn fetch(cluster: &Cluster, brokers: BTreeSet<i32>) -> anyhow::Result<Self> {
         let mut found = Self::default();
         for broker in cluster.node_ids().await?.into_iter().filter(|id| brokers.contains(id)) {
-            let response =
-                cluster.request(Some(broker), &DescribeLogDirsRequest { topics: None }).await?;
-            check(response.error_code, None)?;
-            for dir in response.results {
-                for topic in dir.topics {
-                    for partition in topic.partitions {
-                        let dirs = if partition.is_future_key {
-                            &mut found.future
-                        } else {
-                            &mut found.current
-                        };
-                        let id = TopicPartition::new(topic.name.clone(), partition.partition_index);
-                        dirs.insert((broker, id), dir.log_dir.to_string());
-                    }
+            for dir in cluster.admin.describe_log_dirs(broker, None).await? {
+                for (id, replica) in dir.replicas {
+                    let dirs =
+                        if replica.is_future { &mut found.future } else { &mut found.current };
+                    dirs.insert((broker, id), dir.path.clone());
                 }
             }
         }
@@ -96,7 +87,7 @@ pub(super) async fn start_moves(
         let result = loop {
             let response = admin.request(Some(*broker), &request).await?;
             let mut results = response.results.iter().flat_map(|topic| &topic.partitions);
-            match results.try_for_each(|partition| check(partition.error_code, None)) {
+            match results.try_for_each(|partition| ApiError::check(partition.error_code)) {
                 Err(error)
                     if error.code == ErrorCode::REPLICA_NOT_AVAILABLE
                         && started.elapsed() < timeout =>

@@ -11,16 +11,15 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use clap::{ArgGroup, Args};
-use client::{Admin, ClientError, TopicPartition};
+use client::{Admin, ApiError, ClientError, PartitionReassignment, TopicPartition};
+use protocol::messages::AlterPartitionReassignmentsRequest;
 use protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
-use protocol::messages::list_partition_reassignments_response::OngoingPartitionReassignment;
-use protocol::messages::{AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest};
 
 use self::log_dirs::Locations;
 use self::plan::Plan;
-use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions, check};
+use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions};
 use super::json_file;
 use super::print::{self, join, outln, plural};
 use crate::offsets;
@@ -109,20 +108,11 @@ async fn dispatch(cluster: &Cluster, options: &Options) -> anyhow::Result<()> {
     }
 }
 
-pub(super) type Ongoing = BTreeMap<TopicPartition, OngoingPartitionReassignment>;
+pub(super) type Ongoing = BTreeMap<TopicPartition, PartitionReassignment>;
 
 /// Returns the reassignments in progress.
 pub(super) async fn ongoing(admin: &Admin) -> Result<Ongoing, ClientError> {
-    let request = ListPartitionReassignmentsRequest { timeout_ms: CHANGE_TIMEOUT_MS, topics: None };
-    let response = admin.request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
-    let mut ongoing = Ongoing::new();
-    for topic in response.topics {
-        for moving in topic.partitions {
-            ongoing.insert(TopicPartition::new(topic.name.clone(), moving.partition_index), moving);
-        }
-    }
-    Ok(ongoing)
+    admin.list_partition_reassignments(Some(CHANGE_TIMEOUT_MS)).await.map(Ongoing::from_iter)
 }
 
 fn list(ongoing: &Ongoing) -> anyhow::Result<()> {
@@ -249,11 +239,13 @@ async fn alter(
         topics: topics.collect(),
     };
     let response = admin.request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
+    ApiError::check_with(response.error_code, response.error_message.as_ref())?;
     let mut failures = Vec::new();
     for topic in response.responses {
         for result in topic.partitions {
-            if let Err(error) = check(result.error_code, result.error_message.as_ref()) {
+            if let Err(error) =
+                ApiError::check_with(result.error_code, result.error_message.as_ref())
+            {
                 failures.push(format!(
                     "{}-{}: {}",
                     topic.name,

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
-use client::ApiError;
+use client::{ApiError, ConfigResourceType};
 use protocol::ErrorCode;
 
 use super::Ongoing;
 use super::plan::Plan;
 use crate::tools::cluster::Cluster;
-use crate::tools::config_resource::{Changes, ConfigResource};
+use crate::tools::config_resource::Changes;
 use crate::tools::print::{join, outln, plural};
 
 const RATES: [&str; 2] =
@@ -48,7 +48,7 @@ pub(super) async fn limit_replication(
             .into_iter()
             .zip(sides)
             .map(|(key, side)| (key.to_owned(), Some(join(side, ","))));
-        ConfigResource::Topic.alter(cluster, topic, &changes.collect()).await?;
+        cluster.alter_configs(ConfigResourceType::Topic, topic, &changes.collect()).await?;
     }
     // An offline source sends nothing, and cannot be configured.
     let online = cluster.node_ids().await?;
@@ -83,7 +83,7 @@ pub(super) async fn clear(cluster: &Cluster, plan: &Plan) -> anyhow::Result<()> 
     outln!("Clearing topic-level throttles on topic{} {}", plural(topics.len()), topics.join(","))?;
     let changes = Changes::from(REPLICAS.map(|key| (key.to_owned(), None)));
     for topic in &topics {
-        match ConfigResource::Topic.alter(cluster, topic, &changes).await {
+        match cluster.alter_configs(ConfigResourceType::Topic, topic, &changes).await {
             Err(error) if error.downcast_ref::<ApiError>().is_some_and(is_unknown_topic) => {}
             result => result?,
         }
@@ -109,7 +109,7 @@ async fn set_rates(
     let changes =
         keys.iter().map(|key| ((*key).to_owned(), rate.map(|rate| rate.to_string()))).collect();
     for broker in brokers {
-        ConfigResource::Broker.alter(cluster, &broker.to_string(), &changes).await?;
+        cluster.alter_configs(ConfigResourceType::Broker, &broker.to_string(), &changes).await?;
     }
     Ok(())
 }

@@ -4,13 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use clap::Args;
-use client::{Admin, Consumer, ConsumerConfig, ConsumerRecord, TopicPartition};
+use client::{Admin, Consumer, ConsumerConfig, ConsumerRecord, TopicPartition, TopicQuery};
 use connect::runtime::client_settings::set_consumer;
-use protocol::ErrorCode;
-use protocol::messages::MetadataRequest;
-use protocol::messages::metadata_request::MetadataRequestTopic;
 
-use crate::tools::cluster::check;
 use crate::tools::pattern::TopicPattern;
 use crate::tools::print;
 use crate::tools::settings::Settings;
@@ -117,21 +113,14 @@ impl Subscription {
 
     /// Checks access to the topic. As with the Java consumer, the broker may create it.
     async fn look_up(&self, topic: &str) -> anyhow::Result<()> {
-        let topics = vec![MetadataRequestTopic {
-            name: Some(protocol::Str::copy(topic)),
-            ..Default::default()
-        }];
-        let request = MetadataRequest {
-            topics: Some(topics),
-            allow_auto_topic_creation: self.create_topic,
-            ..Default::default()
-        };
-        for found in self.admin.request(None, &request).await?.topics {
-            if ErrorCode(found.error_code).is_retriable() {
-                print::notice(&format!("warning: waiting for topic '{topic}' to be created"));
-            } else {
-                check(found.error_code, None)?;
+        let query = TopicQuery::by_names([topic]).allow_auto_creation(self.create_topic);
+        for error in
+            self.admin.query_topics(query).await?.into_iter().filter_map(|topic| topic.error)
+        {
+            if !error.code.is_retriable() {
+                return Err(error.into());
             }
+            print::notice(&format!("warning: waiting for topic '{topic}' to be created"));
         }
         Ok(())
     }

@@ -6,17 +6,10 @@ use std::process::ExitCode;
 
 use anyhow::{bail, ensure};
 use clap::{ArgGroup, Args};
-use client::Admin;
-use protocol::messages::create_partitions_request::{
-    CreatePartitionsAssignment, CreatePartitionsTopic,
-};
-use protocol::messages::create_topics_request::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
-};
-use protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest};
-use protocol::{ErrorCode, Str, Uuid};
+use client::{Admin, AlterOptions, NewPartitions, TopicSpec};
+use protocol::{ErrorCode, Uuid};
 
-use super::cluster::{BrokerOptions, CHANGE_TIMEOUT_MS, check};
+use super::cluster::{BrokerOptions, CHANGE_TIMEOUT_MS};
 use super::pattern::TopicPattern;
 use super::print::{self, outln};
 use super::syntax::parse_replicas;
@@ -145,53 +138,32 @@ async fn create(admin: &Admin, options: &Options) -> anyhow::Result<()> {
         options.partitions.is_none_or(i32::is_positive),
         "The partitions must be greater than 0"
     );
-    let assignments = options.replica_assignment.iter().zip(0..).map(|(ids, partition_index)| {
-        CreatableReplicaAssignment { partition_index, broker_ids: ids.clone() }
-    });
     let configs: client::Properties = options.config.iter().cloned().collect();
-    let configs = configs
-        .iter()
-        .map(|(key, value)| CreatableTopicConfig { name: key.into(), value: Some(value.into()) });
-    let topic = CreatableTopic {
-        name: Str::copy(name),
-        num_partitions: options.partitions.unwrap_or(-1),
-        replication_factor: options.replication_factor.unwrap_or(-1),
-        assignments: assignments.collect(),
-        configs: configs.collect(),
-    };
-    let request = CreateTopicsRequest {
-        topics: vec![topic],
-        timeout_ms: CHANGE_TIMEOUT_MS,
-        validate_only: false,
-    };
-    for result in admin.request(None, &request).await?.topics {
-        if options.if_not_exists && ErrorCode(result.error_code) == ErrorCode::TOPIC_ALREADY_EXISTS
-        {
-            continue;
+    let topic = TopicSpec::new(name, options.partitions, options.replication_factor)
+        .with_assignments((0..).zip(options.replica_assignment.iter().cloned()))
+        .with_configs(configs.into_iter().map(|(key, value)| (key, Some(value))));
+    let timeout = AlterOptions::default().timeout_ms(CHANGE_TIMEOUT_MS);
+    for (_, result) in admin.create_topics_with(&[topic], timeout).await? {
+        match result {
+            Ok(_) => outln!("Created topic {name}.")?,
+            Err(error)
+                if options.if_not_exists && error.code == ErrorCode::TOPIC_ALREADY_EXISTS => {}
+            Err(error) => return Err(error.into()),
         }
-        check(result.error_code, result.error_message.as_ref())?;
-        outln!("Created topic {name}.")?;
     }
     Ok(())
 }
 
 async fn add_partitions(admin: &Admin, options: &Options, names: &[String]) -> anyhow::Result<()> {
     let topics = admin.describe_topics(names).await?.into_iter().map(|topic| {
-        let added = options.replica_assignment.iter().skip(topic.partitions.len());
-        let added = added.map(|ids| CreatePartitionsAssignment { broker_ids: ids.clone() });
-        CreatePartitionsTopic {
-            name: topic.name.into(),
-            count: options.partitions.unwrap_or_default(),
-            assignments: (!options.replica_assignment.is_empty()).then(|| added.collect()),
+        let partitions =
+            NewPartitions::increase_to(&topic.name, options.partitions.unwrap_or_default());
+        match &options.replica_assignment[..] {
+            [] => partitions,
+            all => partitions.with_assignments(all.iter().skip(topic.partitions.len()).cloned()),
         }
     });
-    let request = CreatePartitionsRequest {
-        topics: topics.collect(),
-        timeout_ms: CHANGE_TIMEOUT_MS,
-        validate_only: false,
-    };
-    for result in admin.request(None, &request).await?.results {
-        check(result.error_code, result.error_message.as_ref())?;
-    }
-    Ok(())
+    let timeout = AlterOptions::default().timeout_ms(CHANGE_TIMEOUT_MS);
+    let results = admin.create_partitions_with(&Vec::from_iter(topics), timeout).await?;
+    Ok(results.into_iter().try_for_each(|(_, result)| result)?)
 }

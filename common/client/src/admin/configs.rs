@@ -1,21 +1,18 @@
-//! Configs of topics and groups, and the defaults of all brokers.
+//! Configs of topics, brokers and groups.
 
 use std::collections::BTreeMap;
 
+use protocol::Str;
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
-use protocol::messages::describe_configs_response::DescribeConfigsResult;
+use protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
 use protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 
-use super::Admin;
+use super::{Admin, AlterOptions, DescribeConfigsOptions};
 use crate::{ApiError, ClientError};
 
-/// Kafka's resource types.
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
-pub(crate) const GROUP: i8 = 32;
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`.
 const SOURCE_TOPIC: i8 = 1;
 /// `ConfigSource.DEFAULT_CONFIG`.
@@ -23,6 +20,40 @@ const SOURCE_DEFAULT: i8 = 5;
 /// Operations of IncrementalAlterConfigs.
 const SET: i8 = 0;
 const DELETE: i8 = 1;
+
+/// Type of a resource that has configs. The discriminant is its code in the protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConfigResourceType {
+    /// A topic.
+    Topic = 2,
+    /// A broker, named by its id. The empty name selects the defaults of all brokers.
+    Broker = 4,
+    /// The log levels of a broker, named by its id.
+    BrokerLogger = 8,
+    /// A client metrics subscription (KIP-714).
+    ClientMetrics = 16,
+    /// A group.
+    Group = 32,
+}
+
+/// Returns Kafka's name of a config source, such as `DEFAULT_CONFIG`.
+pub fn config_source_name(source: i8) -> &'static str {
+    match source {
+        SOURCE_TOPIC => "DYNAMIC_TOPIC_CONFIG",
+        2 => "DYNAMIC_BROKER_CONFIG",
+        3 => "DYNAMIC_DEFAULT_BROKER_CONFIG",
+        4 => "STATIC_BROKER_CONFIG",
+        SOURCE_DEFAULT => "DEFAULT_CONFIG",
+        6 => "DYNAMIC_BROKER_LOGGER_CONFIG",
+        7 => "DYNAMIC_CLIENT_METRICS_CONFIG",
+        8 => "DYNAMIC_GROUP_CONFIG",
+        _ => "UNKNOWN",
+    }
+}
+
+/// Results by resource name.
+type PerResource<T> = Vec<(String, Result<T, ApiError>)>;
 
 /// One config of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,26 +92,62 @@ pub enum ConfigOp {
 }
 
 impl Admin {
+    /// Returns the configs of the named resources, in request order.
+    pub async fn describe_configs(
+        &self,
+        resource_type: ConfigResourceType,
+        names: &[impl AsRef<str>],
+        options: &DescribeConfigsOptions,
+    ) -> Result<PerResource<Vec<DescribeConfigsResourceResult>>, ClientError> {
+        let request = describe_request(resource_type, names, options);
+        let results = self.request(options.broker, &request).await?.results.into_iter().map(|r| {
+            let result = ApiError::check_with(r.error_code, r.error_message.as_ref());
+            (r.resource_name.to_string(), result.map(|()| r.configs))
+        });
+        Ok(results.collect())
+    }
+
+    /// Alters the configs of the named resources, atomically for each resource.
+    pub async fn alter_configs(
+        &self,
+        resource_type: ConfigResourceType,
+        resources: Vec<(String, Vec<(String, ConfigOp)>)>,
+        options: AlterOptions,
+    ) -> Result<PerResource<()>, ClientError> {
+        let config = |(name, op): (String, ConfigOp)| {
+            let (config_operation, value) = match op {
+                ConfigOp::Set(value) => (SET, Some(value.into())),
+                ConfigOp::Delete => (DELETE, None),
+            };
+            AlterableConfig { name: name.into(), config_operation, value }
+        };
+        let resources = resources.into_iter().map(|(name, changes)| AlterConfigsResource {
+            resource_type: resource_type as i8,
+            resource_name: name.into(),
+            configs: changes.into_iter().map(config).collect(),
+        });
+        let request = IncrementalAlterConfigsRequest {
+            resources: resources.collect(),
+            validate_only: options.validate_only,
+        };
+        let response = self.request(options.broker, &request).await?;
+        let results = response.responses.iter().map(|r| {
+            (
+                r.resource_name.to_string(),
+                ApiError::check_with(r.error_code, r.error_message.as_ref()),
+            )
+        });
+        Ok(results.collect())
+    }
+
     /// Returns all configs of the given topics, in request order.
     pub async fn describe_topic_configs(
         &self,
         topics: &[String],
     ) -> Result<Vec<(String, Result<TopicConfigs, ApiError>)>, ClientError> {
-        let resource = |name: &String| DescribeConfigsResource {
-            resource_type: TOPIC,
-            resource_name: name.into(),
-            configuration_keys: None,
-        };
-        let request = DescribeConfigsRequest {
-            resources: topics.iter().map(resource).collect(),
-            ..Default::default()
-        };
-        let response = self.call(&request).await?;
-        Ok(response
-            .results
-            .into_iter()
-            .map(|r| (r.resource_name.to_string(), configs(r)))
-            .collect())
+        let options = DescribeConfigsOptions::default();
+        let results = self.describe_configs(ConfigResourceType::Topic, topics, &options).await?;
+        Ok(results.into_iter().map(|(name, result)| (name, result.map(entries))).collect())
     }
 
     /// Atomically alters the configs of a topic.
@@ -89,7 +156,7 @@ impl Admin {
         topic: &str,
         changes: Vec<(String, ConfigOp)>,
     ) -> Result<(), ClientError> {
-        self.alter_configs(TOPIC, topic, changes).await
+        self.alter_resource(ConfigResourceType::Topic, topic, changes).await
     }
 
     /// Atomically alters the configs of a group, which need not exist.
@@ -98,19 +165,15 @@ impl Admin {
         group: &str,
         changes: Vec<(String, ConfigOp)>,
     ) -> Result<(), ClientError> {
-        self.alter_configs(GROUP, group, changes).await
+        self.alter_resource(ConfigResourceType::Group, group, changes).await
     }
 
     /// Returns the cluster-wide dynamic broker defaults, excluding sensitive ones.
     pub async fn default_broker_configs(&self) -> Result<BTreeMap<String, String>, ClientError> {
-        let resource = DescribeConfigsResource {
-            resource_type: BROKER,
-            resource_name: protocol::Str::default(),
-            configuration_keys: None,
-        };
-        let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-        let result = self.call(&request).await?.results.into_iter().next();
-        let entries = configs(result.ok_or(ClientError::Incomplete("the configs"))?)?;
+        let options = DescribeConfigsOptions::default();
+        let result =
+            self.describe_configs(ConfigResourceType::Broker, &[""], &options).await?.pop();
+        let entries = entries(result.ok_or(ClientError::Incomplete("the configs"))?.1?);
         Ok(entries.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect())
     }
 
@@ -119,47 +182,47 @@ impl Admin {
         &self,
         changes: Vec<(String, ConfigOp)>,
     ) -> Result<(), ClientError> {
-        self.alter_configs(BROKER, "", changes).await
+        self.alter_resource(ConfigResourceType::Broker, "", changes).await
     }
 
-    async fn alter_configs(
+    async fn alter_resource(
         &self,
-        resource_type: i8,
+        resource_type: ConfigResourceType,
         name: &str,
         changes: Vec<(String, ConfigOp)>,
     ) -> Result<(), ClientError> {
-        let config = |(name, op): (String, ConfigOp)| {
-            let (config_operation, value) = match op {
-                ConfigOp::Set(value) => (SET, Some(value.into())),
-                ConfigOp::Delete => (DELETE, None),
-            };
-            AlterableConfig { name: name.into(), config_operation, value }
-        };
-        let request = IncrementalAlterConfigsRequest {
-            resources: vec![AlterConfigsResource {
-                resource_type,
-                resource_name: protocol::Str::copy(name),
-                configs: changes.into_iter().map(config).collect(),
-            }],
-            validate_only: false,
-        };
-        let response = self.call(&request).await?;
-        let result = response.responses.first().ok_or(ClientError::Incomplete("the configs"))?;
-        Ok(ApiError::check_with(result.error_code, result.error_message.as_ref())?)
+        let resources = vec![(name.to_owned(), changes)];
+        let mut results =
+            self.alter_configs(resource_type, resources, AlterOptions::default()).await?;
+        Ok(results.pop().ok_or(ClientError::Incomplete("the configs"))?.1?)
     }
 }
 
-fn configs(result: DescribeConfigsResult) -> Result<TopicConfigs, ApiError> {
-    ApiError::check_with(result.error_code, result.error_message.as_ref())?;
-    let entries = result.configs.into_iter();
-    Ok(entries
-        .map(|c| ConfigEntry {
-            name: c.name.to_string(),
-            value: c.value.map(|v| v.to_string()),
-            source: c.config_source,
-            is_default: c.config_source == SOURCE_DEFAULT,
-            read_only: c.read_only,
-            is_sensitive: c.is_sensitive,
-        })
-        .collect())
+pub(crate) fn describe_request(
+    resource_type: ConfigResourceType,
+    names: &[impl AsRef<str>],
+    options: &DescribeConfigsOptions,
+) -> DescribeConfigsRequest {
+    let resources = names.iter().map(|name| DescribeConfigsResource {
+        resource_type: resource_type as i8,
+        resource_name: Str::copy(name.as_ref()),
+        configuration_keys: options.keys.clone(),
+    });
+    DescribeConfigsRequest {
+        resources: resources.collect(),
+        include_synonyms: options.include_synonyms,
+        include_documentation: false,
+    }
+}
+
+fn entries(configs: Vec<DescribeConfigsResourceResult>) -> TopicConfigs {
+    let entries = configs.into_iter().map(|c| ConfigEntry {
+        name: c.name.to_string(),
+        value: c.value.map(|v| v.to_string()),
+        source: c.config_source,
+        is_default: c.config_source == SOURCE_DEFAULT,
+        read_only: c.read_only,
+        is_sensitive: c.is_sensitive,
+    });
+    entries.collect()
 }

@@ -1,13 +1,36 @@
-//! Describes KIP-848 consumer groups in the same form as classic groups.
+//! Describes KIP-848 consumer groups, in detail or in the same form as classic groups.
 
 use protocol::messages::ConsumerGroupDescribeRequest;
 use protocol::messages::consumer_group_describe_response::{DescribedGroup, Member};
 use protocol::{ApiKey, Str};
 
-use super::{GroupDescription, GroupMemberDescription};
+use super::groups::PerGroup;
+use super::{Admin, GroupDescription, GroupMemberDescription};
 use crate::consumer::encode_assignment;
 use crate::group::coordinator::Coordinator;
 use crate::{ApiError, CallError, ClientError, TopicPartition};
+
+impl Admin {
+    /// Describes KIP-848 groups with one request, including their epochs and target assignments.
+    /// Does not follow a coordinator that has moved.
+    pub async fn describe_consumer_groups_at(
+        &self,
+        coordinator: i32,
+        groups: &[&str],
+    ) -> Result<PerGroup<DescribedGroup>, ClientError> {
+        let response = self.request(Some(coordinator), &request(groups)).await?;
+        let results = response.groups.into_iter().map(|group| {
+            let result = ApiError::check_with(group.error_code, group.error_message.as_ref());
+            (group.group_id.to_string(), result.map(|()| group))
+        });
+        Ok(results.collect())
+    }
+}
+
+fn request(groups: &[&str]) -> ConsumerGroupDescribeRequest {
+    let group_ids = groups.iter().copied().map(Str::copy).collect();
+    ConsumerGroupDescribeRequest { group_ids, ..Default::default() }
+}
 
 /// Describes the group, if the coordinator supports consumer groups.
 pub(super) async fn describe(
@@ -16,11 +39,7 @@ pub(super) async fn describe(
     if coordinator.connection().await?.version(ApiKey::ConsumerGroupDescribe).is_none() {
         return Ok(None);
     }
-    let request = ConsumerGroupDescribeRequest {
-        group_ids: vec![Str::copy(&coordinator.group)],
-        ..Default::default()
-    };
-    let response = coordinator.call(&request).await?;
+    let response = coordinator.call(&request(&[&coordinator.group])).await?;
     let group = response.groups.into_iter().next().ok_or(ClientError::Incomplete("the group"))?;
     coordinator.note(group.error_code);
     ApiError::check_with(group.error_code, group.error_message.as_ref())?;

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use protocol::messages::describe_groups_response::DescribedGroup;
+use protocol::messages::list_groups_response::ListedGroup;
 use protocol::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
 use protocol::{ErrorCode, Str};
 
@@ -55,6 +57,9 @@ pub struct GroupMemberDescription {
     pub assignment: Bytes,
 }
 
+/// Results by group id.
+pub(super) type PerGroup<T> = Vec<(String, Result<T, ApiError>)>;
+
 impl Admin {
     /// Lists all groups, sorted by id.
     pub async fn list_groups(&self) -> Result<Vec<GroupListing>, ClientError> {
@@ -77,6 +82,27 @@ impl Admin {
             }
         }
         Ok(groups.into_values().collect())
+    }
+
+    /// Lists the groups that a broker coordinates, with their types.
+    pub async fn list_groups_at(&self, broker: i32) -> Result<Vec<ListedGroup>, ClientError> {
+        let response = self.request(Some(broker), &ListGroupsRequest::default()).await?;
+        ApiError::check(response.error_code)?;
+        Ok(response.groups)
+    }
+
+    /// Describes classic groups with one request. Does not follow a coordinator that has moved.
+    pub async fn describe_classic_groups_at(
+        &self,
+        coordinator: i32,
+        groups: &[&str],
+    ) -> Result<PerGroup<GroupDescription>, ClientError> {
+        let response = self.request(Some(coordinator), &describe_request(groups)).await?;
+        Ok(response
+            .groups
+            .into_iter()
+            .map(|group| (group.group_id.to_string(), decode(group)))
+            .collect())
     }
 
     /// Describes a group. A missing group is `Dead` or `GROUP_ID_NOT_FOUND`, depending on the
@@ -130,11 +156,18 @@ fn none_if_missing(error: ClientError) -> Result<Option<GroupDescription>, Clien
 }
 
 async fn describe_once(coordinator: &Coordinator) -> Result<GroupDescription, ClientError> {
-    let request =
-        DescribeGroupsRequest { groups: vec![Str::copy(&coordinator.group)], ..Default::default() };
-    let response = coordinator.call(&request).await?;
+    let response = coordinator.call(&describe_request(&[&coordinator.group])).await?;
     let group = response.groups.into_iter().next().ok_or(ClientError::Incomplete("the group"))?;
     coordinator.note(group.error_code);
+    Ok(decode(group)?)
+}
+
+fn describe_request(groups: &[&str]) -> DescribeGroupsRequest {
+    let groups = groups.iter().copied().map(Str::copy).collect();
+    DescribeGroupsRequest { groups, ..Default::default() }
+}
+
+fn decode(group: DescribedGroup) -> Result<GroupDescription, ApiError> {
     ApiError::check_with(group.error_code, group.error_message.as_ref())?;
     let members = group.members.into_iter();
     Ok(GroupDescription {

@@ -1,8 +1,4 @@
-//! Administration of topics, configs, offsets and groups.
-//!
-//! Raw requests for operations without a dedicated method.
-//!
-//! Detection of transaction support.
+//! The admin client, with one module per kind of resource.
 
 mod access;
 mod config_values;
@@ -10,7 +6,9 @@ pub(crate) mod configs;
 mod consumer_group;
 mod groups;
 mod offsets;
+mod options;
 mod quorum;
+mod replicas;
 mod streams_group;
 mod topics;
 
@@ -21,11 +19,15 @@ use crate::consumer::decode_assignment;
 use crate::{ApiError, Client, ClientError, Node, TopicPartition};
 
 pub use config_values::same_config_value;
-pub use configs::{ConfigEntry, ConfigOp, TopicConfigs};
+pub use configs::{ConfigEntry, ConfigOp, ConfigResourceType, TopicConfigs, config_source_name};
 pub use groups::{GroupDescription, GroupListing, GroupMemberDescription};
 pub use offsets::{ListedOffset, OffsetSpec, OffsetWithEpoch};
-pub use quorum::{QuorumDescription, RaftVoter};
-pub use topics::{NewTopic, PartitionInfo, TopicDescription, TopicListing};
+pub use options::{AlterOptions, DescribeConfigsOptions};
+pub use quorum::{QuorumDescription, QuorumInfo, RaftVoter};
+pub use replicas::{LogDirDescription, PartitionReassignment, ReplicaInfo};
+pub use topics::{
+    NewPartitions, NewTopic, PartitionInfo, TopicDescription, TopicListing, TopicQuery, TopicSpec,
+};
 
 /// Administration of a cluster. Clones share the client's connections.
 #[derive(Debug, Clone)]
@@ -69,12 +71,7 @@ impl Admin {
 
     /// Returns the cluster's id and brokers.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
-        let request = protocol::messages::MetadataRequest {
-            topics: Some(Vec::new()),
-            allow_auto_topic_creation: false,
-            ..Default::default()
-        };
-        let response = self.call(&request).await?;
+        let response = self.call(&TopicQuery::new(Some(Vec::new())).0).await?;
         let mut brokers: Vec<Node> = response
             .brokers
             .iter()

@@ -7,7 +7,7 @@ use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteR
 use protocol::{Str, Uuid};
 
 use super::Admin;
-use crate::cluster::Lane;
+use crate::cluster::{self, Lane};
 use crate::group::commit::{Position, commit};
 use crate::group::coordinator::Coordinator;
 use crate::group::{Identity, offsets};
@@ -80,6 +80,29 @@ impl Admin {
     ) -> Vec<(TopicPartition, Result<OffsetWithEpoch, ClientError>)> {
         let wanted: Vec<_> = wanted.iter().map(|(p, spec)| (p.clone(), spec.code())).collect();
         self.client.offsets_at(&wanted, 0).await
+    }
+
+    /// Looks up offsets with one request to `leader`. Unlike [`Admin::list_offsets`], it does not
+    /// wait for an unavailable partition.
+    pub async fn list_offsets_at(
+        &self,
+        leader: i32,
+        specs: &[(TopicPartition, OffsetSpec)],
+        isolation: Isolation,
+    ) -> Result<Vec<(TopicPartition, Result<ListedOffset, ApiError>)>, ClientError> {
+        let timestamps: Vec<_> = specs.iter().map(|(p, spec)| (p.clone(), spec.code())).collect();
+        let timeout_ms = self.client.config().request_timeout_ms;
+        let request = cluster::offsets::request(&timestamps, |_| -1, isolation.code(), timeout_ms);
+        let mut results = Vec::new();
+        for topic in self.request(Some(leader), &request).await?.topics {
+            let name = Str::copy(&topic.name);
+            results.extend(topic.partitions.iter().map(|p| {
+                let offset = ListedOffset { offset: p.offset, timestamp_ms: p.timestamp };
+                let result = ApiError::check_topic(p.error_code, &name).map(|()| offset);
+                (TopicPartition::new(name.clone(), p.partition_index), result)
+            }));
+        }
+        Ok(results)
     }
 
     /// Returns the last stable offset of each partition: the first offset of its oldest open
@@ -186,8 +209,7 @@ impl Admin {
                     .into_iter()
                     .map(|(name, partitions)| DeleteRecordsTopic { name, partitions })
                     .collect(),
-                timeout_ms: i32::try_from(self.client.config().request_timeout_ms)
-                    .unwrap_or(i32::MAX),
+                timeout_ms: self.timeout_ms(),
             };
             let response = self.client.call_node(leader, lane, &request, i16::MAX).await?;
             for topic in response.topics {

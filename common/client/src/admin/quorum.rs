@@ -1,7 +1,7 @@
 //! Administration of metadata quorum voters (KIP-853).
 
 use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
-use protocol::messages::describe_quorum_response::ReplicaState;
+use protocol::messages::describe_quorum_response::{self, ReplicaState};
 use protocol::messages::{
     AddRaftVoterRequest, DescribeQuorumRequest, RemoveRaftVoterRequest, add_raft_voter_request,
 };
@@ -41,22 +41,38 @@ pub struct QuorumDescription {
     pub observers: Vec<RaftVoter>,
 }
 
+/// Replication state of the metadata quorum.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct QuorumInfo {
+    /// The leader, the high watermark and the progress of each replica.
+    pub log: describe_quorum_response::PartitionData,
+    /// Listeners of the nodes. Empty before Kafka 3.9.
+    pub nodes: Vec<describe_quorum_response::Node>,
+}
+
 impl Admin {
-    /// Returns the quorum's leader, voters and observers. Brokers before Kafka 3.9 report no
-    /// directory ids.
-    pub async fn describe_metadata_quorum(&self) -> Result<QuorumDescription, ClientError> {
+    /// Like [`Admin::describe_metadata_quorum`], with each node's progress and listeners.
+    pub async fn describe_quorum_replication(&self) -> Result<QuorumInfo, ClientError> {
         let partitions = vec![PartitionData { partition_index: 0 }];
         let topic = TopicData { topic_name: Str::from(METADATA_TOPIC), partitions };
         let response = self.call(&DescribeQuorumRequest { topics: vec![topic] }).await?;
         ApiError::check_with(response.error_code, response.error_message.as_ref())?;
-        let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
-        let partition = partition.unwrap_or_default();
-        ApiError::check_with(partition.error_code, partition.error_message.as_ref())?;
+        let log = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
+        let log = log.unwrap_or_default();
+        ApiError::check_with(log.error_code, log.error_message.as_ref())?;
+        Ok(QuorumInfo { log, nodes: response.nodes })
+    }
+
+    /// Returns the quorum's leader, voters and observers. Brokers before Kafka 3.9 report no
+    /// directory ids.
+    pub async fn describe_metadata_quorum(&self) -> Result<QuorumDescription, ClientError> {
+        let log = self.describe_quorum_replication().await?.log;
         let replicas = |states: Vec<ReplicaState>| states.into_iter().map(RaftVoter::from);
         Ok(QuorumDescription {
-            leader_id: partition.leader_id,
-            voters: replicas(partition.current_voters).collect(),
-            observers: replicas(partition.observers).collect(),
+            leader_id: log.leader_id,
+            voters: replicas(log.current_voters).collect(),
+            observers: replicas(log.observers).collect(),
         })
     }
 
@@ -72,13 +88,24 @@ impl Admin {
             host: Str::copy(host),
             port,
         };
+        self.add_raft_voter_with_listeners(voter, vec![listener], CHANGE_TIMEOUT_MS).await
+    }
+
+    /// Like [`Admin::add_raft_voter`], with the voter's listeners and the time that the controller
+    /// may take.
+    pub async fn add_raft_voter_with_listeners(
+        &self,
+        voter: &RaftVoter,
+        listeners: Vec<add_raft_voter_request::Listener>,
+        timeout_ms: i32,
+    ) -> Result<(), ClientError> {
         let request = AddRaftVoterRequest {
             // The client identifies the cluster by address only.
             cluster_id: None,
-            timeout_ms: CHANGE_TIMEOUT_MS,
+            timeout_ms,
             voter_id: voter.id,
             voter_directory_id: voter.directory_id,
-            listeners: vec![listener],
+            listeners,
             ..Default::default()
         };
         let response = self.call(&request).await?;

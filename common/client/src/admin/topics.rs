@@ -1,26 +1,29 @@
-//! Creating, describing and growing topics.
+//! Creates, describes, grows and deletes topics.
 //!
-//! Topic deletion. A retry never deletes a topic that was recreated under the same name.
-//!
-//! Partition sizes.
+//! A retried deletion never deletes a topic that was recreated under the same name.
 
 use std::collections::{BTreeMap, HashMap};
 
-use protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use protocol::messages::create_partitions_request::{
+    CreatePartitionsAssignment, CreatePartitionsTopic,
+};
+use protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use protocol::messages::create_topics_response::CreatableTopicResult;
 use protocol::messages::delete_topics_request::DeleteTopicState;
 use protocol::messages::delete_topics_response::DeletableTopicResult;
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::metadata_response::MetadataResponseTopic;
 use protocol::messages::{
-    CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, DescribeLogDirsRequest,
-    MetadataRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, MetadataRequest,
 };
 use protocol::{ApiKey, ErrorCode, Str, Uuid};
+use security::acl::Operation;
 
-use super::Admin;
-use crate::cluster::{Lane, Retry};
-use crate::{ApiError, ClientError, TopicPartition};
+use super::{Admin, AlterOptions};
+use crate::cluster::Retry;
+use crate::{ApiError, ClientError};
 
 /// From this version on topics are deleted by name or id.
 const FIRST_DELETE_BY_STATE: i16 = 6;
@@ -54,6 +57,112 @@ impl NewTopic {
     pub fn with_config(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
         self.configs.insert(key.into(), value.into());
         self
+    }
+}
+
+/// A topic to be created. Unlike [`NewTopic`], it supports manual replica assignments.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct TopicSpec(CreatableTopic);
+
+impl TopicSpec {
+    /// Creates a specification. `None` selects the broker's default.
+    pub fn new(name: &str, partitions: Option<i32>, replication_factor: Option<i16>) -> Self {
+        Self(CreatableTopic {
+            name: Str::copy(name),
+            num_partitions: partitions.unwrap_or(-1),
+            replication_factor: replication_factor.unwrap_or(-1),
+            ..Default::default()
+        })
+    }
+
+    /// Sets the brokers of each partition, by partition index.
+    pub fn with_assignments(
+        mut self,
+        assignments: impl IntoIterator<Item = (i32, Vec<i32>)>,
+    ) -> Self {
+        let assignment = |(partition_index, broker_ids)| CreatableReplicaAssignment {
+            partition_index,
+            broker_ids,
+        };
+        self.0.assignments = assignments.into_iter().map(assignment).collect();
+        self
+    }
+
+    /// Sets the topic configs. Brokers validate them, including missing values.
+    pub fn with_configs(
+        mut self,
+        configs: impl IntoIterator<Item = (String, Option<String>)>,
+    ) -> Self {
+        let configs = configs.into_iter().map(|(name, value)| CreatableTopicConfig {
+            name: name.into(),
+            value: value.map(Str::from),
+        });
+        self.0.configs = configs.collect();
+        self
+    }
+}
+
+impl From<NewTopic> for TopicSpec {
+    fn from(topic: NewTopic) -> Self {
+        Self::new(&topic.name, Some(topic.partitions), Some(topic.replication_factor))
+            .with_configs(topic.configs.into_iter().map(|(name, value)| (name, Some(value))))
+    }
+}
+
+/// Partitions to be added to a topic.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct NewPartitions(CreatePartitionsTopic);
+
+impl NewPartitions {
+    /// Grows `topic` to a total of `count` partitions.
+    pub fn increase_to(topic: &str, count: i32) -> Self {
+        // Kafka's default, an empty list, would mean manual assignment.
+        Self(CreatePartitionsTopic { name: Str::copy(topic), count, assignments: None })
+    }
+
+    /// Sets the brokers of each new partition.
+    pub fn with_assignments(mut self, assignments: impl IntoIterator<Item = Vec<i32>>) -> Self {
+        let assignment = |broker_ids| CreatePartitionsAssignment { broker_ids };
+        self.0.assignments = Some(assignments.into_iter().map(assignment).collect());
+        self
+    }
+}
+
+/// A selection of topics for [`Admin::query_topics`].
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct TopicQuery(pub(super) MetadataRequest);
+
+impl TopicQuery {
+    pub(super) fn new(topics: Option<Vec<MetadataRequestTopic>>) -> Self {
+        Self(MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() })
+    }
+
+    /// Selects all topics that the user may describe.
+    pub fn all() -> Self {
+        Self::new(None)
+    }
+
+    /// Selects topics by name.
+    pub fn by_names(names: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        let topics = names.into_iter().map(|name| MetadataRequestTopic {
+            name: Some(Str::copy(name.as_ref())),
+            ..Default::default()
+        });
+        Self::new(Some(topics.collect()))
+    }
+
+    /// Selects topics by id.
+    pub fn by_ids(ids: impl IntoIterator<Item = Uuid>) -> Self {
+        let topics = ids.into_iter().map(|topic_id| MetadataRequestTopic { topic_id, name: None });
+        Self::new(Some(topics.collect()))
+    }
+
+    /// Allows the broker to create missing topics.
+    pub fn allow_auto_creation(self, allow_auto_topic_creation: bool) -> Self {
+        Self(MetadataRequest { allow_auto_topic_creation, ..self.0 })
     }
 }
 
@@ -102,7 +211,7 @@ pub struct TopicListing {
 }
 
 /// Per-topic results of a request.
-pub(super) type PerTopic = Vec<(String, Result<(), ApiError>)>;
+pub(super) type PerTopic<T = ()> = Vec<(String, Result<T, ApiError>)>;
 
 fn describe(topic: MetadataResponseTopic) -> TopicDescription {
     let mut partitions: Vec<PartitionInfo> = topic
@@ -152,33 +261,29 @@ impl Admin {
 
     /// Creates topics. An existing topic yields a per-topic `TOPIC_ALREADY_EXISTS`.
     pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Result<PerTopic, ClientError> {
-        let creatable = |topic: NewTopic| CreatableTopic {
-            name: topic.name.into(),
-            num_partitions: topic.partitions,
-            replication_factor: topic.replication_factor,
-            configs: topic
-                .configs
-                .into_iter()
-                .map(|(name, value)| CreatableTopicConfig {
-                    name: name.into(),
-                    value: Some(value.into()),
-                })
-                .collect(),
-            ..Default::default()
-        };
+        let topics: Vec<TopicSpec> = topics.into_iter().map(TopicSpec::from).collect();
+        let create = || self.create_topics_with(&topics, AlterOptions::default());
+        let results = self.follow_controller(create).await?;
+        Ok(results.into_iter().map(|(name, result)| (name, result.map(drop))).collect())
+    }
+
+    /// Like [`Admin::create_topics`], but returns the resulting settings, and does not retry
+    /// `NOT_CONTROLLER`.
+    pub async fn create_topics_with(
+        &self,
+        topics: &[TopicSpec],
+        options: AlterOptions,
+    ) -> Result<PerTopic<CreatableTopicResult>, ClientError> {
         let request = CreateTopicsRequest {
-            topics: topics.into_iter().map(creatable).collect(),
-            timeout_ms: self.timeout_ms(),
-            ..Default::default()
+            topics: topics.iter().map(|topic| topic.0.clone()).collect(),
+            timeout_ms: options.timeout_ms.unwrap_or(self.timeout_ms()),
+            validate_only: options.validate_only,
         };
-        let response =
-            self.call_until(&request, |r| r.topics.iter().map(|t| t.error_code).collect()).await?;
-        let results = response.topics.iter();
-        Ok(results
-            .map(|t| {
-                (t.name.to_string(), ApiError::check_with(t.error_code, t.error_message.as_ref()))
-            })
-            .collect())
+        let results = self.request(options.broker, &request).await?.topics.into_iter().map(|t| {
+            let result = ApiError::check_with(t.error_code, t.error_message.as_ref());
+            (t.name.to_string(), result.map(|()| t))
+        });
+        Ok(results.collect())
     }
 
     /// Grows topics to a total number of partitions.
@@ -186,55 +291,55 @@ impl Admin {
         &self,
         totals: &[(String, i32)],
     ) -> Result<PerTopic, ClientError> {
-        let topic = |(name, count): &(String, i32)| CreatePartitionsTopic {
-            name: name.into(),
-            count: *count,
-            // Kafka's default, an empty list, would mean manual assignment.
-            assignments: None,
-        };
+        let topics: Vec<_> =
+            totals.iter().map(|(name, count)| NewPartitions::increase_to(name, *count)).collect();
+        self.follow_controller(|| self.create_partitions_with(&topics, AlterOptions::default()))
+            .await
+    }
+
+    /// Like [`Admin::create_partitions`], but does not retry `NOT_CONTROLLER`.
+    pub async fn create_partitions_with(
+        &self,
+        topics: &[NewPartitions],
+        options: AlterOptions,
+    ) -> Result<PerTopic, ClientError> {
         let request = CreatePartitionsRequest {
-            topics: totals.iter().map(topic).collect(),
-            timeout_ms: self.timeout_ms(),
-            ..Default::default()
+            topics: topics.iter().map(|topic| topic.0.clone()).collect(),
+            timeout_ms: options.timeout_ms.unwrap_or(self.timeout_ms()),
+            validate_only: options.validate_only,
         };
-        let response =
-            self.call_until(&request, |r| r.results.iter().map(|t| t.error_code).collect()).await?;
-        let results = response.results.iter();
-        Ok(results
-            .map(|t| {
-                (t.name.to_string(), ApiError::check_with(t.error_code, t.error_message.as_ref()))
-            })
-            .collect())
+        let results = self.request(options.broker, &request).await?.results.into_iter().map(|t| {
+            (t.name.to_string(), ApiError::check_with(t.error_code, t.error_message.as_ref()))
+        });
+        Ok(results.collect())
     }
 
     /// Retries while all results report that the controller has moved or is unavailable.
-    async fn call_until<R: protocol::Request>(
+    async fn follow_controller<T, F: Future<Output = Result<PerTopic<T>, ClientError>>>(
         &self,
-        request: &R,
-        codes: impl Fn(&R::Response) -> Vec<i16>,
-    ) -> Result<R::Response, ClientError> {
+        attempt: impl Fn() -> F,
+    ) -> Result<PerTopic<T>, ClientError> {
         let mut retry = Retry::new(&self.client);
         loop {
-            let response = self.call(request).await?;
-            let codes = codes(&response);
-            let elsewhere = |c: &i16| ErrorCode(*c) == ErrorCode::NOT_CONTROLLER;
-            if codes.is_empty() || !codes.iter().all(elsewhere) {
-                return Ok(response);
-            }
-            if retry.again(ErrorCode::NOT_CONTROLLER.into()).await.is_err() {
-                return Ok(response);
+            let results = attempt().await?;
+            let has_moved = results.iter().all(|(_, result)| {
+                result.as_ref().is_err_and(|error| error.code == ErrorCode::NOT_CONTROLLER)
+            });
+            if results.is_empty()
+                || !has_moved
+                || retry.again(ErrorCode::NOT_CONTROLLER.into()).await.is_err()
+            {
+                return Ok(results);
             }
         }
     }
 
     /// Lists all topics, sorted by name.
     pub async fn list_topics(&self) -> Result<Vec<TopicListing>, ClientError> {
-        let mut listed: Vec<TopicListing> = self
-            .topic_metadata(None)
-            .await?
-            .into_iter()
+        let topics = self.query_topics(TopicQuery::all()).await?.into_iter();
+        let mut listed: Vec<TopicListing> = topics
             .map(|t| TopicListing {
-                name: t.name.map(|n| n.to_string()).unwrap_or_default(),
+                name: t.name,
                 topic_id: t.topic_id,
                 is_internal: t.is_internal,
             })
@@ -251,11 +356,9 @@ impl Admin {
         if names.is_empty() {
             return Ok(Vec::new());
         }
-        let found = self.topic_metadata(Some(names)).await?;
-        let mut described: BTreeMap<String, TopicDescription> = found
-            .into_iter()
-            .filter_map(|t| Some((t.name.as_ref()?.to_string(), describe(t))))
-            .collect();
+        let topics = self.query_topics(TopicQuery::by_names(names)).await?;
+        let mut described: BTreeMap<_, _> =
+            topics.into_iter().map(|t| (t.name.clone(), t)).collect();
         let unknown = |name: &String| TopicDescription {
             name: name.clone(),
             topic_id: Uuid::ZERO,
@@ -266,18 +369,27 @@ impl Admin {
         Ok(names.iter().map(|n| described.remove(n).unwrap_or_else(|| unknown(n))).collect())
     }
 
-    async fn topic_metadata(
+    /// Describes the selected topics, in the broker's order. Bypasses the metadata cache.
+    pub async fn query_topics(
         &self,
-        names: Option<&[String]>,
-    ) -> Result<Vec<MetadataResponseTopic>, ClientError> {
-        let topic =
-            |n: &String| MetadataRequestTopic { name: Some(n.into()), ..Default::default() };
-        let request = MetadataRequest {
-            topics: names.map(|names| names.iter().map(topic).collect()),
-            allow_auto_topic_creation: false,
-            ..Default::default()
-        };
-        Ok(self.call(&request).await?.topics)
+        query: TopicQuery,
+    ) -> Result<Vec<TopicDescription>, ClientError> {
+        Ok(self.call(&query.0).await?.topics.into_iter().map(describe).collect())
+    }
+
+    /// Returns the operations that the user may perform on each selected topic (KIP-430).
+    pub async fn authorized_topic_operations(
+        &self,
+        query: TopicQuery,
+    ) -> Result<HashMap<String, Vec<Operation>>, ClientError> {
+        let request = MetadataRequest { include_topic_authorized_operations: true, ..query.0 };
+        let topics = self.call(&request).await?.topics.into_iter().filter_map(|topic| {
+            let bits = topic.topic_authorized_operations;
+            let allowed =
+                Operation::ALL.iter().filter(|operation| bits >> operation.code() & 1 == 1);
+            Some((topic.name?.to_string(), allowed.copied().collect()))
+        });
+        Ok(topics.collect())
     }
 
     /// Deletes topics by name.
@@ -320,25 +432,5 @@ impl Admin {
         }
         let response = connection.call(&request).await?;
         Ok(response.responses.iter().map(|result| outcome(result, names, ids)).collect())
-    }
-
-    /// Returns the size in bytes of each partition's largest replica. Sends DescribeLogDirs to
-    /// every broker.
-    pub async fn partition_sizes(&self) -> Result<HashMap<TopicPartition, u64>, ClientError> {
-        let mut sizes = HashMap::new();
-        for broker in self.describe_cluster().await?.brokers {
-            let request = DescribeLogDirsRequest { topics: None };
-            let answer = self.client.call_node(broker.id, Lane::SHARED, &request, i16::MAX).await?;
-            for topic in answer.results.into_iter().flat_map(|folder| folder.topics) {
-                let name = Str::copy(&topic.name);
-                for partition in topic.partitions {
-                    let key = TopicPartition::new(name.clone(), partition.partition_index);
-                    let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
-                    let size = sizes.entry(key).or_default();
-                    *size = bytes.max(*size);
-                }
-            }
-        }
-        Ok(sizes)
     }
 }

@@ -3,7 +3,7 @@
 mod addresses;
 mod coordinator;
 mod metadata;
-mod offsets;
+pub(crate) mod offsets;
 mod own_task;
 mod pool;
 mod retry;

@@ -83,7 +83,7 @@ impl Client {
     }
 }
 
-fn request(
+pub(crate) fn request(
     wanted: &[(TopicPartition, i64)],
     leader_epoch: impl Fn(&TopicPartition) -> i32,
     isolation_level: i8,

@@ -2,7 +2,11 @@ use std::collections::BTreeMap;
 use std::slice::from_ref;
 use std::time::Duration;
 
-use client::{Client, ClientConfig, ConfigOp, NewTopic, OffsetSpec, TopicPartition};
+use client::{
+    AlterOptions, Client, ClientConfig, ConfigOp, ConfigResourceType, DescribeConfigsOptions,
+    Isolation, NewPartitions, NewTopic, OffsetSpec, TopicPartition, TopicQuery, TopicSpec,
+    config_source_name,
+};
 use protocol::{ApiKey, ErrorCode};
 
 use crate::cluster::{Cluster, TIMEOUT, numbered, write};
@@ -165,4 +169,52 @@ async fn retried_deletion_spares_recreated_topic() {
     assert_eq!(deleting.await.unwrap().unwrap(), [(topic.clone(), Ok(()))]);
     let left = cluster.client().admin().describe_topics(from_ref(&topic)).await.unwrap();
     assert_eq!(left[0].error, None);
+}
+
+#[tokio::test]
+async fn validate_only_changes_nothing() {
+    let cluster = Cluster::start().await;
+    let admin = cluster.client().admin();
+    let options = AlterOptions::default().validate_only(true);
+    let name = format!("validated-{:016x}", fastrand::u64(..));
+    let topic = TopicSpec::new(&name, Some(3), None);
+    let (_, created) = admin.create_topics_with(&[topic], options).await.unwrap().remove(0);
+    assert_eq!(created.unwrap().num_partitions, 3);
+    assert!(admin.query_topics(TopicQuery::by_names([&name])).await.unwrap()[0].error.is_some());
+
+    let name = cluster.topic(1).await;
+    let partitions = NewPartitions::increase_to(&name, 2);
+    assert_eq!(admin.create_partitions_with(&[partitions], options).await.unwrap()[0].1, Ok(()));
+    assert_eq!(admin.describe_topics(from_ref(&name)).await.unwrap()[0].partitions.len(), 1);
+
+    let ops = vec![("retention.ms".to_owned(), ConfigOp::Set("1".to_owned()))];
+    let altered =
+        admin.alter_configs(ConfigResourceType::Topic, vec![(name.clone(), ops)], options);
+    assert_eq!(altered.await.unwrap()[0].1, Ok(()));
+    let options = DescribeConfigsOptions::default().keys(&["retention.ms"]);
+    let described = admin.describe_configs(ConfigResourceType::Topic, &[name], &options).await;
+    let configs = described.unwrap().remove(0).1.unwrap();
+    let sources: Vec<_> = configs.iter().map(|c| config_source_name(c.config_source)).collect();
+    assert_eq!(sources, ["DEFAULT_CONFIG"]);
+}
+
+#[tokio::test]
+async fn describes_replicas_at_their_leader() {
+    let cluster = Cluster::start().await;
+    let (client, name) = (cluster.client(), cluster.topic(2).await);
+    let admin = client.admin();
+    write(&client, &name, 1, &numbered(3)).await;
+    let topic_id = admin.describe_topics(from_ref(&name)).await.unwrap()[0].topic_id;
+    let topics = admin.query_topics(TopicQuery::by_ids([topic_id])).await.unwrap();
+    let (id, leader) = (TopicPartition::new(&topics[0].name, 1), topics[0].partitions[1].leader);
+
+    let dirs = admin.describe_log_dirs(leader, Some(from_ref(&id))).await.unwrap();
+    let replicas: Vec<_> = dirs.iter().flat_map(|dir| &dir.replicas).collect();
+    assert!(matches!(replicas[..], [(only, info)] if *only == id && info.size > 0), "{dirs:?}");
+    assert!(admin.partition_sizes().await.unwrap()[&id] > 0);
+
+    let specs = [(id, OffsetSpec::Latest)];
+    let ends = admin.list_offsets_at(leader, &specs, Isolation::ReadCommitted).await.unwrap();
+    assert_eq!(ends[0].1.as_ref().unwrap().offset, 3);
+    assert_eq!(admin.list_partition_reassignments(None).await.unwrap(), []);
 }

@@ -3,13 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use client::{Client, ClusterDescription};
+use client::{
+    Client, ClusterDescription, ConfigResourceType, DescribeConfigsOptions, PartitionInfo,
+};
 use protocol::Str;
-use protocol::messages::describe_configs_request::DescribeConfigsResource;
-use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use protocol::messages::describe_quorum_response::PartitionData as Quorum;
-use protocol::messages::metadata_response::MetadataResponsePartition;
-use protocol::messages::{DescribeConfigsRequest, DescribeQuorumRequest};
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -18,7 +16,6 @@ use super::safety::{Replication, Verdict};
 use crate::Result;
 use crate::topics::metadata::{self, Topic};
 
-const TOPIC_RESOURCE: i8 = 2;
 const MIN_ISR: &str = "min.insync.replicas";
 /// Requests for the controller hang while it is unavailable, which is when this page matters most.
 pub(super) const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -55,7 +52,7 @@ impl Cluster {
         Ok(Self { description, replication: Replication { topics, min_isr, quorum }, log_dirs })
     }
 
-    fn partitions(&self) -> impl Iterator<Item = &MetadataResponsePartition> + Clone {
+    fn partitions(&self) -> impl Iterator<Item = &PartitionInfo> + Clone {
         self.replication.topics.iter().flat_map(|topic| &topic.partitions)
     }
 
@@ -63,13 +60,13 @@ impl Cluster {
     pub(super) fn broker_ids(&self) -> BTreeSet<i32> {
         let mut ids: BTreeSet<_> =
             self.description.brokers.iter().map(|broker| broker.id).collect();
-        ids.extend(self.partitions().flat_map(|partition| &partition.replica_nodes));
+        ids.extend(self.partitions().flat_map(|partition| &partition.replicas));
         ids
     }
 
     pub(super) fn broker(&self, id: i32) -> Broker {
         let node = self.description.brokers.iter().find(|broker| broker.id == id);
-        let replicas = self.partitions().filter(|partition| partition.replica_nodes.contains(&id));
+        let replicas = self.partitions().filter(|partition| partition.replicas.contains(&id));
         let disks = self.log_dirs.disks(id);
         let stored = disks.as_ref().map(|disks| disks.iter().map(|disk| disk.replicas).sum());
         Broker {
@@ -81,11 +78,8 @@ impl Cluster {
                 .quorum
                 .as_ref()
                 .is_some_and(|quorum| quorum.leader_id == id),
-            leaders: replicas.clone().filter(|partition| partition.leader_id == id).count(),
-            out_of_sync: replicas
-                .clone()
-                .filter(|partition| !partition.isr_nodes.contains(&id))
-                .count(),
+            leaders: replicas.clone().filter(|partition| partition.leader == id).count(),
+            out_of_sync: replicas.clone().filter(|partition| !partition.isr.contains(&id)).count(),
             replicas: replicas.count(),
             log_bytes: disks.as_ref().map(|disks| disks.iter().map(|disk| disk.log_bytes).sum()),
             verdict: self.replication.verdict(id, stored),
@@ -96,31 +90,20 @@ impl Cluster {
 
 async fn min_isr(client: &Client, topics: &[Topic]) -> HashMap<Str, usize> {
     let replicated =
-        topics.iter().filter(|topic| topic.partitions.iter().any(|p| p.replica_nodes.len() > 1));
-    let resource = |topic: &Topic| DescribeConfigsResource {
-        resource_type: TOPIC_RESOURCE,
-        resource_name: topic.name.clone(),
-        configuration_keys: Some(vec![MIN_ISR.into()]),
-    };
-    let request = DescribeConfigsRequest {
-        resources: replicated.map(resource).collect(),
-        ..Default::default()
-    };
-    let results = client.admin().request(None, &request).await.unwrap_or_default().results;
-    let values = results.into_iter().filter_map(|result| {
-        let value = result.configs.iter().find(|config| config.name == MIN_ISR)?.value.as_ref()?;
-        Some((result.resource_name, value.parse().ok()?))
+        topics.iter().filter(|topic| topic.partitions.iter().any(|p| p.replicas.len() > 1));
+    let names: Vec<_> = replicated.map(|topic| &topic.name).collect();
+    let options = DescribeConfigsOptions::default().keys(&[MIN_ISR]);
+    let results =
+        client.admin().describe_configs(ConfigResourceType::Topic, &names, &options).await;
+    let values = results.into_iter().flatten().filter_map(|(name, configs)| {
+        let value = configs.ok()?.into_iter().find(|config| config.name == MIN_ISR)?.value?;
+        Some((name.into(), value.parse().ok()?))
     });
     values.collect()
 }
 
 async fn quorum(client: &Client) -> Option<Quorum> {
-    let topic = TopicData {
-        topic_name: "__cluster_metadata".into(),
-        partitions: vec![PartitionData::default()],
-    };
-    let request = DescribeQuorumRequest { topics: vec![topic] };
-    let mut response =
-        timeout(CONTROLLER_TIMEOUT, client.admin().request(None, &request)).await.ok()?.ok()?;
-    response.topics.pop()?.partitions.pop().filter(|quorum| quorum.error_code == 0)
+    let info = timeout(CONTROLLER_TIMEOUT, client.admin().describe_quorum_replication()).await;
+    // A response without voters must not make every broker look safe to stop.
+    Some(info.ok()?.ok()?.log).filter(|quorum| !quorum.current_voters.is_empty())
 }

@@ -2,18 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::{Client, TopicPartition};
+use client::{Client, LogDirDescription, TopicPartition};
 use futures_util::future::join_all;
-use protocol::messages::DescribeLogDirsRequest;
-use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
-use protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
 use serde::Serialize;
 
 use crate::topics::metadata::Topic;
 
-/// The log directories of each broker, with sorted topics and partitions. Omits brokers that are
-/// offline or deny the request.
-pub(crate) struct LogDirs(BTreeMap<i32, Vec<DescribeLogDirsResult>>);
+/// The log directories of each broker. Omits brokers that are offline or deny the request.
+pub(crate) struct LogDirs(BTreeMap<i32, Vec<LogDirDescription>>);
 
 /// A summary of one log directory.
 #[derive(Debug, Serialize)]
@@ -30,35 +26,19 @@ pub(super) struct Disk {
 impl LogDirs {
     /// Describes the replicas of some topics.
     pub(crate) async fn of_topics(client: &Client, topics: &[&Topic]) -> Self {
-        let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-        let leaders =
-            partitions.map(|partition| partition.leader_id).filter(|id| *id >= 0).collect();
-        let selection = |topic: &&Topic| DescribableLogDirTopic {
-            topic: topic.name.clone(),
-            partitions: topic
-                .partitions
-                .iter()
-                .map(|partition| partition.partition_index)
-                .collect(),
-        };
-        let topics = topics.iter().map(selection).collect();
-        Self::describe(client, leaders, Some(topics)).await
+        let logs: Vec<_> = topics.iter().flat_map(|topic| topic.logs()).collect();
+        let leaders = logs.iter().map(|log| log.leader).filter(|id| *id >= 0).collect();
+        let partitions: Vec<_> = logs.into_iter().map(|log| log.id).collect();
+        Self::describe(client, leaders, Some(&partitions)).await
     }
 
     pub(super) async fn describe(
         client: &Client,
         brokers: BTreeSet<i32>,
-        topics: Option<Vec<DescribableLogDirTopic>>,
+        partitions: Option<&[TopicPartition]>,
     ) -> Self {
-        let request = &DescribeLogDirsRequest { topics };
         let responses = brokers.into_iter().map(|broker| async move {
-            let mut dirs = client.admin().request(Some(broker), request).await.ok()?.results;
-            for dir in &mut dirs {
-                dir.topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-                for topic in &mut dir.topics {
-                    topic.partitions.sort_unstable_by_key(|replica| replica.partition_index);
-                }
-            }
+            let dirs = client.admin().describe_log_dirs(broker, partitions).await.ok()?;
             (!dirs.is_empty()).then_some((broker, dirs))
         });
         Self(join_all(responses).await.into_iter().flatten().collect())
@@ -66,25 +46,18 @@ impl LogDirs {
 
     /// Returns the size of a broker's replica.
     pub(crate) fn size(&self, id: &TopicPartition, broker: i32) -> Option<i64> {
-        self.0.get(&broker)?.iter().find_map(|dir| {
-            let topic = dir.topics.binary_search_by(|topic| topic.name.cmp(&id.topic)).ok()?;
-            let replicas = &dir.topics[topic].partitions;
-            let at = replicas.binary_search_by_key(&id.partition, |it| it.partition_index).ok()?;
-            (!replicas[at].is_future_key).then_some(replicas[at].partition_size)
-        })
+        let mut replicas = self.0.get(&broker)?.iter().filter_map(|dir| dir.replicas.get(id));
+        replicas.find(|replica| !replica.is_future).map(|replica| replica.size)
     }
 
     pub(super) fn disks(&self, broker: i32) -> Option<Vec<Disk>> {
-        let disk = |dir: &DescribeLogDirsResult| {
-            let replicas = dir.topics.iter().flat_map(|topic| &topic.partitions);
-            Disk {
-                path: dir.log_dir.to_string(),
-                is_offline: dir.error_code != 0,
-                replicas: replicas.clone().filter(|replica| !replica.is_future_key).count(),
-                log_bytes: replicas.map(|replica| replica.partition_size).sum(),
-                total_bytes: Some(dir.total_bytes).filter(|bytes| *bytes > 0),
-                free_bytes: dir.usable_bytes,
-            }
+        let disk = |dir: &LogDirDescription| Disk {
+            path: dir.path.clone(),
+            is_offline: dir.error.is_some(),
+            replicas: dir.replicas.values().filter(|replica| !replica.is_future).count(),
+            log_bytes: dir.replicas.values().map(|replica| replica.size).sum(),
+            total_bytes: Some(dir.total_bytes).filter(|bytes| *bytes > 0),
+            free_bytes: dir.usable_bytes,
         };
         Some(self.0.get(&broker)?.iter().map(disk).collect())
     }

@@ -72,12 +72,11 @@ impl Replication {
         let mut visible_replicas = 0;
         for Topic { name, partitions, .. } in &self.topics {
             let min_isr = self.min_isr.get(name).copied();
-            for partition in partitions.iter().filter(|p| p.replica_nodes.contains(&broker)) {
+            for partition in partitions.iter().filter(|p| p.replicas.contains(&broker)) {
                 visible_replicas += 1;
-                let (index, replicas) = (partition.partition_index, partition.replica_nodes.len());
-                let remains =
-                    |id: &&i32| **id != broker && !partition.offline_replicas.contains(id);
-                let left = partition.isr_nodes.iter().filter(remains).count();
+                let (index, replicas) = (partition.id, partition.replicas.len());
+                let remains = |id: &&i32| **id != broker && !partition.offline.contains(id);
+                let left = partition.isr.iter().filter(remains).count();
                 let needed = min_isr.unwrap_or(1).min(replicas);
                 if replicas == 1 {
                     verdict
@@ -128,15 +127,18 @@ fn check_quorum(quorum: &Quorum, broker: i32, verdict: &mut Verdict) {
 
 #[cfg(test)]
 mod tests {
-    use protocol::messages::metadata_response::MetadataResponsePartition;
+    use client::PartitionInfo;
 
     use super::*;
 
     fn cluster(replicas: &[i32], isr: &[i32], min_isr: usize) -> Replication {
-        let partition = MetadataResponsePartition {
-            replica_nodes: replicas.into(),
-            isr_nodes: isr.into(),
-            ..Default::default()
+        let partition = PartitionInfo {
+            id: 0,
+            leader: 0,
+            leader_epoch: 0,
+            replicas: replicas.into(),
+            isr: isr.into(),
+            offline: Vec::new(),
         };
         let voter = |replica_id| ReplicaState {
             replica_id,

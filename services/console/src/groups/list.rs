@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 use axum::response::Response;
 use client::{Client, ClientError};
 use futures_util::future::join_all;
-use protocol::ErrorCode;
-use protocol::messages::ListGroupsRequest;
 use serde::Serialize;
 
 use super::batch;
@@ -44,9 +42,8 @@ pub(crate) async fn all(client: &Client) -> Result<(Vec<Group>, Option<Error>)> 
 }
 
 pub(super) async fn coordinated_by(client: &Client, broker: i32) -> Result<Vec<Group>> {
-    let response = client.admin().request(Some(broker), &ListGroupsRequest::default()).await?;
-    ErrorCode(response.error_code).ok()?;
-    let groups = response.groups.iter().map(|group| Group {
+    let listed = client.admin().list_groups_at(broker).await?;
+    let groups = listed.iter().map(|group| Group {
         name: group.group_id.to_string(),
         state: group.group_state.to_string(),
         protocol: if group.group_type.is_empty() { "classic" } else { &group.group_type }

@@ -2,12 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use client::{Client, ClientError, GroupMemberDescription};
-use protocol::messages::{
-    ConsumerGroupDescribeRequest, DescribeGroupsRequest, consumer_group_describe_response,
-    describe_groups_response,
-};
-use protocol::{ErrorCode, Str};
+use client::{ApiError, Client, ClientError, GroupDescription, GroupMemberDescription};
+use protocol::messages::consumer_group_describe_response::DescribedGroup;
 
 use super::Group;
 use super::batch::{PerGroup, Query};
@@ -20,57 +16,41 @@ pub(crate) struct Members {
     pub(crate) group_state: String,
 }
 
-impl Members {
-    fn new(members: &[GroupMemberDescription], group_state: &str) -> Self {
-        let assigned = members.iter().flat_map(GroupMemberDescription::assigned_partitions);
+impl From<GroupDescription> for Members {
+    fn from(group: GroupDescription) -> Self {
+        let assigned = group.members.iter().flat_map(GroupMemberDescription::assigned_partitions);
         let topics = assigned.map(|id| id.topic.to_string()).collect();
-        Self { count: members.len(), topics, group_state: group_state.to_owned() }
+        Self { count: group.members.len(), topics, group_state: group.state }
     }
+}
 
-    fn of_classic(group: describe_groups_response::DescribedGroup) -> Result<Self, ClientError> {
-        ErrorCode(group.error_code).ok()?;
-        let members = group.members.into_iter().map(|member| GroupMemberDescription {
-            member_id: member.member_id.into(),
-            instance_id: member.group_instance_id.map(String::from),
-            client_id: member.client_id.into(),
-            client_host: member.client_host.into(),
-            assignment: member.member_assignment,
-        });
-        Ok(Self::new(&Vec::from_iter(members), &group.group_state))
-    }
-
-    fn of_consumer(
-        group: consumer_group_describe_response::DescribedGroup,
-    ) -> Result<Self, ClientError> {
-        ErrorCode(group.error_code).ok()?;
-        let assigned = group.members.iter().flat_map(|it| &it.assignment.topic_partitions);
+impl From<DescribedGroup> for Members {
+    fn from(group: DescribedGroup) -> Self {
+        let assigned = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
         let topics = assigned.map(|topic| topic.topic_name.to_string()).collect();
-        Ok(Self { count: group.members.len(), topics, group_state: group.group_state.into() })
+        Self { count: group.members.len(), topics, group_state: group.group_state.into() }
     }
+}
+
+fn summarize(groups: Vec<(String, Result<impl Into<Members>, ApiError>)>) -> PerGroup<Members> {
+    let groups = groups.into_iter();
+    groups
+        .map(|(id, group)| (id, group.map(Into::into).map_err(|error| error.code.into())))
+        .collect()
 }
 
 impl Query for Members {
     async fn batch(client: &Client, groups: &[&Group]) -> Result<PerGroup<Self>, ClientError> {
-        let (admin, coordinator) = (client.admin(), Some(groups[0].coordinator));
-        let names = groups.iter().map(|group| Str::copy(&group.name)).collect();
+        let (admin, coordinator) = (client.admin(), groups[0].coordinator);
+        let names: Vec<_> = groups.iter().map(|group| group.name.as_str()).collect();
         Ok(match groups[0].protocol.as_str() {
-            "classic" => {
-                let request = DescribeGroupsRequest { groups: names, ..Default::default() };
-                let found = admin.request(coordinator, &request).await?.groups.into_iter();
-                found.map(|group| (group.group_id.to_string(), Self::of_classic(group))).collect()
-            }
-            "consumer" => {
-                let request =
-                    ConsumerGroupDescribeRequest { group_ids: names, ..Default::default() };
-                let found = admin.request(coordinator, &request).await?.groups.into_iter();
-                found.map(|group| (group.group_id.to_string(), Self::of_consumer(group))).collect()
-            }
+            "classic" => summarize(admin.describe_classic_groups_at(coordinator, &names).await?),
+            "consumer" => summarize(admin.describe_consumer_groups_at(coordinator, &names).await?),
             _ => PerGroup::new(),
         })
     }
 
     async fn single(client: &Client, name: &str) -> Result<Self, ClientError> {
-        let group = client.admin().describe_group(name).await?;
-        Ok(Self::new(&group.members, &group.state))
+        client.admin().describe_group(name).await.map(Self::from)
     }
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use axum::extract::Path;
 use axum::response::Response;
-use client::{Isolation, TopicPartition};
+use client::{Isolation, OffsetSpec, TopicPartition};
 use serde::{Deserialize, Serialize};
 
 use super::detail::{describe, require_inactive};
@@ -119,9 +119,15 @@ async fn plan(
         Mode::Earliest => Target::Offset(0),
         Mode::Latest => Target::Offset(i64::MAX),
         Mode::Offset => Target::Offset(number("offset")?),
-        Mode::Time => {
-            Target::Found(metadata::offsets(client, &logs, query.time_ms("time")?, isolation).await)
-        }
+        Mode::Time => Target::Found(
+            metadata::offsets(
+                client,
+                &logs,
+                OffsetSpec::Timestamp(query.time_ms("time")?),
+                isolation,
+            )
+            .await,
+        ),
         Mode::Shift => {
             logs.retain(|log| committed.contains_key(&log.id));
             Target::Shift(number("shift")?)

@@ -138,8 +138,8 @@ pub(super) fn of_manifest(subject: &str, cause: &str) -> Problem {
 
 pub(super) fn of_topic(topic: &Topic) -> Option<Problem> {
     let partitions = || topic.partitions.iter();
-    let offline = partitions().filter(|it| it.leader_id < 0).count();
-    let degraded = partitions().filter(|it| it.isr_nodes.len() < it.replica_nodes.len()).count();
+    let offline = partitions().filter(|it| it.leader < 0).count();
+    let degraded = partitions().filter(|it| it.isr.len() < it.replicas.len()).count();
     let (severity, summary, count, defect) = match (offline, degraded) {
         (0, 0) => return None,
         (0, count) => (Severity::Warn, "Under-replicated", count, "A replica is out of sync"),
@@ -157,8 +157,8 @@ pub(super) fn of_topic(topic: &Topic) -> Option<Problem> {
 
 #[cfg(test)]
 mod tests {
+    use client::PartitionInfo;
     use client::TopicPartition;
-    use protocol::messages::metadata_response::MetadataResponsePartition;
 
     use super::*;
     use crate::groups::lag::Lag;
@@ -223,16 +223,18 @@ mod tests {
 
     #[test]
     fn reports_offline_and_under_replicated_topics() {
-        for (leader_id, isr_nodes, expected) in [
+        for (leader, isr, expected) in [
             (0, vec![0, 1], None),
             (0, vec![0], Some("Under-replicated")),
             (-1, vec![0], Some("Offline")),
         ] {
-            let partition = MetadataResponsePartition {
-                leader_id,
-                isr_nodes,
-                replica_nodes: vec![0, 1],
-                ..Default::default()
+            let partition = PartitionInfo {
+                id: 0,
+                leader,
+                leader_epoch: 0,
+                isr,
+                replicas: vec![0, 1],
+                offline: Vec::new(),
             };
             let topic = Topic { partitions: vec![partition], ..Topic::default() };
             assert_eq!(of_topic(&topic).map(|it| it.summary), expected);

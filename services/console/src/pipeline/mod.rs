@@ -13,7 +13,7 @@ use std::time::Instant;
 use axum::Router;
 use axum::response::Response;
 use axum::routing::get;
-use client::Isolation;
+use client::{Isolation, OffsetSpec};
 use futures_util::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -122,7 +122,7 @@ async fn stages_to_draw(cx: &Context, mut candidates: Vec<Candidate>) -> Vec<Sta
 async fn measure<'a>(cx: &Context, topics: &[&'a Topic]) -> Vec<TopicNode<'a>> {
     let logs: Vec<_> = topics.iter().flat_map(|topic| topic.logs()).collect();
     let ends =
-        metadata::offsets(cx.client(), &logs, metadata::LATEST, Isolation::ReadUncommitted).await;
+        metadata::offsets(cx.client(), &logs, OffsetSpec::Latest, Isolation::ReadUncommitted).await;
     let (rates, now) = (cx.state::<Mutex<Rates>>(), Instant::now());
     let nodes = topics.iter().map(|&topic| {
         let offsets: Vec<_> =

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::extract::Path;
 use axum::response::Response;
-use client::Isolation;
+use client::{Isolation, OffsetSpec};
 use serde::Serialize;
 
 use super::cursor::Cursor;
@@ -64,7 +64,7 @@ async fn step(cx: &Context, topic: &Topic, start: Start) -> Result<Progress> {
     let search = Search::new(cx).await?;
     // Ends that are read first exceed the stable offsets only because of a transaction.
     let ends =
-        metadata::offsets(client, &topic.logs(), metadata::LATEST, Isolation::ReadUncommitted)
+        metadata::offsets(client, &topic.logs(), OffsetSpec::Latest, Isolation::ReadUncommitted)
             .await;
     let Selection { logs, offsets, unavailable } =
         Selection::resolve(client, topic, query, search.isolation).await?;

@@ -7,14 +7,14 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use bytes::Bytes;
-use client::{Client, ClientError, Isolation, TopicPartition};
+use client::{Client, ClientError, Isolation, OffsetSpec, TopicPartition};
 use protocol::ErrorCode;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::{AbortedTransaction, PartitionData};
 use protocol::records::{BatchHeader, Batches, Record, RecordIter, RecordsError, batches};
 
-use crate::topics::metadata::{EARLIEST, Log, check, offsets};
+use crate::topics::metadata::{Log, check, offsets};
 
 /// Maximum size of a response, unless its first batch is larger.
 const MAX_FETCH_BYTES: i32 = 1 << 20;
@@ -94,7 +94,8 @@ impl Reader {
         let data = data.ok_or(ClientError::Incomplete("the partition"))?;
         if ErrorCode(data.error_code) == ErrorCode::OFFSET_OUT_OF_RANGE {
             // Retention may delete records during a long scan.
-            let starts = offsets(client, std::slice::from_ref(log), EARLIEST, *isolation).await;
+            let starts =
+                offsets(client, std::slice::from_ref(log), OffsetSpec::Earliest, *isolation).await;
             if let Some(start) = starts.get(&log.id) {
                 return Ok(Fetched::new(PartitionData::default(), offset.max(*start)));
             }

@@ -1,6 +1,6 @@
 //! The offsets that a URL selects.
 
-use client::{Client, Isolation};
+use client::{Client, Isolation, OffsetSpec};
 use serde::{Deserialize, Serialize};
 
 use super::cursor::Cursor;
@@ -53,8 +53,13 @@ impl Selection {
                     .for_each(|range| range.start = offset.clamp(range.start, range.end));
             }
             Start::Time => {
-                let offsets =
-                    metadata::offsets(client, &logs, query.time_ms("time")?, isolation).await;
+                let offsets = metadata::offsets(
+                    client,
+                    &logs,
+                    OffsetSpec::Timestamp(query.time_ms("time")?),
+                    isolation,
+                )
+                .await;
                 ranges.retain(|id, _| offsets.contains_key(id));
                 for (id, range) in &mut ranges {
                     range.start =

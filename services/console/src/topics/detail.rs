@@ -47,9 +47,9 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>) -> Result<
     let rows = topic.partitions.iter().zip(logs).map(|(partition, log)| Partition {
         id: log.id.partition,
         leader: log.leader,
-        replicas: &partition.replica_nodes,
-        isr: &partition.isr_nodes,
-        offline: &partition.offline_replicas,
+        replicas: &partition.replicas,
+        isr: &partition.isr,
+        offline: &partition.offline,
         offsets: ranges.get(&log.id),
         bytes: dirs.size(&log.id, log.leader),
     });

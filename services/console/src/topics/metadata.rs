@@ -1,23 +1,17 @@
 //! Topic metadata and partition offsets.
 //!
-//! Unlike the admin client, these functions neither cache metadata nor wait for a leader, so an
-//! offline partition does not delay a page.
+//! These functions neither cache metadata nor wait for a leader, so an offline partition does not
+//! delay a page.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 
-use client::{ApiError, Client, ClientError, Isolation, TopicPartition};
+use client::{
+    ApiError, Client, ClientError, Isolation, OffsetSpec, PartitionInfo, TopicDescription,
+    TopicPartition, TopicQuery,
+};
 use futures_util::future::join_all;
-use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use protocol::messages::metadata_request::MetadataRequestTopic;
-use protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
-use protocol::messages::{ListOffsetsRequest, MetadataRequest};
 use protocol::{ErrorCode, Str, Uuid};
-
-/// The timestamp that selects the log start offset in [`offsets`].
-pub(crate) const EARLIEST: i64 = -2;
-/// The timestamp that selects the end offset in [`offsets`].
-pub(crate) const LATEST: i64 = -1;
 
 /// A topic that the user may describe.
 #[derive(Debug, Default)]
@@ -26,34 +20,32 @@ pub(crate) struct Topic {
     pub(crate) id: Uuid,
     pub(crate) is_internal: bool,
     /// Partitions, ordered by index.
-    pub(crate) partitions: Vec<MetadataResponsePartition>,
+    pub(crate) partitions: Vec<PartitionInfo>,
 }
 
 impl Topic {
-    fn new(mut topic: MetadataResponseTopic) -> Result<Self, ClientError> {
-        let name = Str::copy(topic.name.as_deref().unwrap_or_default());
-        check(topic.error_code, &name)?;
-        topic.partitions.sort_by_key(|partition| partition.partition_index);
-        let MetadataResponseTopic { topic_id: id, is_internal, partitions, .. } = topic;
-        Ok(Self { name, id, is_internal, partitions })
+    fn new(topic: TopicDescription) -> Result<Self, ClientError> {
+        let TopicDescription { name, topic_id: id, is_internal, partitions, error } = topic;
+        check(error.map_or(0, |error| error.code.0), &name)?;
+        Ok(Self { name: name.into(), id, is_internal, partitions })
     }
 
     /// Returns the number of partitions without a leader.
     pub(crate) fn offline(&self) -> usize {
-        self.partitions.iter().filter(|partition| partition.leader_id < 0).count()
+        self.partitions.iter().filter(|partition| partition.leader < 0).count()
     }
 
     /// Returns the number of partitions with a replica that is out of sync.
     pub(crate) fn under_replicated(&self) -> usize {
-        self.partitions.iter().filter(|p| p.isr_nodes.len() < p.replica_nodes.len()).count()
+        self.partitions.iter().filter(|p| p.isr.len() < p.replicas.len()).count()
     }
 
     /// Returns the location of each partition.
     pub(crate) fn logs(&self) -> Vec<Log> {
-        let log = |partition: &MetadataResponsePartition| Log {
-            id: TopicPartition::new(self.name.clone(), partition.partition_index),
+        let log = |partition: &PartitionInfo| Log {
+            id: TopicPartition::new(self.name.clone(), partition.id),
             topic_id: self.id,
-            leader: partition.leader_id,
+            leader: partition.leader,
         };
         self.partitions.iter().map(log).collect()
     }
@@ -77,7 +69,7 @@ pub(crate) fn check(code: i16, topic: &str) -> Result<(), ClientError> {
 
 /// Describes one topic.
 pub(crate) async fn topic(client: &Client, name: &str) -> Result<Topic, ClientError> {
-    let found = request(client, Some(&[Str::copy(name)])).await?.pop();
+    let found = client.admin().query_topics(TopicQuery::by_names([name])).await?.pop();
     Topic::new(found.ok_or(ClientError::Incomplete("the topic"))?)
 }
 
@@ -86,8 +78,9 @@ pub(crate) async fn topics(
     client: &Client,
     names: Option<&[Str]>,
 ) -> Result<Vec<Topic>, ClientError> {
+    let query = names.map_or_else(TopicQuery::all, TopicQuery::by_names);
     let mut topics: Vec<_> =
-        request(client, names).await?.into_iter().flat_map(Topic::new).collect();
+        client.admin().query_topics(query).await?.into_iter().flat_map(Topic::new).collect();
     topics.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(topics)
 }
@@ -97,70 +90,29 @@ pub(crate) async fn names(
     client: &Client,
     ids: HashSet<Uuid>,
 ) -> Result<HashMap<Uuid, Str>, ClientError> {
-    let request = MetadataRequest {
-        topics: Some(
-            ids.into_iter().map(|topic_id| MetadataRequestTopic { topic_id, name: None }).collect(),
-        ),
-        allow_auto_topic_creation: false,
-        ..Default::default()
-    };
-    let topics = client.admin().request(None, &request).await?.topics;
+    let topics = client.admin().query_topics(TopicQuery::by_ids(ids)).await?;
     Ok(topics.into_iter().flat_map(Topic::new).map(|topic| (topic.id, topic.name)).collect())
-}
-
-async fn request(
-    client: &Client,
-    names: Option<&[Str]>,
-) -> Result<Vec<MetadataResponseTopic>, ClientError> {
-    let named =
-        |name: &Str| MetadataRequestTopic { name: Some(name.clone()), ..Default::default() };
-    let request = MetadataRequest {
-        topics: names.map(|names| names.iter().map(named).collect()),
-        allow_auto_topic_creation: false,
-        ..Default::default()
-    };
-    Ok(client.admin().request(None, &request).await?.topics)
 }
 
 /// Offsets by partition. Unavailable partitions are absent.
 pub(crate) type Offsets = HashMap<TopicPartition, i64>;
 
-/// Returns the first offset at or after `timestamp` in each log, or -1 if there is none.
+/// Returns the offset that `spec` selects in each log, or -1 if there is none.
 pub(crate) async fn offsets(
     client: &Client,
     logs: &[Log],
-    timestamp: i64,
+    spec: OffsetSpec,
     isolation: Isolation,
 ) -> Offsets {
-    let mut by_leader = BTreeMap::<i32, BTreeMap<Str, Vec<_>>>::new();
+    let mut by_leader = BTreeMap::<i32, Vec<_>>::new();
     for log in logs.iter().filter(|log| log.leader >= 0) {
-        let topic = by_leader.entry(log.leader).or_default().entry(log.id.topic.clone());
-        let partition_index = log.id.partition;
-        topic.or_default().push(ListOffsetsPartition {
-            partition_index,
-            timestamp,
-            ..Default::default()
-        });
+        by_leader.entry(log.leader).or_default().push((log.id.clone(), spec));
     }
-    let responses = by_leader.into_iter().map(|(leader, topics)| {
-        let topics =
-            topics.into_iter().map(|(name, partitions)| ListOffsetsTopic { name, partitions });
-        let request = ListOffsetsRequest {
-            replica_id: -1,
-            isolation_level: (isolation == Isolation::ReadCommitted).into(),
-            topics: topics.collect(),
-            timeout_ms: client.config().request_timeout_ms.try_into().unwrap_or(i32::MAX),
-        };
-        async move { client.admin().request(Some(leader), &request).await }
+    let responses = by_leader.into_iter().map(|(leader, specs)| async move {
+        client.admin().list_offsets_at(leader, &specs, isolation).await
     });
-    let mut offsets = Offsets::new();
-    for topic in join_all(responses).await.into_iter().flatten().flat_map(|found| found.topics) {
-        let name = Str::copy(&topic.name);
-        for found in topic.partitions.iter().filter(|found| found.error_code == 0) {
-            offsets.insert(TopicPartition::new(name.clone(), found.partition_index), found.offset);
-        }
-    }
-    offsets
+    let results = join_all(responses).await.into_iter().flatten().flatten();
+    results.filter_map(|(id, result)| Some((id, result.ok()?.offset))).collect()
 }
 
 /// Returns the range of offsets in each available log.
@@ -170,8 +122,8 @@ pub(crate) async fn ranges(
     isolation: Isolation,
 ) -> HashMap<TopicPartition, Range<i64>> {
     let (starts, ends) = tokio::join!(
-        offsets(client, logs, EARLIEST, isolation),
-        offsets(client, logs, LATEST, isolation)
+        offsets(client, logs, OffsetSpec::Earliest, isolation),
+        offsets(client, logs, OffsetSpec::Latest, isolation)
     );
     let range =
         |(id, start): (TopicPartition, i64)| ends.get(&id).map(|end| (id, start..start.max(*end)));

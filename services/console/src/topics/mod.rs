@@ -58,7 +58,7 @@ impl Heading {
             url: url(&topic.name),
             is_internal: topic.is_internal,
             partitions: topic.partitions.len(),
-            replicas: topic.partitions.iter().map(|p| p.replica_nodes.len()).min().unwrap_or(0),
+            replicas: topic.partitions.iter().map(|p| p.replicas.len()).min().unwrap_or(0),
             offline: topic.offline(),
             under_replicated: topic.under_replicated(),
             managed: cx.resources().find("Topic", &topic.name).map(|resource| resource.managed()),

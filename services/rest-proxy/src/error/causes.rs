@@ -2,14 +2,9 @@
 
 use client::{ApiError, ClientError, CommitError, ConsumeError, GroupError, ProduceError};
 use connect_formats::registry::RegistryError;
-use protocol::{ErrorCode, Str};
+use protocol::ErrorCode;
 
 use super::{Code, Refusal};
-
-pub(crate) fn check(code: i16, message: Option<&Str>) -> Result<(), Refusal> {
-    let message = message.filter(|text| !text.is_empty()).map(Str::to_string);
-    Ok(ErrorCode(code).ok().map_err(|code| ApiError { code, message })?)
-}
 
 fn of_kafka(code: ErrorCode) -> Code {
     match code {

@@ -7,8 +7,6 @@ use std::fmt::Display;
 use http_login::Denied;
 use serde_json::{Value, json};
 
-pub(crate) use self::causes::check;
-
 /// An `error_code`. Its first three digits are the HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Code {

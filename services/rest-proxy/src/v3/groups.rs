@@ -1,7 +1,6 @@
 //! Consumer groups, members and assignments.
 
 use client::{GroupDescription, GroupMemberDescription};
-use protocol::messages::ConsumerGroupDescribeRequest;
 use serde_json::{Value, json};
 
 use super::partitions;
@@ -60,14 +59,13 @@ async fn type_of(
     group: &GroupDescription,
     coordinator: i32,
 ) -> Result<(&'static str, bool), Refusal> {
-    let group_ids = vec![(&group.group_id).into()];
-    let request = ConsumerGroupDescribeRequest { group_ids, ..Default::default() };
-    let found = match cluster.admin().request(Some(coordinator), &request).await {
-        Err(why) if why.is_retriable() => return Err(why.into()),
-        // Older brokers do not support this API.
-        response => response.ok().and_then(|mut it| it.groups.pop()),
-    };
-    Ok(match found.filter(|it| it.error_code == 0) {
+    let found =
+        match cluster.admin().describe_consumer_groups_at(coordinator, &[&group.group_id]).await {
+            Err(why) if why.is_retriable() => return Err(why.into()),
+            // Older brokers do not support this API.
+            response => response.ok().and_then(|mut groups| groups.pop()?.1.ok()),
+        };
+    Ok(match found {
         Some(it) => ("CONSUMER", it.members.iter().any(|it| it.member_type != NEW_MEMBER)),
         None if has_consumers(&group.protocol_type) => ("CLASSIC", false),
         None => ("UNKNOWN", false),

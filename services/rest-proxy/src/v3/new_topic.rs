@@ -3,16 +3,11 @@
 use std::collections::BTreeMap;
 
 use axum::http::header;
-use protocol::Str;
-use protocol::messages::CreateTopicsRequest;
-use protocol::messages::create_topics_request::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
-};
+use client::{AlterOptions, ClientError, TopicSpec};
 use serde::Deserialize;
 
 use super::resource::Cluster;
 use super::topics::shown;
-use crate::error::{Code, check};
 use crate::http::{Answer, Lenient, Small, ok, respond, segment};
 
 const TIMEOUT_MS: i32 = 25_000;
@@ -53,10 +48,9 @@ struct Config {
 
 impl Assignments {
     /// A non-numeric partition becomes -1, which the brokers reject.
-    fn encoded(self) -> Vec<CreatableReplicaAssignment> {
-        let one = |partition_index, brokers: Vec<Lenient<i32>>| CreatableReplicaAssignment {
-            partition_index,
-            broker_ids: brokers.into_iter().map(|id| id.0).collect(),
+    fn into_pairs(self) -> Vec<(i32, Vec<i32>)> {
+        let one = |partition, brokers: Vec<Lenient<i32>>| {
+            (partition, brokers.into_iter().map(|id| id.0).collect())
         };
         match self {
             Self::Listed(all) => {
@@ -70,23 +64,19 @@ impl Assignments {
 }
 
 pub(super) async fn create(cluster: Cluster, Small(given): Small<Creation>) -> Answer {
-    let config = |it: Config| CreatableTopicConfig {
-        name: it.name.into(),
-        value: it.value.map(|it| it.0.into()),
-    };
-    let topic = CreatableTopic {
-        name: Str::copy(&given.topic_name),
-        num_partitions: given.partitions_count.map_or(-1, |it| it.0),
-        replication_factor: given.replication_factor.map_or(-1, |it| it.0),
-        assignments: given.replicas_assignments.map(Assignments::encoded).unwrap_or_default(),
-        configs: given.configs.into_iter().flatten().map(config).collect(),
-    };
-    let validate_only = given.validate_only.is_some_and(|it| it.0);
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only };
-    let result = cluster.admin().request(None, &request).await?.topics.pop();
-    let result = result.ok_or_else(|| Code::Kafka.with("the broker's response lacks the topic"))?;
-    check(result.error_code, result.error_message.as_ref())?;
+    let partitions = given.partitions_count.map(|count| count.0);
+    let configs = given.configs.into_iter().flatten();
+    let topic = TopicSpec::new(
+        &given.topic_name,
+        partitions,
+        given.replication_factor.map(|factor| factor.0),
+    )
+    .with_assignments(given.replicas_assignments.into_iter().flat_map(Assignments::into_pairs))
+    .with_configs(configs.map(|config| (config.name, config.value.map(|value| value.0))));
+    let validate_only = given.validate_only.is_some_and(|flag| flag.0);
+    let options = AlterOptions::default().timeout_ms(TIMEOUT_MS).validate_only(validate_only);
+    let result = cluster.admin().create_topics_with(&[topic], options).await?.pop();
+    let result = result.ok_or(ClientError::Incomplete("the topic"))?.1?;
     let (partitions, replicas) = (result.num_partitions.max(0), result.replication_factor.max(0));
     let shown = shown(&cluster, &given.topic_name, partitions.into(), replicas.into());
     if validate_only {

@@ -1,13 +1,12 @@
 //! Partitions, their replicas, offsets and reassignments.
 
 use client::{PartitionInfo, TopicPartition};
-use protocol::messages::ListPartitionReassignmentsRequest;
 use serde_json::{Value, json};
 
 use super::clusters::named_broker;
 use super::resource::Cluster;
 use super::topics;
-use crate::error::{Refusal, check};
+use crate::error::Refusal;
 use crate::http::{Answer, ok, segment};
 use crate::v2::offset_range;
 
@@ -85,20 +84,16 @@ fn replica(cluster: &Cluster, topic: &str, of: &PartitionInfo, broker: i32) -> V
 }
 
 pub(super) async fn reassignments(cluster: Cluster) -> Answer {
-    let request = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
-    let response = cluster.admin().request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
-    let all = response
-        .topics
-        .iter()
-        .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it)));
-    let found = all.filter(|(topic, it)| cluster.selects(topic, it.partition_index)).map(|(topic, it)| {
+    let listed = cluster.admin().list_partition_reassignments(None).await?;
+    let selected = listed.iter().filter(|(id, _)| cluster.selects(&id.topic, id.partition));
+    let found = selected.map(|(id, reassignment)| {
         let members = json!({
-            "adding_replicas": it.adding_replicas,
-            "removing_replicas": it.removing_replicas,
-            "replicas": cluster.related(&format!("{}/replicas", path(topic, it.partition_index))),
+            "adding_replicas": reassignment.adding_replicas,
+            "removing_replicas": reassignment.removing_replicas,
+            "replicas": cluster.related(&format!("{}/replicas", path(&id.topic, id.partition))),
         });
-        resource(&cluster, "KafkaReassignment", (topic, it.partition_index), ["/reassignment"; 2], members)
+        let id = (id.topic.as_str(), id.partition);
+        resource(&cluster, "KafkaReassignment", id, ["/reassignment"; 2], members)
     });
     cluster.one_or_list("partition", "KafkaReassignment", found)
 }

@@ -2,10 +2,7 @@
 
 use std::collections::HashMap;
 
-use client::TopicDescription;
-use protocol::messages::MetadataRequest;
-use protocol::messages::metadata_request::MetadataRequestTopic;
-use security::acl::Operation;
+use client::{TopicDescription, TopicQuery};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -59,24 +56,12 @@ async fn with_operations(
 ) -> Result<Vec<Value>, Refusal> {
     let mut granted = HashMap::new();
     if cluster.parsed(flag)? == Some(true) {
-        let asked = |topic: &TopicDescription| MetadataRequestTopic {
-            name: Some((&topic.name).into()),
-            ..Default::default()
-        };
-        let request = MetadataRequest {
-            topics: Some(topics.iter().map(asked).collect()),
-            allow_auto_topic_creation: false,
-            include_topic_authorized_operations: true,
-            ..Default::default()
-        };
-        let found = cluster.admin().request(None, &request).await?.topics.into_iter();
-        granted.extend(
-            found.filter_map(|it| Some((it.name?.to_string(), it.topic_authorized_operations))),
-        );
+        let query = TopicQuery::by_names(topics.iter().map(|topic| &topic.name));
+        granted = cluster.admin().authorized_topic_operations(query).await?;
     }
     let one = |topic: &TopicDescription| {
-        let (mut shown, bits) = (described(cluster, topic), granted.get(&topic.name).unwrap_or(&0));
-        let allowed = Operation::ALL.iter().filter(|operation| bits >> operation.code() & 1 == 1);
+        let mut shown = described(cluster, topic);
+        let allowed = granted.get(&topic.name).into_iter().flatten();
         shown["authorized_operations"] = allowed.map(constant_of).collect();
         shown
     };

@@ -3,24 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::Str;
 use protocol::messages::DescribeConfigsRequest;
-use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::DescribeConfigsResult;
 
 use super::Shared;
-use crate::admin::configs::GROUP;
+use crate::admin::configs::describe_request;
 use crate::cluster::Retry;
-use crate::{ApiError, Client, ClientError};
+use crate::{ApiError, Client, ClientError, ConfigResourceType, DescribeConfigsOptions};
 
 /// Reads the session timeout from the group config `key`. Keeps the local setting if unauthorized.
 pub(super) async fn learn(shared: Arc<Shared>, key: &'static str) {
-    let resource = DescribeConfigsResource {
-        resource_type: GROUP,
-        resource_name: Str::copy(&shared.config.group_id),
-        configuration_keys: Some(vec![Str::from_static(key)]),
-    };
-    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+    let options = DescribeConfigsOptions::default().keys(&[key]);
+    let request = describe_request(ConfigResourceType::Group, &[&shared.config.group_id], &options);
     let answer = tokio::select! {
         () = shared.stop.cancelled() => return,
         answer = ask(&shared.coordinator.client, &request, key) => answer,
@@ -59,6 +53,7 @@ fn timeout(group: &DescribeConfigsResult, key: &str) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
+    use protocol::Str;
     use protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
     use super::super::SESSION_TIMEOUT;

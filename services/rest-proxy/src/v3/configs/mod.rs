@@ -3,18 +3,14 @@
 mod of_topics;
 mod owner;
 
-use protocol::Str;
-use protocol::messages::IncrementalAlterConfigsRequest;
-use protocol::messages::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
+use client::{AlterOptions, ConfigOp};
 use serde::Deserialize;
 
 pub(super) use self::of_topics::alter_topics;
 use self::owner::Owner;
 use super::resource::Cluster;
 use super::topics;
-use crate::error::{Code, Refusal, check};
+use crate::error::{Code, Refusal};
 use crate::http::{Answer, Lenient, Small, no_content};
 
 #[derive(Deserialize)]
@@ -39,17 +35,14 @@ struct Change {
 }
 
 impl Change {
-    fn encoded(self) -> Result<AlterableConfig, Refusal> {
-        let operation = self.operation.map(|it| it.trim().to_ascii_uppercase());
-        let (config_operation, value) = match (operation.as_deref(), self.value) {
-            (None | Some("SET"), Some(value)) => (0, Some(Str::from(value.0))),
-            (Some("DELETE"), _) => (1, None),
-            _ => {
-                return Err(Code::BadRequest
-                    .with(format!("{} needs a value, or the operation DELETE", self.name)));
-            }
-        };
-        Ok(AlterableConfig { name: self.name.into(), config_operation, value })
+    fn into_op(self) -> Result<(String, ConfigOp), Refusal> {
+        let operation = self.operation.map(|name| name.trim().to_ascii_uppercase());
+        match (operation.as_deref(), self.value) {
+            (None | Some("SET"), Some(value)) => Ok((self.name, ConfigOp::Set(value.0))),
+            (Some("DELETE"), _) => Ok((self.name, ConfigOp::Delete)),
+            _ => Err(Code::BadRequest
+                .with(format!("{} needs a value, or the operation DELETE", self.name))),
+        }
     }
 }
 
@@ -105,14 +98,14 @@ pub(super) async fn reset(cluster: Cluster) -> Answer {
 
 /// Applies all changes atomically.
 pub(super) async fn alter_all(cluster: Cluster, Small(given): Small<Batch>) -> Answer {
-    let (resource_type, resource_name, broker) = Owner::named(&cluster).await?.in_kafka();
-    let configs = given.data.into_iter().map(Change::encoded).collect::<Result<_, _>>()?;
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource { resource_type, resource_name, configs }],
-        validate_only: given.validate_only.is_some_and(|it| it.0),
-    };
-    for result in cluster.admin().request(broker, &request).await?.responses {
-        check(result.error_code, result.error_message.as_ref())?;
+    let (resource_type, name, broker) = Owner::named(&cluster).await?.in_kafka();
+    let ops = given.data.into_iter().map(Change::into_op).collect::<Result<_, _>>()?;
+    let validate_only = given.validate_only.is_some_and(|flag| flag.0);
+    let options = AlterOptions::default().broker(broker).validate_only(validate_only);
+    for (_, result) in
+        cluster.admin().alter_configs(resource_type, vec![(name, ops)], options).await?
+    {
+        result?;
     }
     no_content()
 }

@@ -1,26 +1,14 @@
 //! Config resources and their rendering.
 
+use client::{ConfigResourceType, DescribeConfigsOptions, config_source_name};
 use protocol::Str;
-use protocol::messages::DescribeConfigsRequest;
-use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Config;
 use serde_json::{Value, json};
 
-use crate::error::{Refusal, check};
+use crate::error::Refusal;
 use crate::http::segment;
 use crate::v3::clusters::named_broker;
 use crate::v3::resource::Cluster;
-
-/// Indexed by Kafka's config source id.
-const SOURCES: [&str; 7] = [
-    "UNKNOWN",
-    "DYNAMIC_TOPIC_CONFIG",
-    "DYNAMIC_BROKER_CONFIG",
-    "DYNAMIC_DEFAULT_BROKER_CONFIG",
-    "STATIC_BROKER_CONFIG",
-    "DEFAULT_CONFIG",
-    "DYNAMIC_BROKER_LOGGER_CONFIG",
-];
 
 pub(super) enum Owner {
     Topic(String),
@@ -48,48 +36,45 @@ impl Owner {
     }
 
     /// Returns the Kafka resource type, the resource name and the broker to query.
-    pub(super) fn in_kafka(&self) -> (i8, Str, Option<i32>) {
+    pub(super) fn in_kafka(&self) -> (ConfigResourceType, String, Option<i32>) {
         match self {
-            Owner::Topic(name) => (2, name.into(), None),
-            Owner::Broker(id) => (4, id.to_string().into(), Some(*id)),
-            Owner::Cluster => (4, Str::EMPTY, None),
+            Owner::Topic(name) => (ConfigResourceType::Topic, name.clone(), None),
+            Owner::Broker(id) => (ConfigResourceType::Broker, id.to_string(), Some(*id)),
+            Owner::Cluster => (ConfigResourceType::Broker, String::new(), None),
         }
     }
 
     /// Returns the configs sorted by name.
     pub(super) async fn configs(&self, cluster: &Cluster) -> Result<Vec<Value>, Refusal> {
-        let (resource_type, resource_name, broker) = self.in_kafka();
-        let resources = vec![DescribeConfigsResource {
-            resource_type,
-            resource_name,
-            configuration_keys: None,
-        }];
-        let request =
-            DescribeConfigsRequest { resources, include_synonyms: true, ..Default::default() };
+        let (resource_type, name, broker) = self.in_kafka();
+        let options = DescribeConfigsOptions::default().broker(broker).include_synonyms();
         let mut configs = Vec::new();
-        for result in cluster.admin().request(broker, &request).await?.results {
-            check(result.error_code, result.error_message.as_ref())?;
-            configs.extend(result.configs);
+        for (_, result) in
+            cluster.admin().describe_configs(resource_type, &[name], &options).await?
+        {
+            configs.extend(result?);
         }
         configs.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(configs.iter().map(|config| self.shown(cluster, config)).collect())
     }
 
     fn shown(&self, cluster: &Cluster, config: &Config) -> Value {
-        let source = |code: i8| {
-            usize::try_from(code).ok().and_then(|at| SOURCES.get(at)).unwrap_or(&SOURCES[0])
-        };
+        let source = config_source_name(config.config_source);
         let value = |value: &Option<Str>| json!(value.as_deref().filter(|_| !config.is_sensitive));
         let synonyms = config.synonyms.iter().map(|it| {
-            json!({ "name": it.name.as_str(), "value": value(&it.value), "source": source(it.source) })
+            json!({
+                "name": it.name.as_str(),
+                "value": value(&it.value),
+                "source": config_source_name(it.source),
+            })
         });
         let mut members = json!({
             "name": config.name.as_str(),
             "value": value(&config.value),
-            "is_default": *source(config.config_source) == "DEFAULT_CONFIG",
+            "is_default": source == "DEFAULT_CONFIG",
             "is_read_only": config.read_only,
             "is_sensitive": config.is_sensitive,
-            "source": source(config.config_source),
+            "source": source,
             "synonyms": synonyms.collect::<Value>(),
         });
         let (path, name, (key, owner)) = match self {
