@@ -54,14 +54,16 @@ impl Format {
                 text: text.to_owned(),
                 reason: error.to_string(),
             }),
-            Self::Hex => unhex(text.trim()).ok_or_else(|| FormatError::Hex(text.to_owned())),
+            Self::Hex => hex::decode(text.trim())
+                .map(Bytes::from)
+                .map_err(|_| FormatError::Hex(text.to_owned())),
         }
     }
 
     /// Decodes `bytes` as text. Invalid data is shown as `0x…` so that consuming can continue.
     pub(crate) fn decode(self, bytes: Option<&[u8]>) -> String {
         let Some(bytes) = bytes else { return "null".to_owned() };
-        self.try_decode(bytes).unwrap_or_else(|| format!("0x{}", hex(bytes)))
+        self.try_decode(bytes).unwrap_or_else(|| format!("0x{}", hex::encode(bytes)))
     }
 
     /// Decodes `bytes` as text, if they are valid in this format.
@@ -71,20 +73,9 @@ impl Format {
             Self::Int => bytes.try_into().ok().map(|raw| i32::from_be_bytes(raw).to_string()),
             Self::Long => bytes.try_into().ok().map(|raw| i64::from_be_bytes(raw).to_string()),
             Self::Json => std::str::from_utf8(bytes).ok().and_then(|text| json::compact(text).ok()),
-            Self::Hex => Some(hex(bytes)),
+            Self::Hex => Some(hex::encode(bytes)),
         }
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn unhex(text: &str) -> Option<Bytes> {
-    if !text.len().is_multiple_of(2) || !text.bytes().all(|c| c.is_ascii_hexdigit()) {
-        return None;
-    }
-    (0..text.len()).step_by(2).map(|i| u8::from_str_radix(text.get(i..i + 2)?, 16).ok()).collect()
 }
 
 #[cfg(test)]

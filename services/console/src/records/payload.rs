@@ -35,7 +35,7 @@ impl Format {
             Self::Int => i32::from_be_bytes(bytes.try_into().ok()?).to_string(),
             Self::Long => i64::from_be_bytes(bytes.try_into().ok()?).to_string(),
             Self::Double => format!("{:?}", f64::from_be_bytes(bytes.try_into().ok()?)),
-            Self::Binary => hex(bytes),
+            Self::Binary => hex::encode(bytes),
         })
     }
 
@@ -50,7 +50,9 @@ impl Format {
             Self::Int => text.trim().parse::<i32>()?.to_be_bytes().into(),
             Self::Long => text.trim().parse::<i64>()?.to_be_bytes().into(),
             Self::Double => text.trim().parse::<f64>()?.to_be_bytes().into(),
-            Self::Binary => parse_hex(text).ok_or(EncodeError::Hex)?,
+            Self::Binary => {
+                hex::decode(text.replace(char::is_whitespace, "")).map_err(|_| EncodeError::Hex)?
+            }
         };
         Ok(Some(bytes.into()))
     }
@@ -95,7 +97,7 @@ impl Payload {
         let decoded = candidates.iter().find_map(|format| Some((*format, format.decode(bytes)?)));
         let problem = (decoded.is_none() && format.is_some())
             .then(|| "Not valid in the selected format".to_owned());
-        let (format, text) = decoded.unwrap_or_else(|| (Format::Binary, hex(bytes)));
+        let (format, text) = decoded.unwrap_or_else(|| (Format::Binary, hex::encode(bytes)));
         Self { format, text, bytes: bytes.len(), problem, ..Self::default() }
     }
 
@@ -123,19 +125,6 @@ fn candidates(bytes: &[u8]) -> &'static [Format] {
 
 fn check_json(text: &str) -> serde_json::Result<IgnoredAny> {
     serde_json::from_str(text)
-}
-
-fn hex(bytes: &[u8]) -> String {
-    let nibbles = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-    nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect()
-}
-
-fn parse_hex(text: &str) -> Option<Vec<u8>> {
-    let digits =
-        text.chars().filter(|c| !c.is_whitespace()).map(|c| c.to_digit(16)?.try_into().ok());
-    let digits: Vec<u8> = digits.collect::<Option<_>>()?;
-    let (pairs, []) = digits.as_chunks() else { return None };
-    Some(pairs.iter().map(|[high, low]| (high << 4) | low).collect())
 }
 
 /// Spells out the characters that a browser would hide or that would reorder the text.
