@@ -17,12 +17,12 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<BTreeMap<String, String>> {
 ///
 /// # Errors
 /// When there is no `=`.
-pub(crate) fn parse_pair(text: &str) -> Result<(String, String), String> {
+pub(crate) fn parse_pair(text: &str) -> anyhow::Result<(String, String)> {
     match text.split_once('=') {
         Some((key, value)) if !key.trim().is_empty() => {
             Ok((key.trim().to_owned(), value.trim().to_owned()))
         }
-        _ => Err(format!("'{text}' is not KEY=VALUE")),
+        _ => anyhow::bail!("'{text}' is not KEY=VALUE"),
     }
 }
 
@@ -35,8 +35,11 @@ mod tests {
 
     #[test]
     fn a_pair_needs_an_equals_sign() {
-        assert_eq!(parse_pair("retention.ms = 5"), Ok(("retention.ms".into(), "5".into())));
-        assert_eq!(parse_pair("retention.ms"), Err("'retention.ms' is not KEY=VALUE".into()));
+        assert_eq!(parse_pair("retention.ms = 5").unwrap(), ("retention.ms".into(), "5".into()));
+        assert_eq!(
+            parse_pair("retention.ms").unwrap_err().to_string(),
+            "'retention.ms' is not KEY=VALUE"
+        );
     }
 
     #[cfg(feature = "kubernetes")]

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use ::broker::{Broker, BrokerConfig};
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use clap::{ArgAction, Args};
 
 use crate::{properties, rack, shutdown};
@@ -145,16 +145,16 @@ fn first_log_dir(settings: &BTreeMap<String, String>) -> anyhow::Result<PathBuf>
 }
 
 /// Parses a boolean. A variable from a ConfigMap may be set but empty.
-fn true_or_false(text: &str) -> Result<bool, String> {
+fn true_or_false(text: &str) -> anyhow::Result<bool> {
     match text.trim() {
         "true" => Ok(true),
         "false" | "" => Ok(false),
-        other => Err(format!("'{other}' is neither true nor false")),
+        other => Err(anyhow!("'{other}' is neither true nor false")),
     }
 }
 
-fn host_and_port(text: &str) -> Result<(String, u16), String> {
-    let wrong = || format!("'{text}' is not HOST:PORT");
+fn host_and_port(text: &str) -> anyhow::Result<(String, u16)> {
+    let wrong = || anyhow!("'{text}' is not HOST:PORT");
     let (host, port) = text.rsplit_once(':').ok_or_else(wrong)?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let port = port.parse().map_err(|_| wrong())?;
@@ -185,16 +185,16 @@ mod tests {
 
     #[test]
     fn the_variable_is_true_false_or_empty() {
-        assert_eq!(true_or_false("true"), Ok(true));
-        assert_eq!(true_or_false("false"), Ok(false));
-        assert_eq!(true_or_false(""), Ok(false));
+        assert!(true_or_false("true").unwrap());
+        assert!(!true_or_false("false").unwrap());
+        assert!(!true_or_false("").unwrap());
         assert!(true_or_false("yes").is_err());
     }
 
     #[test]
     fn an_advertised_address_may_be_a_name_or_an_address() {
-        assert_eq!(host_and_port("a.example:9092"), Ok(("a.example".into(), 9092)));
-        assert_eq!(host_and_port("[::1]:1"), Ok(("::1".into(), 1)));
+        assert_eq!(host_and_port("a.example:9092").unwrap(), ("a.example".into(), 9092));
+        assert_eq!(host_and_port("[::1]:1").unwrap(), ("::1".into(), 1));
         assert!(host_and_port("a.example").is_err());
         assert!(host_and_port(":9092").is_err());
         assert!(host_and_port("a:99999").is_err());

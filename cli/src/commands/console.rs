@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use anyhow::Context;
 use clap::Args;
 use vltava_console::{Console, ConsoleConfig, Resource, Resources, Url};
 
@@ -92,13 +93,13 @@ fn reload(files: &mut Files, resources: &Resources) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn http_url(text: &str) -> Result<Url, &'static str> {
+fn http_url(text: &str) -> anyhow::Result<Url> {
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    url.ok_or("expected a URL that starts with http:// or https://")
+    url.context("expected a URL that starts with http:// or https://")
 }
 
-fn named_url(text: &str) -> Result<(String, Url), &'static str> {
+fn named_url(text: &str) -> anyhow::Result<(String, Url)> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    let (name, url) = pair.ok_or("expected NAME=URL")?;
+    let (name, url) = pair.context("expected NAME=URL")?;
     Ok((name.to_owned(), http_url(url)?))
 }

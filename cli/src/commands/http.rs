@@ -63,6 +63,6 @@ pub(crate) async fn run(args: HttpArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn method(text: &str) -> Result<Method, String> {
-    text.to_ascii_uppercase().parse().map_err(|_| format!("'{text}' is not an HTTP method"))
+fn method(text: &str) -> anyhow::Result<Method> {
+    text.to_ascii_uppercase().parse().with_context(|| format!("'{text}' is not an HTTP method"))
 }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use clap::Args;
 use client::{
-    AutoOffsetReset, Client, Consumer, ConsumerConfig, NewTopic, OffsetSpec, Producer,
-    ProducerConfig, ProducerRecord, TopicPartition,
+    AutoOffsetReset, Client, Consumer, ConsumerConfig, NewTopic, OffsetSpec, ProduceError,
+    Producer, ProducerConfig, ProducerRecord, TopicPartition,
 };
 use tokio::sync::mpsc;
 
@@ -87,7 +87,7 @@ struct Written {
     longest_gap: Duration,
 }
 
-type Outcome = (u64, Result<(i32, i64), String>);
+type Outcome = (u64, Result<(i32, i64), ProduceError>);
 
 async fn write(
     client: &Client,
@@ -128,11 +128,11 @@ async fn write(
                 tokio::spawn(async move {
                     let at = delivery.await.map(|at| (at.partition, at.offset));
                     // The collector outlives the senders.
-                    outcomes.send((number, at.map_err(|e| e.to_string()))).await.ok();
+                    outcomes.send((number, at)).await.ok();
                 });
             }
             Err(error) => {
-                outcomes.send((sent, Err(error.to_string()))).await.ok();
+                outcomes.send((sent, Err(error))).await.ok();
             }
         }
         sent += 1;

@@ -8,7 +8,7 @@ use kube::core::ApiResource;
 use serde_json::Value as Json;
 
 use crate::objects::objects;
-use crate::yaml::{Node, documents, from_node};
+use crate::yaml::{Node, ShapeError, SyntaxError, documents, from_node};
 
 #[derive(Debug)]
 pub(super) struct Document {
@@ -28,13 +28,29 @@ impl fmt::Display for Document {
     }
 }
 
-/// Parses each document independently. An invalid document yields an error message.
-pub(super) fn read(path: &Path, text: &str) -> Vec<Result<Document, String>> {
+/// An invalid document. The first field is its location, as `file:line`.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DocumentError {
+    #[error("{0}: {1}")]
+    Syntax(String, SyntaxError),
+    #[error("{0}: {1}")]
+    Shape(String, ShapeError),
+    #[error("{0}: '{1}' is missing; every object has one")]
+    MissingField(String, &'static str),
+    #[error(
+        "{0}: there is no {1} of {2}; the kinds of {version} are in docs/reference/crds.md",
+        version = crds::API_VERSION
+    )]
+    UnknownKind(String, String, String),
+}
+
+/// Parses each document independently.
+pub(super) fn read(path: &Path, text: &str) -> Vec<Result<Document, DocumentError>> {
     let mut all = Vec::new();
     for document in documents(text) {
         let place = |line: u32| format!("{}:{line}", path.display());
         match document {
-            Err(error) => all.push(Err(format!("{}: {error}", place(error.at.line)))),
+            Err(error) => all.push(Err(DocumentError::Syntax(place(error.at.line), error))),
             Ok(document) => {
                 let objects = objects(document.root);
                 all.extend(objects.iter().map(|root| object(root, place(root.at.line))));
@@ -44,23 +60,20 @@ pub(super) fn read(path: &Path, text: &str) -> Vec<Result<Document, String>> {
     all
 }
 
-fn object(root: &Node, place: String) -> Result<Document, String> {
+fn object(root: &Node, place: String) -> Result<Document, DocumentError> {
     let text = |key: &str| root.get(key).and_then(Node::as_str);
     let meta = |key: &str| root.get("metadata")?.get(key).and_then(Node::as_str);
-    let missing = |key: &str| format!("{place}: '{key}' is missing; every object has one");
+    let missing = |key| DocumentError::MissingField(place.clone(), key);
     let kind = text("kind").ok_or_else(|| missing("kind"))?.to_owned();
     let api_version = text("apiVersion").ok_or_else(|| missing("apiVersion"))?;
     let name = meta("name").ok_or_else(|| missing("metadata.name"))?.to_owned();
     let ours = api_version.split('/').next() == Some(crds::GROUP);
     let resource = if ours { resource(&kind) } else { None };
     if ours && (resource.is_none() || api_version != crds::API_VERSION) {
-        return Err(format!(
-            "{place}: there is no {kind} of {api_version}; the kinds of {} are in docs/reference/crds.md",
-            crds::API_VERSION
-        ));
+        return Err(DocumentError::UnknownKind(place, kind, api_version.to_owned()));
     }
     let namespace = meta("namespace").map(str::to_owned);
-    let json = from_node(root).map_err(|error| format!("{place}: {error}"))?;
+    let json = from_node(root).map_err(|error| DocumentError::Shape(place.clone(), error))?;
     Ok(Document { place, kind, name, namespace, resource, json })
 }
 
@@ -109,10 +122,10 @@ mod tests {
         );
         assert_eq!(cluster.json["metadata"]["name"], "a");
         assert_eq!(
-            read[1].as_ref().unwrap_err(),
+            read[1].as_ref().unwrap_err().to_string(),
             "x.yaml:6: 'apiVersion' is missing; every object has one"
         );
         assert!(read[2].as_ref().expect("a Secret").resource.is_none());
-        assert!(read[3].as_ref().unwrap_err().contains("no Cluster of vltava.dev/v2"));
+        assert!(read[3].as_ref().unwrap_err().to_string().contains("no Cluster of vltava.dev/v2"));
     }
 }

@@ -41,7 +41,7 @@ pub(crate) async fn preview(
                     let outcome = outcome(&client, &namespace, &document).await?;
                     report.add(document.to_string(), outcome);
                 }
-                Err(refusal) => report.add_nameless(refusal),
+                Err(error) => report.add_nameless(error.to_string()),
             }
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::process::ExitCode;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::{ArgGroup, Args};
 use client::Admin;
 use security::Principal;
@@ -103,21 +103,21 @@ fn parse_principal(text: &str) -> anyhow::Result<Principal> {
     Ok(text.trim().parse()?)
 }
 
-fn parse_pattern(text: &str) -> Result<PatternFilter, &'static str> {
+fn parse_pattern(text: &str) -> anyhow::Result<PatternFilter> {
     match text.to_ascii_lowercase().as_str() {
         "literal" => Ok(LITERAL),
         "prefixed" => Ok(PatternFilter::Only(PatternType::Prefixed)),
         "any" => Ok(PatternFilter::Any),
         "match" => Ok(PatternFilter::Match),
-        _ => Err("expected literal, prefixed, any or match"),
+        _ => bail!("expected literal, prefixed, any or match"),
     }
 }
 
-fn parse_operation(text: &str) -> Result<Operation, String> {
+fn parse_operation(text: &str) -> anyhow::Result<Operation> {
     let name = text.trim().replace('_', "");
     let found =
         Operation::ALL.iter().find(|known| format!("{known:?}").eq_ignore_ascii_case(&name));
-    found.copied().ok_or_else(|| format!("expected one of {:?}", Operation::ALL))
+    found.copied().with_context(|| format!("expected one of {:?}", Operation::ALL))
 }
 
 /// Returns Kafka's name of a variant, such as `DESCRIBE_CONFIGS`.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
 
+use anyhow::{Context, anyhow};
 use broker::{Broker, BrokerConfig, BrokerHandle};
 
 use super::founding::{self, Cluster};
@@ -27,9 +28,9 @@ impl Brokers {
         site: &Site,
         properties: &BTreeMap<String, String>,
     ) -> Result<Self, PlatformError> {
-        let failed = |error: String| PlatformError::Broker(error);
-        let cluster = founding::find(&site.data_dir, site.brokers).map_err(failed)?;
-        let listens = listens(site).map_err(failed)?;
+        let cluster = founding::find(&site.data_dir, site.brokers)
+            .map_err(|error| PlatformError::Broker(error.into()))?;
+        let listens = listens(site).map_err(PlatformError::Broker)?;
         let voters = cluster.voters;
         let shared = Shared::new(cluster, &listens, properties);
         let mut brokers = Self { handles: Vec::new() };
@@ -38,14 +39,14 @@ impl Brokers {
                 Ok(handle) => brokers.handles.push(handle),
                 Err(error) => {
                     brokers.abandon().await;
-                    return Err(failed(error.to_string()));
+                    return Err(PlatformError::Broker(error.into()));
                 }
             }
         }
         for handle in &brokers.handles {
             if let Err(error) = handle.ready().await {
                 brokers.abandon().await;
-                return Err(failed(error.to_string()));
+                return Err(PlatformError::Broker(error.into()));
             }
         }
         // All brokers run this version, so there is no upgrade to wait for.
@@ -152,17 +153,16 @@ impl Shared {
 }
 
 /// Returns an address per broker, on consecutive or free ports.
-fn listens(site: &Site) -> Result<Vec<SocketAddr>, String> {
+fn listens(site: &Site) -> anyhow::Result<Vec<SocketAddr>> {
     if site.kafka_port != 0 || site.brokers == 1 {
         let port = |i: u16| site.kafka_port.checked_add(i);
         let ports: Option<Vec<u16>> = (0..site.brokers).map(port).collect();
-        let ports = ports.ok_or("there are not enough ports above --kafka-port")?;
+        let ports = ports.context("there are not enough ports above --kafka-port")?;
         return Ok(ports.into_iter().map(|port| SocketAddr::new(site.bind, port)).collect());
     }
     // Brokers need each other's ports before starting. Hold all sockets until the last is bound.
     let any = SocketAddr::new(site.bind, 0);
     let held: Result<Vec<_>, _> = (0..site.brokers).map(|_| TcpListener::bind(any)).collect();
-    let held = held.map_err(|e| format!("no free port on {}: {e}", site.bind))?;
-    let addrs: Result<Vec<_>, _> = held.iter().map(TcpListener::local_addr).collect();
-    addrs.map_err(|e| e.to_string())
+    let held = held.map_err(|e| anyhow!("no free port on {}: {e}", site.bind))?;
+    Ok(held.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?)
 }

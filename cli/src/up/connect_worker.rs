@@ -41,15 +41,15 @@ pub(super) async fn start_connect(
     // The broker is in-process, so any earlier worker has exited, whatever its host and port.
     config.properties.entry("worker.instance.name".to_owned()).or_insert_with(|| "up".to_owned());
     let started = connect::Worker::start_idle(config).await;
-    let worker = started.map_err(|error| PlatformError::Connect(error.to_string()))?;
+    let worker = started.map_err(|error| PlatformError::Connect(error.into()))?;
     match tokio::time::timeout(READY_TIMEOUT, worker.herder().ready()).await {
         Ok(Ok(())) => Ok(worker),
-        Ok(Err(error)) => Err(PlatformError::Connect(error.to_string())),
+        Ok(Err(error)) => Err(PlatformError::Connect(error.into())),
         Err(_) => {
             let why = worker.herder().connectors().err().map(|e| e.to_string()).unwrap_or_default();
             stop_in_time("Connect worker", worker.shutdown()).await;
             let seconds = READY_TIMEOUT.as_secs();
-            Err(PlatformError::Connect(format!("it is not ready after {seconds} s: {why}")))
+            Err(PlatformError::Connect(anyhow::anyhow!("it is not ready after {seconds} s: {why}")))
         }
     }
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use broker::BrokerConfig;
 
-use super::kept;
+use super::kept::{self, KeptError};
 
 /// Records the initial brokers, which are voters. Brokers added later are observers.
 const VOTERS_FILE: &str = "voters";
@@ -32,6 +32,34 @@ struct Member {
     has_partitions: bool,
 }
 
+/// A data directory from which the cluster cannot start.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DataDirError {
+    #[error(
+        "the cluster in {dir} was created with {voters} brokers, all of them voters; start it with \
+         --brokers {voters} or more"
+    )]
+    TooFewBrokers { dir: PathBuf, voters: usize },
+    #[error(
+        "{0} belongs to another cluster than the other brokers' directories: move it away, and the \
+         broker replicates its data from them"
+    )]
+    ClusterIdMismatch(PathBuf),
+    #[error(
+        "the data of {} of the {voters} voting brokers is missing ({}), and the cluster cannot \
+         work without it: restore it, or create a new cluster in another directory with --data-dir",
+        lost.len(),
+        lost.join(", ")
+    )]
+    QuorumLost { lost: Vec<String>, voters: usize },
+    #[error("{0}: {1}")]
+    Create(PathBuf, std::io::Error),
+    #[error("{0}: {1}")]
+    InvalidVoters(PathBuf, std::num::ParseIntError),
+    #[error(transparent)]
+    VotersFile(#[from] KeptError),
+}
+
 /// Returns a broker's directory.
 pub(crate) fn folder(data_dir: &Path, id: i32) -> PathBuf {
     // Broker 0 keeps the directory name from single-broker versions.
@@ -44,18 +72,11 @@ pub(crate) fn has_data(data_dir: &Path) -> bool {
 }
 
 /// Loads the existing cluster, or creates one with a new id and all `brokers` as voters.
-///
-/// # Errors
-/// Returns a message that describes the problem and its fix.
-pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
+pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, DataDirError> {
     let members = members(data_dir);
     let voters = voters(data_dir, brokers, &members)?;
-    let shown = data_dir.display();
     if usize::from(brokers) < voters {
-        return Err(format!(
-            "the cluster in {shown} was created with {voters} brokers, all of them voters; start \
-             it with --brokers {voters} or more"
-        ));
+        return Err(DataDirError::TooFewBrokers { dir: data_dir.to_owned(), voters });
     }
     // An interrupted first start can leave cluster ids but no topics.
     let Some(member) = members.values().max_by_key(|member| member.has_partitions) else {
@@ -63,11 +84,7 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
     };
     let Member { cluster: id, has_partitions: is_founded } = member.clone();
     if let Some((other, _)) = members.iter().find(|(_, member)| member.cluster != id) {
-        return Err(format!(
-            "{} belongs to another cluster than the other brokers' directories: move it away, \
-             and the broker replicates its data from them",
-            folder(data_dir, *other).display()
-        ));
+        return Err(DataDirError::ClusterIdMismatch(folder(data_dir, *other)));
     }
     if !is_founded {
         return Ok(Cluster { id, voters, joining: Vec::new() });
@@ -80,7 +97,7 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, String> {
 
 /// Checks that a majority of voters have data. Empty voters cannot elect a leader and must not
 /// bootstrap again.
-fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(), String> {
+fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(), DataDirError> {
     let votes = |broker: &&i32| usize::try_from(**broker).is_ok_and(|broker| broker < voters);
     let lost = without_data.iter().filter(votes);
     let lost: Vec<String> =
@@ -88,13 +105,7 @@ fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(
     if lost.len() * 2 < voters {
         return Ok(());
     }
-    Err(format!(
-        "the data of {} of the {voters} voting brokers is missing ({}), and the cluster cannot \
-         work without it: restore it, or create a new cluster in another directory with \
-         --data-dir",
-        lost.len(),
-        lost.join(", ")
-    ))
+    Err(DataDirError::QuorumLost { lost, voters })
 }
 
 /// Returns the directories that belong to a cluster, by broker id.
@@ -120,8 +131,12 @@ fn has_partitions(folder: &Path) -> bool {
 }
 
 /// Returns the number of voters, which is the initial broker count.
-fn voters(data_dir: &Path, brokers: u16, members: &BTreeMap<i32, Member>) -> Result<usize, String> {
-    let noted = kept::read(data_dir, VOTERS_FILE).map_err(|error| error.to_string())?;
+fn voters(
+    data_dir: &Path,
+    brokers: u16,
+    members: &BTreeMap<i32, Member>,
+) -> Result<usize, DataDirError> {
+    let noted = kept::read(data_dir, VOTERS_FILE)?;
     let noted = noted.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned());
     match noted.as_deref() {
         // Single-broker versions did not write the file.
@@ -131,13 +146,12 @@ fn voters(data_dir: &Path, brokers: u16, members: &BTreeMap<i32, Member>) -> Res
         Some("") if !members.is_empty() => Ok(members.len()),
         None | Some("") => {
             std::fs::create_dir_all(data_dir)
-                .map_err(|error| format!("{}: {error}", data_dir.display()))?;
-            kept::write(data_dir, VOTERS_FILE, brokers.to_string().as_bytes())
-                .map_err(|error| error.to_string())?;
+                .map_err(|error| DataDirError::Create(data_dir.to_owned(), error))?;
+            kept::write(data_dir, VOTERS_FILE, brokers.to_string().as_bytes())?;
             Ok(usize::from(brokers))
         }
         Some(text) => text
             .parse()
-            .map_err(|error| format!("{}: {error}", data_dir.join(VOTERS_FILE).display())),
+            .map_err(|error| DataDirError::InvalidVoters(data_dir.join(VOTERS_FILE), error)),
     }
 }

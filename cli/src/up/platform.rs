@@ -51,9 +51,9 @@ pub(crate) struct Site {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlatformError {
     #[error("the broker failed to start: {0}")]
-    Broker(String),
+    Broker(anyhow::Error),
     #[error("the Connect worker failed to start: {0}")]
-    Connect(String),
+    Connect(anyhow::Error),
 }
 
 impl PlatformError {

@@ -29,6 +29,26 @@ struct Broken {
     message: String,
 }
 
+/// A constraint that a value does not meet. Except for `Described`, the text follows its name.
+#[derive(Debug, thiserror::Error)]
+enum ConstraintError {
+    #[error("must have at least {min} {unit}, it has {len}")]
+    TooShort { min: u64, unit: &'static str, len: u64 },
+    #[error("may have at most {max} {unit}, it has {len}")]
+    TooLong { max: u64, unit: &'static str, len: u64 },
+    #[error("must be at least {min}, it is {value}")]
+    TooSmall { min: f64, value: i64 },
+    #[error("must be at most {max}, it is {value}")]
+    TooLarge { max: f64, value: i64 },
+    #[error("must look like {pattern}, it is '{text}'")]
+    Pattern { pattern: String, text: String },
+    #[error("breaks the rule {0}")]
+    Rule(String),
+    /// A rule that has its own message.
+    #[error("{0}")]
+    Described(String),
+}
+
 fn schema(kind: Kind) -> Option<&'static Json> {
     static SCHEMAS: OnceLock<HashMap<String, Json>> = OnceLock::new();
     let schemas = SCHEMAS.get_or_init(|| {
@@ -49,9 +69,10 @@ fn walk(schema: &Json, node: &Node, at: Position, name: &str) -> Result<(), Brok
     if matches!(node.value, Value::Null) {
         return Ok(());
     }
-    bounds(schema, node)
-        .and_then(|()| rules(schema, node))
-        .map_err(|message| Broken { at, message: message.replace("{}", name) })?;
+    bounds(schema, node).and_then(|()| rules(schema, node)).map_err(|error| match error {
+        ConstraintError::Described(message) => Broken { at, message },
+        error => Broken { at, message: format!("{name} {error}") },
+    })?;
     match &node.value {
         Value::Map(entries) => entries.iter().try_for_each(|entry| walk_entry(schema, entry)),
         Value::List(items) => {
@@ -77,18 +98,14 @@ fn walk_entry(schema: &Json, entry: &Entry) -> Result<(), Broken> {
     walk(inner, &entry.node, at, &format!("'{}'", entry.key))
 }
 
-fn bounds(schema: &Json, node: &Node) -> Result<(), String> {
+fn bounds(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
     let number = |key: &str| schema.get(key).and_then(Json::as_f64);
     let count = |key: &str| schema.get(key).and_then(Json::as_u64);
-    let sized = |len: usize, least: &str, most: &str, what: &str| {
+    let sized = |len: usize, min: &str, max: &str, unit: &'static str| {
         let len = len as u64;
-        match (count(least), count(most)) {
-            (Some(least), _) if len < least => {
-                Err(format!("{{}} must have at least {least} {what}, it has {len}"))
-            }
-            (_, Some(most)) if len > most => {
-                Err(format!("{{}} may have at most {most} {what}, it has {len}"))
-            }
+        match (count(min), count(max)) {
+            (Some(min), _) if len < min => Err(ConstraintError::TooShort { min, unit, len }),
+            (_, Some(max)) if len > max => Err(ConstraintError::TooLong { max, unit, len }),
             _ => Ok(()),
         }
     };
@@ -96,11 +113,11 @@ fn bounds(schema: &Json, node: &Node) -> Result<(), String> {
         Value::Integer(value) => {
             let as_float = *value as f64;
             match (number("minimum"), number("maximum")) {
-                (Some(least), _) if as_float < least => {
-                    Err(format!("{{}} must be at least {least}, it is {value}"))
+                (Some(min), _) if as_float < min => {
+                    Err(ConstraintError::TooSmall { min, value: *value })
                 }
-                (_, Some(most)) if as_float > most => {
-                    Err(format!("{{}} must be at most {most}, it is {value}"))
+                (_, Some(max)) if as_float > max => {
+                    Err(ConstraintError::TooLarge { max, value: *value })
                 }
                 _ => Ok(()),
             }
@@ -108,9 +125,10 @@ fn bounds(schema: &Json, node: &Node) -> Result<(), String> {
         Value::String(text) => {
             sized(text.chars().count(), "minLength", "maxLength", "characters")?;
             match schema.get("pattern").and_then(Json::as_str) {
-                Some(pattern) if !matches(pattern, text) => {
-                    Err(format!("{{}} must look like {pattern}, it is '{text}'"))
-                }
+                Some(pattern) if !matches(pattern, text) => Err(ConstraintError::Pattern {
+                    pattern: pattern.to_owned(),
+                    text: text.clone(),
+                }),
                 _ => Ok(()),
             }
         }
@@ -128,7 +146,7 @@ fn matches(pattern: &str, text: &str) -> bool {
     !matches!(program.execute(&context), Ok(cel::Value::Bool(false)))
 }
 
-fn rules(schema: &Json, node: &Node) -> Result<(), String> {
+fn rules(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
     let rules = schema.get("x-kubernetes-validations").and_then(Json::as_array);
     for rule in rules.into_iter().flatten() {
         let Some(source) = rule.get("rule").and_then(Json::as_str) else { continue };
@@ -141,9 +159,10 @@ fn rules(schema: &Json, node: &Node) -> Result<(), String> {
         // Ignore rules that fail to evaluate. The broker or worker validates the object later.
         if let Ok(cel::Value::Bool(false)) = program.execute(&context) {
             let message = rule.get("message").and_then(Json::as_str);
-            return Err(
-                message.map_or_else(|| format!("{{}} breaks the rule {source}"), str::to_owned)
-            );
+            return Err(match message {
+                Some(message) => ConstraintError::Described(message.to_owned()),
+                None => ConstraintError::Rule(source.to_owned()),
+            });
         }
     }
     Ok(())

@@ -17,3 +17,5 @@ pub(crate) use node::{Entry, Node, Position, Value};
 pub(crate) use path::{Segment, parse_path};
 pub(crate) use shape::from_node;
 pub(crate) use suggest::nearest;
+#[cfg(feature = "kubernetes")]
+pub(crate) use {documents::SyntaxError, shape::ShapeError};

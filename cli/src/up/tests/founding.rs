@@ -26,7 +26,7 @@ impl Data {
     }
 
     fn find(&self, brokers: u16) -> Result<Cluster, String> {
-        find(self.0.path(), brokers)
+        find(self.0.path(), brokers).map_err(|error| error.to_string())
     }
 }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
-use protocol::Segment;
+use protocol::{DecodeError, Segment};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
 use transport::{ConnectError, Stream};
@@ -18,6 +18,21 @@ const GATHER_BYTES: usize = 64 * 1024;
 const LENGTH_BYTES: usize = protocol::frame::LENGTH_BYTES;
 /// A TLS listener's reply to plaintext. Too large to be a valid frame length.
 const TLS_ALERT: [u8; 3] = [0x15, 3, 3];
+
+/// A response frame that ends the connection.
+#[derive(Debug, thiserror::Error)]
+enum FrameError {
+    #[error("the listener speaks TLS; see security.protocol")]
+    Tls,
+    #[error("a frame of negative length")]
+    NegativeLength,
+    #[error("a response of {length} bytes, more than the allowed {limit}")]
+    TooLarge { length: usize, limit: usize },
+    #[error(transparent)]
+    Header(#[from] DecodeError),
+    #[error("a response with unknown correlation id {0}")]
+    UnknownCorrelationId(i32),
+}
 
 /// Runs until the connection is closed, from whichever side.
 pub(super) async fn run(
@@ -94,7 +109,7 @@ async fn read_answers(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
     loop {
         let wanted = match take_frames(&mut buffer, shared) {
             Ok(wanted) => wanted,
-            Err(reason) => return reason,
+            Err(error) => return error.to_string(),
         };
         buffer.reserve(wanted.max(1));
         match socket.read_buf(&mut buffer).await {
@@ -106,17 +121,16 @@ async fn read_answers(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
 }
 
 /// Dispatches all complete frames. Returns the number of bytes to read next.
-fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> {
+fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, FrameError> {
     loop {
         let Some(length) = buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(READ_BYTES) };
         if length.starts_with(&TLS_ALERT) {
-            return Err("the listener speaks TLS; see security.protocol".to_owned());
+            return Err(FrameError::Tls);
         }
         let length = i32::from_be_bytes(*length);
-        let length = usize::try_from(length).map_err(|_| "a frame of negative length")?;
+        let length = usize::try_from(length).map_err(|_| FrameError::NegativeLength)?;
         if length > shared.config.max_response_bytes {
-            let most = shared.config.max_response_bytes;
-            return Err(format!("a response of {length} bytes, more than the allowed {most}"));
+            return Err(FrameError::TooLarge { length, limit: shared.config.max_response_bytes });
         }
         if buffer.len() < LENGTH_BYTES + length {
             return Ok((LENGTH_BYTES + length - buffer.len()).max(READ_BYTES));
@@ -126,14 +140,14 @@ fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> 
     }
 }
 
-fn deliver(frame: Bytes, shared: &Shared) -> Result<(), String> {
-    let id = protocol::frame::response_correlation_id(&frame).map_err(|e| e.to_string())?;
+fn deliver(frame: Bytes, shared: &Shared) -> Result<(), FrameError> {
+    let id = protocol::frame::response_correlation_id(&frame)?;
     match shared.waiting.lock().answers.remove(&id) {
         // The caller may have cancelled, which is not an error.
         Some(waiting) => {
             let _ = waiting.send(frame);
             Ok(())
         }
-        None => Err(format!("a response with unknown correlation id {id}")),
+        None => Err(FrameError::UnknownCorrelationId(id)),
     }
 }

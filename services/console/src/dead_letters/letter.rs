@@ -14,14 +14,36 @@ const DELIVERY_HEADERS: [&str; 2] = ["vltava.origin", "vltava.watermark"];
 const BUFFERED: &str = "an earlier record that `";
 const MAX_TEXT_CHARS: usize = 400;
 
-const NO_ORIGIN: &str = "The headers do not name the original topic, partition and offset. For a sink \
-    connector, set errors.deadletterqueue.context.headers.enable=true.";
-const NO_DATA: &str =
-    "These dead letters do not contain the original data. Read it from the original topic.";
-const FROM_SOURCE: &str = "These records never reached Kafka, so they are not in the topic's format. \
-    Correct them in the source system.";
-const INTERMEDIATE: &str = "These are intermediate results, which only their writer may produce. \
-    Produce the corrected input again, or reset the app.";
+/// The reason that a dead letter cannot be replayed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[serde(into = "String")]
+pub(super) enum RestoreError {
+    #[error(
+        "The headers do not name the original topic, partition and offset. For a sink connector, \
+         set errors.deadletterqueue.context.headers.enable=true."
+    )]
+    NoOrigin,
+    #[error(
+        "These dead letters do not contain the original data. Read it from the original topic."
+    )]
+    NoData,
+    #[error(
+        "These records never reached Kafka, so they are not in the topic's format. Correct them \
+         in the source system."
+    )]
+    FromSource,
+    #[error(
+        "These are intermediate results, which only their writer may produce. Produce the \
+         corrected input again, or reset the app."
+    )]
+    Intermediate,
+}
+
+impl From<RestoreError> for String {
+    fn from(error: RestoreError) -> Self {
+        error.to_string()
+    }
+}
 
 /// The attributes that dead letters are grouped by.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -34,18 +56,19 @@ pub(super) struct Cause {
     /// The message without the parts that vary between records.
     pub pattern: String,
     /// The reason that the records cannot be replayed.
-    pub obstacle: Option<&'static str>,
+    pub obstacle: Option<RestoreError>,
 }
 
 impl Cause {
     pub(super) fn id(&self) -> String {
         let Cause { connector, step, topic, pattern, obstacle } = self;
+        let obstacle = obstacle.map(String::from);
         let parts = [
             connector.as_deref(),
             step.as_deref(),
             topic.as_deref(),
             Some(pattern.as_str()),
-            *obstacle,
+            obstacle.as_deref(),
         ];
         format!("{:032x}", digest(&parts.map(|part| part.map(str::as_bytes))))
     }
@@ -126,16 +149,16 @@ impl<'a> Letter<'a> {
     }
 
     /// Returns the original record, addressed to its partition, or the reason that there is none.
-    pub(super) fn restore(&self) -> Result<ProducerRecord, &'static str> {
+    pub(super) fn restore(&self) -> Result<ProducerRecord, RestoreError> {
         if self.header("source.offset").is_some() {
-            return Err(FROM_SOURCE);
+            return Err(RestoreError::FromSource);
         }
-        let Origin { topic, partition, offset } = self.origin().ok_or(NO_ORIGIN)?;
+        let Origin { topic, partition, offset } = self.origin().ok_or(RestoreError::NoOrigin)?;
         if topic.starts_with("__")
             || topic.ends_with("-repartition")
             || self.message().starts_with(BUFFERED)
         {
-            return Err(INTERMEDIATE);
+            return Err(RestoreError::Intermediate);
         }
         let Record { key, value, headers, .. } = self.record;
         // For a compacted topic, Streams replaces a null key with the position, and then a null
@@ -147,7 +170,7 @@ impl<'a> Letter<'a> {
             None => key.is_none(),
         };
         if is_empty || self.header("left.out").is_some() {
-            return Err(NO_DATA);
+            return Err(RestoreError::NoData);
         }
         let headers = headers.iter().filter(|(name, _)| {
             !name.starts_with(self.prefix) && !DELIVERY_HEADERS.contains(&name.as_str())
@@ -231,12 +254,15 @@ pub(super) mod tests {
     #[test]
     fn rejects_letters_that_differ_from_their_input() {
         for (header, obstacle) in [
-            (("left.out", "too large"), NO_DATA),
-            (("source.offset", "{}"), FROM_SOURCE),
-            (("partition", "-1"), NO_ORIGIN),
-            (("topic", "app-count-repartition"), INTERMEDIATE),
-            (("topic", "__consumer_offsets"), INTERMEDIATE),
-            (("message", "an earlier record that `join` has held back"), INTERMEDIATE),
+            (("left.out", "too large"), RestoreError::NoData),
+            (("source.offset", "{}"), RestoreError::FromSource),
+            (("partition", "-1"), RestoreError::NoOrigin),
+            (("topic", "app-count-repartition"), RestoreError::Intermediate),
+            (("topic", "__consumer_offsets"), RestoreError::Intermediate),
+            (
+                ("message", "an earlier record that `join` has held back"),
+                RestoreError::Intermediate,
+            ),
         ] {
             assert_eq!(Letter::new(&letter(0, &[header])).cause().obstacle, Some(obstacle));
         }
