@@ -27,7 +27,7 @@ impl ApiError {
     }
 
     /// Adds the resource name if the error is the authorization failure `code`.
-    pub(crate) fn naming(self, code: ErrorCode, name: &str) -> Self {
+    pub(crate) fn with_resource(self, code: ErrorCode, name: &str) -> Self {
         let kind = match code {
             _ if code != self.code => return self,
             ErrorCode::TOPIC_AUTHORIZATION_FAILED => "topic",
@@ -39,7 +39,7 @@ impl ApiError {
 
     /// Like [`Self::check`], for a topic-level error code.
     pub(crate) fn check_topic(code: i16, topic: &str) -> Result<(), Self> {
-        Self::check(code).map_err(|e| e.naming(ErrorCode::TOPIC_AUTHORIZATION_FAILED, topic))
+        Self::check(code).map_err(|e| e.with_resource(ErrorCode::TOPIC_AUTHORIZATION_FAILED, topic))
     }
 
     /// Converts a non-zero code to an error with the broker's message.
@@ -98,7 +98,7 @@ impl ClientError {
             Self::Config(_) => false,
             Self::Call(e) => e.is_retriable(),
             Self::Api(e) => e.code.is_retriable(),
-            Self::NoBroker { last, .. } => last.final_refusal().is_none(),
+            Self::NoBroker { last, .. } => last.fatal_auth_error().is_none(),
             Self::UnknownBroker(_) | Self::NoLeader(_) => true,
             Self::Incomplete(_) => false,
         }

@@ -4,7 +4,7 @@
 use transport::Properties;
 
 /// Whitespace ignored before a key and around its separator.
-const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
+const WHITESPACE: [char; 3] = [' ', '\t', '\u{c}'];
 /// Byte order marks of files that Windows editors save as "Unicode".
 const UTF_16: [&[u8]; 2] = [&[0xff, 0xfe], &[0xfe, 0xff]];
 const BOM: &[u8] = "\u{feff}".as_bytes();
@@ -44,7 +44,7 @@ pub fn parse(content: Vec<u8>) -> Result<Properties, PropertiesError> {
 /// As [`parse`], with the line of each key.
 pub fn entries(content: Vec<u8>) -> Result<Vec<Entry>, PropertiesError> {
     let entry = |(line, text): (usize, String)| {
-        let (key, value) = pair(&text).ok_or(PropertiesError::Escape(line))?;
+        let (key, value) = parse_entry(&text).ok_or(PropertiesError::Escape(line))?;
         Ok(Entry { line, key, value })
     };
     logical_lines(&decode(content)?).into_iter().map(entry).collect()
@@ -69,7 +69,7 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
     let mut open: Option<(usize, String)> = None;
     for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
-        let line = line.trim_start_matches(BLANKS);
+        let line = line.trim_start_matches(WHITESPACE);
         if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
         }
@@ -90,18 +90,18 @@ fn is_continued(line: &str) -> bool {
     line.chars().rev().take_while(|c| *c == '\\').count() % 2 == 1
 }
 
-fn pair(line: &str) -> Option<(String, String)> {
+fn parse_entry(line: &str) -> Option<(String, String)> {
     let mut escaped = false;
     let end = line
         .char_indices()
         .find(|(_, c)| {
-            let ends = !escaped && (matches!(c, '=' | ':') || BLANKS.contains(c));
+            let ends = !escaped && (matches!(c, '=' | ':') || WHITESPACE.contains(c));
             escaped = !escaped && *c == '\\';
             ends
         })
         .map_or(line.len(), |(index, _)| index);
-    let rest = line[end..].trim_start_matches(BLANKS);
-    let rest = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(BLANKS);
+    let rest = line[end..].trim_start_matches(WHITESPACE);
+    let rest = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(WHITESPACE);
     Some((unescape(&line[..end])?, unescape(rest)?))
 }
 

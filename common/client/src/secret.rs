@@ -5,7 +5,7 @@ pub const HIDDEN: &str = "[hidden]";
 
 /// Suffixes of secret keys, ignoring dots, dashes, underscores and a plural `s`. They match, for
 /// example, `producer.override.sasl.jaas.config`, `aws.secret.access.key` and `db_passwd`.
-const ENDINGS: [&str; 21] = [
+const SECRET_SUFFIXES: [&str; 21] = [
     "password",
     "passwd",
     "passphrase",
@@ -34,7 +34,7 @@ pub fn is_secret_key(name: &str) -> bool {
     let words: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
     let words = words.to_ascii_lowercase();
     let singular = words.trim_end_matches('s');
-    ENDINGS.iter().any(|ending| singular.ends_with(ending))
+    SECRET_SUFFIXES.iter().any(|ending| singular.ends_with(ending))
 }
 
 /// Returns the passwords in a URL or a list of HTTP headers: `https://me:PASSWORD@host`,

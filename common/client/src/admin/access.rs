@@ -46,7 +46,10 @@ fn describe(filter: &AclFilter) -> DescribeAclsRequest {
 
 fn decode_all(response: &DescribeAclsResponse) -> Result<Vec<Acl>, ClientError> {
     ApiError::check_with(response.error_code, response.error_message.as_ref())?;
-    let acls = response.resources.iter().flat_map(|of| of.acls.iter().map(|acl| decode(of, acl)));
+    let acls = response
+        .resources
+        .iter()
+        .flat_map(|resource| resource.acls.iter().map(|acl| decode(resource, acl)));
     acls.collect::<Option<_>>().ok_or(ClientError::Incomplete("ACLs that this client can read"))
 }
 

@@ -41,7 +41,7 @@ pub(super) async fn describe(
     }
     let response = coordinator.call(&request(&[&coordinator.group])).await?;
     let group = response.groups.into_iter().next().ok_or(ClientError::Incomplete("the group"))?;
-    coordinator.note(group.error_code);
+    coordinator.observe_error(group.error_code);
     ApiError::check_with(group.error_code, group.error_message.as_ref())?;
     described(group).map(Some)
 }

@@ -113,7 +113,7 @@ impl Admin {
         loop {
             match describe_any(&coordinator).await {
                 Ok(description) => return Ok(description),
-                Err(e) => retry.again(e).await?,
+                Err(e) => retry.backoff(e).await?,
             }
         }
     }
@@ -125,7 +125,7 @@ impl Admin {
         loop {
             match delete_once(&coordinator).await {
                 Ok(()) => return Ok(()),
-                Err(e) => retry.again(e).await?,
+                Err(e) => retry.backoff(e).await?,
             }
         }
     }
@@ -158,7 +158,7 @@ fn none_if_missing(error: ClientError) -> Result<Option<GroupDescription>, Clien
 async fn describe_once(coordinator: &Coordinator) -> Result<GroupDescription, ClientError> {
     let response = coordinator.call(&describe_request(&[&coordinator.group])).await?;
     let group = response.groups.into_iter().next().ok_or(ClientError::Incomplete("the group"))?;
-    coordinator.note(group.error_code);
+    coordinator.observe_error(group.error_code);
     Ok(decode(group)?)
 }
 
@@ -191,6 +191,6 @@ async fn delete_once(coordinator: &Coordinator) -> Result<(), ClientError> {
     let request = DeleteGroupsRequest { groups_names: vec![Str::copy(&coordinator.group)] };
     let response = coordinator.call(&request).await?;
     let result = response.results.first().ok_or(ClientError::Incomplete("the group"))?;
-    coordinator.note(result.error_code);
+    coordinator.observe_error(result.error_code);
     Ok(ApiError::check(result.error_code)?)
 }

@@ -14,7 +14,7 @@ mod topics;
 
 use protocol::{ErrorCode, Request};
 
-use crate::cluster::{Coordinated, Lane, Retry};
+use crate::cluster::{CoordinatorType, Lane, Retry};
 use crate::consumer::decode_assignment;
 use crate::{ApiError, Client, ClientError, Node, TopicPartition};
 
@@ -64,7 +64,7 @@ impl Admin {
         loop {
             match self.client.call_any(request).await {
                 Ok(response) => return Ok(response),
-                Err(e) => retry.again(e).await?,
+                Err(e) => retry.backoff(e).await?,
             }
         }
     }
@@ -92,7 +92,7 @@ impl Admin {
 
     /// Returns the id of a group's coordinator.
     pub async fn coordinator_of(&self, group: &str) -> Result<i32, ClientError> {
-        self.client.coordinator(Coordinated::Group, group).await
+        self.client.coordinator(CoordinatorType::Group, group).await
     }
 
     /// Sends a request to the given broker, or to any. Retries on connection failures but does not
@@ -105,13 +105,13 @@ impl Admin {
         let Some(broker) = broker else { return self.call(request).await };
         let mut retry = Retry::new(&self.client);
         loop {
-            let once = async {
+            let attempt = async {
                 self.client.fetch_metadata(Some(&[]), false).await?;
                 self.client.call_node(broker, Lane::SHARED, request, i16::MAX).await
             };
-            match once.await {
+            match attempt.await {
                 Ok(response) => return Ok(response),
-                Err(error) => retry.again(error).await?,
+                Err(error) => retry.backoff(error).await?,
             }
         }
     }
@@ -125,16 +125,20 @@ impl Admin {
     ) -> Result<Option<ApiError>, ClientError> {
         let mut retry = Retry::new(&self.client);
         loop {
-            match self.client.find_coordinator(Coordinated::Transactions, transactional_id).await {
+            match self
+                .client
+                .find_coordinator(CoordinatorType::Transactions, transactional_id)
+                .await
+            {
                 Ok(_) => return Ok(None),
-                Err(ClientError::Api(error)) if is_refusal(&error) => return Ok(Some(error)),
-                Err(error) => retry.again(error).await?,
+                Err(ClientError::Api(error)) if is_rejection(&error) => return Ok(Some(error)),
+                Err(error) => retry.backoff(error).await?,
             }
         }
     }
 }
 
-fn is_refusal(error: &ApiError) -> bool {
+fn is_rejection(error: &ApiError) -> bool {
     match error.code {
         // Release 0.1 returns INVALID_REQUEST.
         ErrorCode::INVALID_REQUEST | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED => true,
@@ -151,7 +155,7 @@ mod tests {
 
     #[test]
     fn unavailable_coordinator_is_not_a_rejection() {
-        assert!(!is_refusal(&ApiError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
-        assert!(is_refusal(&ApiError::new(ErrorCode::INVALID_REQUEST)));
+        assert!(!is_rejection(&ApiError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
+        assert!(is_rejection(&ApiError::new(ErrorCode::INVALID_REQUEST)));
     }
 }

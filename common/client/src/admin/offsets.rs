@@ -10,7 +10,7 @@ use super::Admin;
 use crate::cluster::{self, Lane};
 use crate::group::commit::{Position, commit};
 use crate::group::coordinator::Coordinator;
-use crate::group::{Identity, offsets};
+use crate::group::{MemberGeneration, offsets};
 use crate::types::by_topic;
 use crate::{ApiError, ClientError, CommittedOffset, Isolation, TopicPartition};
 
@@ -63,23 +63,24 @@ impl Admin {
     /// Looks up partition offsets. Results are in request order.
     pub async fn list_offsets(
         &self,
-        wanted: &[(TopicPartition, OffsetSpec)],
+        partitions: &[(TopicPartition, OffsetSpec)],
     ) -> Vec<(TopicPartition, Result<ListedOffset, ClientError>)> {
         let without_epoch = |found: OffsetWithEpoch| ListedOffset {
             offset: found.offset,
             timestamp_ms: found.timestamp_ms,
         };
-        let listed = self.list_offsets_with_epochs(wanted).await;
+        let listed = self.list_offsets_with_epochs(partitions).await;
         listed.into_iter().map(|(partition, found)| (partition, found.map(without_epoch))).collect()
     }
 
     /// As [`Admin::list_offsets`], with the leader epoch of each offset.
     pub async fn list_offsets_with_epochs(
         &self,
-        wanted: &[(TopicPartition, OffsetSpec)],
+        partitions: &[(TopicPartition, OffsetSpec)],
     ) -> Vec<(TopicPartition, Result<OffsetWithEpoch, ClientError>)> {
-        let wanted: Vec<_> = wanted.iter().map(|(p, spec)| (p.clone(), spec.code())).collect();
-        self.client.offsets_at(&wanted, 0).await
+        let partitions: Vec<_> =
+            partitions.iter().map(|(p, spec)| (p.clone(), spec.code())).collect();
+        self.client.offsets_at(&partitions, 0).await
     }
 
     /// Looks up offsets with one request to `leader`. Unlike [`Admin::list_offsets`], it does not
@@ -112,8 +113,8 @@ impl Admin {
         partitions: &[TopicPartition],
     ) -> Vec<(TopicPartition, Result<i64, ClientError>)> {
         let latest = OffsetSpec::Latest.code();
-        let wanted: Vec<_> = partitions.iter().map(|p| (p.clone(), latest)).collect();
-        let listed = self.client.offsets_at(&wanted, Isolation::ReadCommitted.code()).await;
+        let specs: Vec<_> = partitions.iter().map(|p| (p.clone(), latest)).collect();
+        let listed = self.client.offsets_at(&specs, Isolation::ReadCommitted.code()).await;
         listed.into_iter().map(|(partition, found)| (partition, found.map(|f| f.offset))).collect()
     }
 
@@ -124,7 +125,7 @@ impl Admin {
         partition: &TopicPartition,
         leader_epoch: i32,
     ) -> Result<i64, ClientError> {
-        self.client.end_of_epoch_now(partition, leader_epoch).await
+        self.client.end_of_epoch_with_retries(partition, leader_epoch).await
     }
 
     /// Returns all committed offsets of a group.
@@ -173,7 +174,7 @@ impl Admin {
             metadata,
         };
         let positions = offsets.into_iter().map(position).collect();
-        commit(&coordinator, &Identity::NOBODY, None, positions).await
+        commit(&coordinator, &MemberGeneration::NON_MEMBER, None, positions).await
     }
 
     /// Deletes the records before each offset (-1 for all). Returns the new log start offsets.
@@ -182,9 +183,9 @@ impl Admin {
         before: &[(TopicPartition, i64)],
     ) -> Result<Vec<(TopicPartition, Result<i64, ApiError>)>, ClientError> {
         let mut by_leader: HashMap<i32, Vec<&(TopicPartition, i64)>> = HashMap::new();
-        for wanted in before {
-            let leader = self.client.leader(&wanted.0).await?;
-            by_leader.entry(leader).or_default().push(wanted);
+        for entry in before {
+            let leader = self.client.leader(&entry.0).await?;
+            by_leader.entry(leader).or_default().push(entry);
         }
         // The leader waits for its followers, which must not block other requests.
         let lane = self.client.new_lane();
@@ -199,13 +200,13 @@ impl Admin {
         by_leader: HashMap<i32, Vec<&(TopicPartition, i64)>>,
     ) -> Result<Vec<(TopicPartition, Result<i64, ApiError>)>, ClientError> {
         let mut results = Vec::new();
-        for (leader, wanted) in by_leader {
-            let named = wanted.into_iter().map(|(p, offset)| {
+        for (leader, specs) in by_leader {
+            let entries = specs.into_iter().map(|(p, offset)| {
                 let part = DeleteRecordsPartition { partition_index: p.partition, offset: *offset };
                 (p.topic.clone(), part)
             });
             let request = DeleteRecordsRequest {
-                topics: by_topic(named)
+                topics: by_topic(entries)
                     .into_iter()
                     .map(|(name, partitions)| DeleteRecordsTopic { name, partitions })
                     .collect(),

@@ -34,10 +34,11 @@ pub(super) async fn describe(
     };
     let response = coordinator.call(&request).await?;
     let group = response.groups.into_iter().next().ok_or(ClientError::Incomplete("the group"))?;
-    coordinator.note(group.error_code);
+    coordinator.observe_error(group.error_code);
     ApiError::check_with(group.error_code, group.error_message.as_ref())?;
-    let subtopologies = group.topology.and_then(|of| of.subtopologies).unwrap_or_default();
-    let members = group.members.into_iter().map(|of| member(of, &subtopologies));
+    let subtopologies =
+        group.topology.and_then(|topology| topology.subtopologies).unwrap_or_default();
+    let members = group.members.into_iter().map(|described| member(described, &subtopologies));
     Ok(Some(GroupDescription {
         group_id: group.group_id.to_string(),
         state: group.group_state.to_string(),
@@ -53,9 +54,13 @@ fn member(
 ) -> Result<GroupMemberDescription, ClientError> {
     let mut partitions = Vec::new();
     for tasks in &member.assignment.active_tasks {
-        for of in subtopologies.iter().filter(|of| of.subtopology_id == tasks.subtopology_id) {
-            let repartitioned = of.repartition_source_topics.iter().map(|topic| &topic.name);
-            for topic in of.source_topics.iter().chain(repartitioned) {
+        for subtopology in subtopologies
+            .iter()
+            .filter(|subtopology| subtopology.subtopology_id == tasks.subtopology_id)
+        {
+            let repartitioned =
+                subtopology.repartition_source_topics.iter().map(|topic| &topic.name);
+            for topic in subtopology.source_topics.iter().chain(repartitioned) {
                 let numbers = tasks.partitions.iter();
                 partitions.extend(numbers.map(|n| TopicPartition::new(topic.clone(), *n)));
             }

@@ -237,7 +237,7 @@ fn describe(topic: MetadataResponseTopic) -> TopicDescription {
 }
 
 /// Returns a topic's result. An unknown id means that an earlier attempt deleted it.
-fn outcome(
+fn deletion_result(
     result: &DeletableTopicResult,
     names: &[String],
     ids: &[Uuid],
@@ -327,7 +327,7 @@ impl Admin {
             });
             if results.is_empty()
                 || !has_moved
-                || retry.again(ErrorCode::NOT_CONTROLLER.into()).await.is_err()
+                || retry.backoff(ErrorCode::NOT_CONTROLLER.into()).await.is_err()
             {
                 return Ok(results);
             }
@@ -397,16 +397,16 @@ impl Admin {
         let described = self.describe_topics(names).await?;
         let ids: Vec<Uuid> = described.into_iter().map(|topic| topic.topic_id).collect();
         // Delete by name first: a lagging broker may report the id of an earlier topic.
-        let mut known = vec![Uuid::ZERO; names.len()];
+        let mut known_ids = vec![Uuid::ZERO; names.len()];
         let mut retry = Retry::new(&self.client);
         loop {
-            let error = match self.delete_topics_once(names, &known).await {
+            let error = match self.delete_topics_once(names, &known_ids).await {
                 Ok(results) => return Ok(results),
                 Err(e) => e,
             };
-            retry.again(error).await?;
+            retry.backoff(error).await?;
             // The topics may already have been deleted and recreated.
-            known.clone_from(&ids);
+            known_ids.clone_from(&ids);
         }
     }
 
@@ -431,6 +431,6 @@ impl Admin {
             request.topic_names = names.iter().map(Str::from).collect();
         }
         let response = connection.call(&request).await?;
-        Ok(response.responses.iter().map(|result| outcome(result, names, ids)).collect())
+        Ok(response.responses.iter().map(|result| deletion_result(result, names, ids)).collect())
     }
 }

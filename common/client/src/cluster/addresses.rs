@@ -4,7 +4,7 @@ use super::Snapshot;
 
 /// Returns broker addresses in order of preference, open connections first. `outdated`, a broker
 /// with stale metadata, comes last, preceded by the bootstrap addresses, which may point to it.
-pub(super) fn in_order(
+pub(super) fn by_preference(
     snapshot: &Snapshot,
     bootstrap: &[String],
     outdated: Option<i32>,
@@ -19,12 +19,12 @@ pub(super) fn in_order(
             addresses.push(address.clone());
         }
     }
-    let distrust = |address: &String| match &outdated {
+    let penalty = |address: &String| match &outdated {
         Some(outdated) if address == outdated => 2,
         Some(_) if !named.contains(address) => 1,
         _ => 0,
     };
-    addresses.sort_by_cached_key(|address| (distrust(address), !is_open(address)));
+    addresses.sort_by_cached_key(|address| (penalty(address), !is_open(address)));
     addresses
 }
 
@@ -41,9 +41,10 @@ mod tests {
     }
 
     #[test]
-    fn an_open_connection_is_tried_first() {
+    fn prefers_open_connection() {
         let bootstrap = ["any:9092".to_owned(), "b1:9092".to_owned()];
-        let addresses = in_order(&snapshot(), &bootstrap, None, |address| address == "any:9092");
+        let addresses =
+            by_preference(&snapshot(), &bootstrap, None, |address| address == "any:9092");
         assert_eq!(addresses.len(), 3);
         assert_eq!(addresses[0], "any:9092");
     }
@@ -52,7 +53,8 @@ mod tests {
     fn broker_with_stale_metadata_is_tried_last() {
         // A bootstrap address may be any broker's.
         let bootstrap = ["any:9092".to_owned()];
-        let addresses = in_order(&snapshot(), &bootstrap, Some(1), |address| address != "b2:9092");
+        let addresses =
+            by_preference(&snapshot(), &bootstrap, Some(1), |address| address != "b2:9092");
         assert_eq!(addresses, ["b2:9092", "any:9092", "b1:9092"]);
     }
 }

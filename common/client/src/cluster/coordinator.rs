@@ -8,7 +8,7 @@ use crate::{ApiError, ClientError};
 
 /// Coordinator type. The values are the key types of `FindCoordinator`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Coordinated {
+pub(crate) enum CoordinatorType {
     /// A group, known by its id.
     Group = 0,
     /// The transactions of a producer, known by its transactional id.
@@ -19,21 +19,21 @@ impl Client {
     /// Finds the coordinator for an id, retrying while none is available.
     pub(crate) async fn coordinator(
         &self,
-        kind: Coordinated,
+        kind: CoordinatorType,
         id: &str,
     ) -> Result<i32, ClientError> {
         let mut retry = Retry::new(self);
         loop {
             match self.find_coordinator(kind, id).await {
                 Ok(node) => return Ok(node),
-                Err(e) => retry.again(e).await?,
+                Err(e) => retry.backoff(e).await?,
             }
         }
     }
 
     pub(crate) async fn find_coordinator(
         &self,
-        kind: Coordinated,
+        kind: CoordinatorType,
         id: &str,
     ) -> Result<i32, ClientError> {
         let connection = self.any_connection().await?;
@@ -47,10 +47,10 @@ impl Client {
         };
         let response = connection.call(&request).await?;
         let forbidden = match kind {
-            Coordinated::Group => ErrorCode::GROUP_AUTHORIZATION_FAILED,
-            Coordinated::Transactions => ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+            CoordinatorType::Group => ErrorCode::GROUP_AUTHORIZATION_FAILED,
+            CoordinatorType::Transactions => ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
         };
-        let named = |error: ApiError| error.naming(forbidden, id);
+        let named = |error: ApiError| error.with_resource(forbidden, id);
         let node = if version >= 4 {
             let found = response.coordinators.first();
             let found = found.ok_or(ClientError::Incomplete("the coordinator"))?;

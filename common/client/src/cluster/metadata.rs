@@ -10,7 +10,7 @@ use protocol::messages::metadata_response::MetadataResponseTopic;
 use protocol::messages::{MetadataRequest, MetadataResponse};
 use protocol::{ErrorCode, Str, Uuid};
 
-use super::own_task;
+use super::spawn;
 use super::{Client, Retry};
 use crate::{ApiError, ClientError, Connection, TopicPartition};
 
@@ -118,14 +118,14 @@ impl Snapshot {
     /// Returns the fetch time if the partition is missing and its topic has a different id. That
     /// topic may be newer or, from a lagging broker, older. With the same id, a missing partition
     /// only means stale metadata, because topics never shrink.
-    pub(crate) fn lacks_since_other_topic(
+    pub(crate) fn missing_in_recreated_topic(
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
     ) -> Option<Instant> {
         self.topics.get(&partition.topic).filter(|topic| topic.id != topic_id)?;
-        let said = self.fetched.get(&partition.topic).copied();
-        said.filter(|_| self.partition(partition).is_none())
+        let fetched_at = self.fetched.get(&partition.topic).copied();
+        fetched_at.filter(|_| self.partition(partition).is_none())
     }
 
     /// Returns the partition's leader and topic id, or `None` if it is unknown.
@@ -144,7 +144,7 @@ impl Snapshot {
         self.partition(partition).map_or(-1, |p| p.leader_epoch)
     }
 
-    fn take_brokers(&mut self, response: &MetadataResponse) {
+    fn update_brokers(&mut self, response: &MetadataResponse) {
         let nodes = response.brokers.iter().map(|b| {
             let rack = b.rack.as_ref().map(ToString::to_string);
             (b.node_id, Node { id: b.node_id, host: b.host.to_string(), port: b.port, rack })
@@ -152,7 +152,11 @@ impl Snapshot {
         self.nodes = nodes.collect();
     }
 
-    fn take_topic(&mut self, topic: &MetadataResponseTopic, now: Instant) -> Result<(), ApiError> {
+    fn update_topic(
+        &mut self,
+        topic: &MetadataResponseTopic,
+        now: Instant,
+    ) -> Result<(), ApiError> {
         let Some(name) = topic.name.as_ref().map(|n| Str::copy(n)) else { return Ok(()) };
         if let Err(e) = ApiError::check_topic(topic.error_code, &name) {
             // Leaderless topics still report their partitions. Evict only deleted topics.
@@ -191,8 +195,8 @@ impl Snapshot {
 }
 
 /// Keeps cached entries with a newer leader epoch, since a lagging broker reports old leaders.
-fn keep_newer(told: &mut [PartitionMetadata], known: &[PartitionMetadata]) {
-    for partition in told {
+fn keep_newer(reported: &mut [PartitionMetadata], known: &[PartitionMetadata]) {
+    for partition in reported {
         let newer = known.iter().find(|k| k.id == partition.id);
         if let Some(newer) = newer.filter(|k| k.leader_epoch > partition.leader_epoch)
             && partition.leader_epoch >= 0
@@ -241,13 +245,13 @@ impl Client {
         let now = Instant::now();
         let mut slot = self.shared.snapshot.write();
         let mut snapshot = Snapshot::clone(&slot);
-        snapshot.take_brokers(&response);
+        snapshot.update_brokers(&response);
         let mut results = Vec::with_capacity(response.topics.len());
         for topic in &response.topics {
             let Some(name) = &topic.name else { continue };
-            let result = snapshot.take_topic(topic, now).and_then(|()| {
-                let taken = snapshot.topics.get(name).map(Arc::clone);
-                taken.ok_or(ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
+            let result = snapshot.update_topic(topic, now).and_then(|()| {
+                let cached = snapshot.topics.get(name).map(Arc::clone);
+                cached.ok_or(ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
             });
             results.push((Str::copy(name), result));
         }
@@ -270,7 +274,7 @@ impl Client {
         if let Some(topic) = self.known_topic(name) {
             return Ok(topic);
         }
-        let mut unanswered = Retry::within(self, limit.max(self.config().retry_timeout()));
+        let mut retry = Retry::within(self, limit.max(self.config().retry_timeout()));
         let mut missing = Retry::new(self);
         loop {
             let error = match self.refresh_topic(name, true).await {
@@ -278,10 +282,10 @@ impl Client {
                 Err(e) => e,
             };
             if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
-                missing.again(error).await?;
+                missing.backoff(error).await?;
             } else {
-                unanswered.again(error).await?;
-                let left = unanswered.time_left();
+                retry.backoff(error).await?;
+                let left = retry.time_left();
                 missing = Retry::within(self, left.min(self.config().retry_timeout()));
             }
         }
@@ -310,18 +314,18 @@ impl Client {
         create: bool,
     ) -> Result<Arc<TopicMetadata>, ClientError> {
         let (client, name) = (self.clone(), name.clone());
-        own_task::run(async move { client.refresh_topic_in_turn(&name, create).await }).await
+        spawn::run(async move { client.refresh_topic_coalesced(&name, create).await }).await
     }
 
-    async fn refresh_topic_in_turn(
+    async fn refresh_topic_coalesced(
         &self,
         name: &Str,
         create: bool,
     ) -> Result<Arc<TopicMetadata>, ClientError> {
-        let asked = Instant::now();
-        let _one = self.shared.refreshing.lock().await;
+        let requested_at = Instant::now();
+        let _guard = self.shared.refreshing.lock().await;
         let snapshot = self.snapshot();
-        if snapshot.fetched.get(name).is_some_and(|at| *at > asked)
+        if snapshot.fetched.get(name).is_some_and(|at| *at > requested_at)
             && let Some(topic) = snapshot.topics.get(name)
         {
             return Ok(Arc::clone(topic));
@@ -335,18 +339,18 @@ impl Client {
 
     /// Refreshes topic metadata. Failures are only logged, so use [`Client::topic`] for the result.
     pub async fn refresh_topics(&self, topics: &[Str]) {
-        self.refresh_topics_beside(None, topics).await;
+        self.refresh_topics_avoiding(None, topics).await;
     }
 
     /// Like [`Client::refresh_topics`], but uses the `outdated` broker only as a last resort.
-    pub(crate) async fn refresh_topics_beside(&self, outdated: Option<i32>, topics: &[Str]) {
+    pub(crate) async fn refresh_topics_avoiding(&self, outdated: Option<i32>, topics: &[Str]) {
         if topics.is_empty() {
             return;
         }
         let (client, topics) = (self.clone(), topics.to_vec());
-        let fetched = own_task::run(async move {
-            let _one = client.shared.refreshing.lock().await;
-            let connection = client.connection_beside(outdated).await?;
+        let fetched = spawn::run(async move {
+            let _guard = client.shared.refreshing.lock().await;
+            let connection = client.connection_avoiding(outdated).await?;
             client.fetch_metadata_from(&connection, Some(&topics), false).await
         });
         match fetched.await {

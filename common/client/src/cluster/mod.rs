@@ -4,9 +4,9 @@ mod addresses;
 mod coordinator;
 mod metadata;
 pub(crate) mod offsets;
-mod own_task;
 mod pool;
 mod retry;
+mod spawn;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -25,7 +25,7 @@ use crate::{
     TopicPartition,
 };
 
-pub(crate) use coordinator::Coordinated;
+pub(crate) use coordinator::CoordinatorType;
 pub(crate) use metadata::{Leadership, Snapshot, TopicResults};
 pub use metadata::{Node, PartitionMetadata, TopicMetadata};
 pub(crate) use pool::Lane;
@@ -111,15 +111,16 @@ impl Client {
 
     /// Connects to any broker, trying known brokers before the bootstrap addresses.
     pub(crate) async fn any_connection(&self) -> Result<Connection, ClientError> {
-        self.connection_beside(None).await
+        self.connection_avoiding(None).await
     }
 
     /// Like [`Client::any_connection`], but uses the `outdated` broker only as a last resort.
-    async fn connection_beside(&self, outdated: Option<i32>) -> Result<Connection, ClientError> {
+    async fn connection_avoiding(&self, outdated: Option<i32>) -> Result<Connection, ClientError> {
         let Shared { config, pool, .. } = &*self.shared;
         config.validate()?;
         let is_open = |address: &str| pool.is_open(address, Lane::SHARED);
-        let addresses = addresses::in_order(&self.snapshot(), &config.bootstrap, outdated, is_open);
+        let addresses =
+            addresses::by_preference(&self.snapshot(), &config.bootstrap, outdated, is_open);
         let mut last = None;
         for address in &addresses {
             match pool.get(address, Lane::SHARED).await {
@@ -170,7 +171,7 @@ impl Client {
     }
 
     /// Like [`Client::end_of_epoch`], but finds the current leader and retries.
-    pub(crate) async fn end_of_epoch_now(
+    pub(crate) async fn end_of_epoch_with_retries(
         &self,
         partition: &TopicPartition,
         epoch: i32,
@@ -186,7 +187,7 @@ impl Client {
             };
             match end {
                 Ok(end) => return Ok(end),
-                Err(error) => retry.again(error).await?,
+                Err(error) => retry.backoff(error).await?,
             }
             self.refresh_topics(std::slice::from_ref(&partition.topic)).await;
         }
@@ -200,7 +201,7 @@ impl Client {
         (leader, leader_epoch): (i32, i32),
         epoch: i32,
     ) -> Result<i64, ClientError> {
-        let asked = OffsetForLeaderPartition {
+        let query = OffsetForLeaderPartition {
             partition: partition.partition,
             current_leader_epoch: leader_epoch,
             leader_epoch: epoch,
@@ -209,7 +210,7 @@ impl Client {
             replica_id: -1,
             topics: vec![OffsetForLeaderTopic {
                 topic: partition.topic.clone(),
-                partitions: vec![asked],
+                partitions: vec![query],
             }],
         };
         let response = self.call_node(leader, Lane::SHARED, &request, i16::MAX).await?;

@@ -11,53 +11,56 @@ use crate::types::by_topic;
 use crate::{ApiError, ClientError, OffsetWithEpoch, TopicPartition};
 
 /// Result for one partition.
-pub(crate) type Listed = (TopicPartition, Result<OffsetWithEpoch, ClientError>);
+pub(crate) type PartitionOffset = (TopicPartition, Result<OffsetWithEpoch, ClientError>);
 
 impl Client {
     /// Looks up one offset per partition, with retries. Negative timestamps are Kafka's sentinels.
     /// Results are in request order.
     pub(crate) async fn offsets_at(
         &self,
-        wanted: &[(TopicPartition, i64)],
+        timestamps: &[(TopicPartition, i64)],
         isolation_level: i8,
-    ) -> Vec<Listed> {
+    ) -> Vec<PartitionOffset> {
         let mut retry = Retry::new(self);
         let mut results: HashMap<TopicPartition, Result<OffsetWithEpoch, ClientError>> =
             HashMap::new();
-        let mut todo = wanted.to_vec();
+        let mut remaining = timestamps.to_vec();
         loop {
-            let mut again = None;
-            for (partition, result) in self.offsets_once(&todo, isolation_level).await {
+            let mut retriable_error = None;
+            for (partition, result) in self.offsets_once(&remaining, isolation_level).await {
                 if let Err(e) = &result
                     && e.is_retriable()
                 {
-                    again = Some(e.clone());
+                    retriable_error = Some(e.clone());
                 }
                 results.insert(partition, result);
             }
-            todo.retain(|(p, _)| {
+            remaining.retain(|(p, _)| {
                 results.get(p).is_none_or(|r| r.as_ref().is_err_and(ClientError::is_retriable))
             });
-            let Some(error) = again else { break };
-            if retry.again(error).await.is_err() {
+            let Some(error) = retriable_error else { break };
+            if retry.backoff(error).await.is_err() {
                 break;
             }
-            let topics = by_topic(todo.iter().map(|(p, _)| (p.topic.clone(), ())));
+            let topics = by_topic(remaining.iter().map(|(p, _)| (p.topic.clone(), ())));
             let topics: Vec<Str> = topics.into_iter().map(|(topic, _)| topic).collect();
             self.refresh_topics(&topics).await;
         }
         let missing = || Err(ClientError::Incomplete("the partition"));
-        wanted.iter().map(|(p, _)| (p.clone(), results.remove(p).unwrap_or_else(missing))).collect()
+        timestamps
+            .iter()
+            .map(|(p, _)| (p.clone(), results.remove(p).unwrap_or_else(missing)))
+            .collect()
     }
 
     async fn offsets_once(
         &self,
-        wanted: &[(TopicPartition, i64)],
+        timestamps: &[(TopicPartition, i64)],
         isolation_level: i8,
-    ) -> Vec<Listed> {
-        let mut results = Vec::with_capacity(wanted.len());
+    ) -> Vec<PartitionOffset> {
+        let mut results = Vec::with_capacity(timestamps.len());
         let mut by_leader: HashMap<i32, Vec<(TopicPartition, i64)>> = HashMap::new();
-        for (partition, timestamp) in wanted {
+        for (partition, timestamp) in timestamps {
             match self.leader(partition).await {
                 Ok(leader) => {
                     by_leader.entry(leader).or_default().push((partition.clone(), *timestamp));
@@ -65,13 +68,13 @@ impl Client {
                 Err(e) => results.push((partition.clone(), Err(e))),
             }
         }
-        for (leader, wanted) in by_leader {
+        for (leader, timestamps) in by_leader {
             let snapshot = self.snapshot();
             let epoch = |partition: &TopicPartition| snapshot.leader_epoch(partition);
             let timeout_ms = self.config().request_timeout_ms;
-            let request = request(&wanted, epoch, isolation_level, timeout_ms);
+            let request = request(&timestamps, epoch, isolation_level, timeout_ms);
             let response = self.call_node(leader, Lane::SHARED, &request, i16::MAX).await;
-            for (partition, _) in wanted {
+            for (partition, _) in timestamps {
                 let result = match &response {
                     Ok(response) => find(response, &partition),
                     Err(e) => Err(e.clone()),
@@ -84,12 +87,12 @@ impl Client {
 }
 
 pub(crate) fn request(
-    wanted: &[(TopicPartition, i64)],
+    timestamps: &[(TopicPartition, i64)],
     leader_epoch: impl Fn(&TopicPartition) -> i32,
     isolation_level: i8,
     timeout_ms: u32,
 ) -> ListOffsetsRequest {
-    let named = wanted.iter().map(|(p, timestamp)| {
+    let entries = timestamps.iter().map(|(p, timestamp)| {
         let partition = ListOffsetsPartition {
             partition_index: p.partition,
             current_leader_epoch: leader_epoch(p),
@@ -97,7 +100,7 @@ pub(crate) fn request(
         };
         (p.topic.clone(), partition)
     });
-    let topics = by_topic(named)
+    let topics = by_topic(entries)
         .into_iter()
         .map(|(name, partitions)| ListOffsetsTopic { name, partitions })
         .collect();

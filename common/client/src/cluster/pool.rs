@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::own_task;
+use super::spawn;
 use crate::connection::ConnectionConfig;
 use crate::{CallError, ClientConfig, ClientSecurity, Connection};
 
@@ -26,34 +26,36 @@ type Slot = Arc<tokio::sync::Mutex<Option<Connection>>>;
 
 #[derive(Debug)]
 pub(super) struct Pool {
-    opener: Arc<Opener>,
+    connector: Arc<Connector>,
     slots: Mutex<HashMap<Key, Slot>>,
 }
 
 #[derive(Debug)]
-struct Opener {
+struct Connector {
     config: ConnectionConfig,
     security: ClientSecurity,
     /// A broker has accepted this client.
-    has_worked: AtomicBool,
+    has_connected: AtomicBool,
     /// Whether the last connection failed authentication and the failure was logged.
     is_rejected: AtomicBool,
 }
 
-impl Opener {
+impl Connector {
     async fn open(&self, address: &str) -> Result<Connection, CallError> {
         match Connection::open_secured(address, self.config.clone(), &self.security).await {
             Ok(connection) => {
                 tracing::debug!(address, "connected");
-                self.has_worked.store(true, Ordering::Relaxed);
+                self.has_connected.store(true, Ordering::Relaxed);
                 self.is_rejected.store(false, Ordering::Relaxed);
                 Ok(connection)
             }
-            Err(error) if error.is_authentication() && self.has_worked.load(Ordering::Relaxed) => {
+            Err(error)
+                if error.is_authentication() && self.has_connected.load(Ordering::Relaxed) =>
+            {
                 if !self.is_rejected.swap(true, Ordering::Relaxed) {
                     tracing::warn!(%error, "the client keeps retrying");
                 }
-                Err(error.passing())
+                Err(error.into_retriable())
             }
             Err(error) => Err(error),
         }
@@ -62,7 +64,7 @@ impl Opener {
 
 impl Pool {
     pub(super) fn new(config: &ClientConfig, security: ClientSecurity) -> Self {
-        let opener = Opener {
+        let connector = Connector {
             config: ConnectionConfig {
                 client_id: config.client_id.clone(),
                 connect_timeout: Duration::from_millis(config.connect_timeout_ms.into()),
@@ -70,30 +72,32 @@ impl Pool {
                 max_response_bytes: config.max_response_bytes,
             },
             security,
-            has_worked: AtomicBool::new(false),
+            has_connected: AtomicBool::new(false),
             is_rejected: AtomicBool::new(false),
         };
-        Self { opener: Arc::new(opener), slots: Mutex::default() }
+        Self { connector: Arc::new(connector), slots: Mutex::default() }
     }
 
     pub(super) fn security(&self) -> &ClientSecurity {
-        &self.opener.security
+        &self.connector.security
     }
 
     /// Returns the open connection to `address`, or opens one.
     pub(super) async fn get(&self, address: &str, lane: Lane) -> Result<Connection, CallError> {
         let slot = Arc::clone(self.slots.lock().entry((address.to_owned(), lane)).or_default());
-        if let Some(connection) = slot.try_lock().ok().and_then(|slot| open_in(slot.as_ref())) {
+        if let Some(connection) =
+            slot.try_lock().ok().and_then(|slot| open_connection(slot.as_ref()))
+        {
             return Ok(connection);
         }
-        let (address, opener) = (address.to_owned(), Arc::clone(&self.opener));
-        own_task::run(async move {
+        let (address, connector) = (address.to_owned(), Arc::clone(&self.connector));
+        spawn::run(async move {
             let mut slot = slot.lock().await;
-            if let Some(connection) = open_in(slot.as_ref()) {
+            if let Some(connection) = open_connection(slot.as_ref()) {
                 return Ok(connection);
             }
             *slot = None;
-            let connection = opener.open(&address).await?;
+            let connection = connector.open(&address).await?;
             *slot = Some(connection.clone());
             Ok(connection)
         })
@@ -107,10 +111,10 @@ impl Pool {
     }
 
     pub(super) fn close_lane(&self, lane: Lane) {
-        self.slots.lock().retain(|(_, of), _| *of != lane);
+        self.slots.lock().retain(|(_, slot_lane), _| *slot_lane != lane);
     }
 }
 
-fn open_in(slot: Option<&Connection>) -> Option<Connection> {
+fn open_connection(slot: Option<&Connection>) -> Option<Connection> {
     slot.filter(|connection| !connection.is_closed()).cloned()
 }

@@ -28,31 +28,31 @@ impl<'a> Retry<'a> {
     }
 
     /// Backs off before a retry. Returns `error` if it is fatal or the deadline has passed.
-    pub(crate) async fn again(&mut self, error: ClientError) -> Result<(), ClientError> {
-        if error.is_retriable() { self.again_later(error).await } else { Err(error) }
+    pub(crate) async fn backoff(&mut self, error: ClientError) -> Result<(), ClientError> {
+        if error.is_retriable() { self.force_backoff(error).await } else { Err(error) }
     }
 
-    /// Like [`Retry::again`], but also retries a normally fatal error.
-    pub(crate) async fn again_later(&mut self, error: ClientError) -> Result<(), ClientError> {
-        self.again_after(error, self.client.config().backoff(self.attempt)).await
+    /// Like [`Retry::backoff`], but also retries a normally fatal error.
+    pub(crate) async fn force_backoff(&mut self, error: ClientError) -> Result<(), ClientError> {
+        self.sleep_or_fail(error, self.client.config().backoff(self.attempt)).await
     }
 
-    /// Like [`Retry::again_later`], with a shorter backoff.
-    pub(crate) async fn again_soon(&mut self, error: ClientError) -> Result<(), ClientError> {
-        self.again_after(error, self.client.config().backoff(self.attempt) / 5).await
+    /// Like [`Retry::force_backoff`], with a shorter backoff.
+    pub(crate) async fn short_backoff(&mut self, error: ClientError) -> Result<(), ClientError> {
+        self.sleep_or_fail(error, self.client.config().backoff(self.attempt) / 5).await
     }
 
-    async fn again_after(
+    async fn sleep_or_fail(
         &mut self,
         error: ClientError,
-        pause: Duration,
+        delay: Duration,
     ) -> Result<(), ClientError> {
-        if Instant::now() + pause > self.deadline {
+        if Instant::now() + delay > self.deadline {
             return Err(error);
         }
         tracing::debug!(%error, attempt = self.attempt, "trying again");
         self.attempt += 1;
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(delay).await;
         Ok(())
     }
 }

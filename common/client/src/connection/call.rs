@@ -63,7 +63,7 @@ impl CallError {
     /// Returns whether a retry on a new connection may succeed.
     pub fn is_retriable(&self) -> bool {
         matches!(self, Self::Connect { .. } | Self::Disconnected { .. } | Self::Timeout { .. })
-            && self.final_refusal().is_none()
+            && self.fatal_auth_error().is_none()
     }
 
     /// Returns whether the request may have taken effect.
@@ -85,7 +85,7 @@ impl Connection {
         max_version: i16,
         timeout: Duration,
     ) -> Result<R::Response, CallError> {
-        let version = self.agreed(R::KEY, max_version)?;
+        let version = self.negotiated_version(R::KEY, max_version)?;
         self.call_version(request, version, timeout).await
     }
 
@@ -95,7 +95,7 @@ impl Connection {
         request: &R,
         max_version: i16,
     ) -> Result<(), CallError> {
-        let version = self.agreed(R::KEY, max_version)?;
+        let version = self.negotiated_version(R::KEY, max_version)?;
         let id = self.next_correlation();
         let client_id = Some(self.shared.config.client_id.as_str());
         let segments = frame::encode_request_segments(id, client_id, version, request)?;
@@ -115,7 +115,7 @@ impl Connection {
             api: R::KEY,
             error,
         })?;
-        self.shared.throttle.note(&response);
+        self.shared.throttle.update(&response);
         Ok(response)
     }
 
@@ -129,12 +129,12 @@ impl Connection {
         let id = self.next_correlation();
         let client_id = Some(self.shared.config.client_id.as_str());
         let segments = frame::encode_request_segments(id, client_id, version, request)?;
-        let answer = self.shared.await_answer(id)?;
+        let response = self.shared.register_request(id)?;
         let exchange = async {
             if self.queue.send(segments).await.is_err() {
                 return None;
             }
-            answer.await.ok()
+            response.await.ok()
         };
         match self.shared.throttle.timeout(timeout, exchange).await {
             Some(Some(frame)) => Ok(frame),
@@ -151,7 +151,7 @@ impl Connection {
         }
     }
 
-    fn agreed(&self, api: ApiKey, max_version: i16) -> Result<i16, CallError> {
+    fn negotiated_version(&self, api: ApiKey, max_version: i16) -> Result<i16, CallError> {
         self.versions
             .highest(api, max_version)
             .ok_or_else(|| CallError::UnsupportedApi { address: self.shared.address.clone(), api })

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
 use transport::{ConnectError, Stream};
 
-use super::{Session, Shared, hold, refusal};
+use super::{Session, Shared, auth_error, write_gate};
 
 /// Read size while the frame length is unknown.
 const READ_BYTES: usize = 64 * 1024;
@@ -45,9 +45,9 @@ pub(super) async fn run(
     let closed = shared.closed.clone();
     let reason = tokio::select! {
         () = closed.cancelled() => "closed".to_owned(),
-        error = read_answers(read, &shared) => error,
+        error = read_responses(read, &shared) => error,
         ended = write_requests(write, session, &shared, requests) => {
-            ended.map_or_else(refusal::reason, |()| "closed".to_owned())
+            ended.map_or_else(auth_error::reason, |()| "closed".to_owned())
         }
     };
     shared.close(&reason);
@@ -63,10 +63,10 @@ async fn write_requests(
     while let Some(request) = requests.recv().await {
         // Throttling may start or the lease may end during reauthentication.
         loop {
-            if !hold::until_writable(shared).await {
+            if !write_gate::until_writable(shared).await {
                 return Ok(());
             }
-            if !session.renew_if_due(&mut socket, shared).await? {
+            if !session.reauthenticate_if_due(&mut socket, shared).await? {
                 break;
             }
         }
@@ -74,7 +74,7 @@ async fn write_requests(
         let mut bytes = 0;
         while let Some(request) = next {
             for segment in request {
-                bytes += put(&mut socket, &mut gathered, segment).await?;
+                bytes += write_segment(&mut socket, &mut gathered, segment).await?;
             }
             next = if bytes < GATHER_BYTES { requests.try_recv().ok() } else { None };
         }
@@ -85,7 +85,7 @@ async fn write_requests(
 }
 
 /// Buffers small segments and writes large ones directly, without a copy. Returns the length.
-async fn put(
+async fn write_segment(
     socket: &mut WriteHalf<Stream>,
     gathered: &mut BytesMut,
     segment: Segment,
@@ -104,24 +104,24 @@ async fn put(
     }
 }
 
-async fn read_answers(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
+async fn read_responses(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
-        let wanted = match take_frames(&mut buffer, shared) {
-            Ok(wanted) => wanted,
+        let needed = match dispatch_frames(&mut buffer, shared) {
+            Ok(needed) => needed,
             Err(error) => return error.to_string(),
         };
-        buffer.reserve(wanted.max(1));
+        buffer.reserve(needed.max(1));
         match socket.read_buf(&mut buffer).await {
             Ok(0) => return "the broker closed it".to_owned(),
             Ok(_) => {}
-            Err(e) => return refusal::reason(e),
+            Err(e) => return auth_error::reason(e),
         }
     }
 }
 
 /// Dispatches all complete frames. Returns the number of bytes to read next.
-fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, FrameError> {
+fn dispatch_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, FrameError> {
     loop {
         let Some(length) = buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(READ_BYTES) };
         if length.starts_with(&TLS_ALERT) {
@@ -136,13 +136,13 @@ fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, FrameErr
             return Ok((LENGTH_BYTES + length - buffer.len()).max(READ_BYTES));
         }
         buffer.advance(LENGTH_BYTES);
-        deliver(buffer.split_to(length).freeze(), shared)?;
+        dispatch(buffer.split_to(length).freeze(), shared)?;
     }
 }
 
-fn deliver(frame: Bytes, shared: &Shared) -> Result<(), FrameError> {
+fn dispatch(frame: Bytes, shared: &Shared) -> Result<(), FrameError> {
     let id = protocol::frame::response_correlation_id(&frame)?;
-    match shared.waiting.lock().answers.remove(&id) {
+    match shared.waiting.lock().responders.remove(&id) {
         // The caller may have cancelled, which is not an error.
         Some(waiting) => {
             let _ = waiting.send(frame);

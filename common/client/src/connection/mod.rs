@@ -3,13 +3,13 @@
 //! One task handles all I/O. Any error, such as an oversized frame, unexpected response or timeout,
 //! closes the connection and fails all pending requests. The caller must reconnect.
 
+mod auth_error;
 mod call;
-mod hold;
 mod io;
-mod refusal;
 mod session;
 mod throttle;
 mod versions;
+mod write_gate;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicI32, Ordering};
@@ -59,7 +59,7 @@ struct Shared {
     address: String,
     config: ConnectionConfig,
     correlation: AtomicI32,
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<InFlightRequests>,
     throttle: Throttle,
     /// Without one, requests may always be written.
     lease: OnceLock<Lease>,
@@ -68,36 +68,36 @@ struct Shared {
 
 /// Pending requests, or `Err` once the connection is closed.
 #[derive(Debug)]
-struct Waiting {
-    answers: HashMap<i32, oneshot::Sender<Bytes>>,
-    closed_because: Option<String>,
+struct InFlightRequests {
+    responders: HashMap<i32, oneshot::Sender<Bytes>>,
+    close_reason: Option<String>,
 }
 
 impl Shared {
     /// Closes the connection. Only the first reason is kept.
     fn close(&self, reason: &str) {
         let mut waiting = self.waiting.lock();
-        if waiting.closed_because.is_none() {
-            waiting.closed_because = Some(reason.to_owned());
+        if waiting.close_reason.is_none() {
+            waiting.close_reason = Some(reason.to_owned());
         }
-        waiting.answers.clear();
+        waiting.responders.clear();
         self.closed.cancel();
     }
 
     /// Registers a receiver for the response with this correlation id.
-    fn await_answer(&self, id: i32) -> Result<oneshot::Receiver<Bytes>, CallError> {
+    fn register_request(&self, id: i32) -> Result<oneshot::Receiver<Bytes>, CallError> {
         let mut waiting = self.waiting.lock();
-        if waiting.closed_because.is_some() {
+        if waiting.close_reason.is_some() {
             drop(waiting);
             return Err(self.disconnected());
         }
-        let (sender, answer) = oneshot::channel();
-        waiting.answers.insert(id, sender);
-        Ok(answer)
+        let (sender, response) = oneshot::channel();
+        waiting.responders.insert(id, sender);
+        Ok(response)
     }
 
     fn disconnected(&self) -> CallError {
-        let reason = self.waiting.lock().closed_because.clone();
+        let reason = self.waiting.lock().close_reason.clone();
         CallError::Disconnected {
             address: self.address.clone(),
             reason: reason.unwrap_or_else(|| "closed".to_owned()),
@@ -118,7 +118,7 @@ impl Connection {
         security: &ClientSecurity,
     ) -> Result<Self, CallError> {
         let limit = config.connect_timeout;
-        match tokio::time::timeout(limit, Self::open_now(address, config, security)).await {
+        match tokio::time::timeout(limit, Self::connect(address, config, security)).await {
             Ok(result) => result.map_err(CallError::while_connecting),
             Err(_) => Err(CallError::Connect {
                 address: address.to_owned(),
@@ -127,7 +127,7 @@ impl Connection {
         }
     }
 
-    async fn open_now(
+    async fn connect(
         address: &str,
         config: ConnectionConfig,
         security: &ClientSecurity,
@@ -137,7 +137,7 @@ impl Connection {
             security.secure(socket::connect(address, config.request_timeout).await?, host).await
         };
         let Secured { stream, session_lifetime, .. } = secured.await.map_err(|error| {
-            CallError::Connect { address: address.to_owned(), reason: refusal::reason(error) }
+            CallError::Connect { address: address.to_owned(), reason: auth_error::reason(error) }
         })?;
         let session = Session::new(security.clone(), host, session_lifetime);
         let closed = CancellationToken::new();
@@ -145,7 +145,10 @@ impl Connection {
             address: address.to_owned(),
             config,
             correlation: AtomicI32::new(0),
-            waiting: Mutex::new(Waiting { answers: HashMap::new(), closed_because: None }),
+            waiting: Mutex::new(InFlightRequests {
+                responders: HashMap::new(),
+                close_reason: None,
+            }),
             throttle: Throttle::default(),
             lease: OnceLock::new(),
             closed: closed.clone(),
@@ -155,10 +158,10 @@ impl Connection {
         let mut connection = Self {
             shared,
             queue,
-            versions: Arc::new(Versions::first_contact()),
+            versions: Arc::new(Versions::initial()),
             _open: Arc::new(closed.drop_guard()),
         };
-        connection.versions = Arc::new(versions::agree(&connection).await?);
+        connection.versions = Arc::new(versions::negotiate(&connection).await?);
         Ok(connection)
     }
 

@@ -12,31 +12,34 @@ use super::Shared;
 
 /// Fraction of the session after which the next request reauthenticates. Brokers check expiry only
 /// on requests.
-const USED_PART: f64 = 0.8;
+const REAUTHENTICATION_FRACTION: f64 = 0.8;
 
 pub(super) struct Session {
     security: ClientSecurity,
     host: String,
-    renew_at: Option<Instant>,
+    reauthenticate_at: Option<Instant>,
 }
 
 impl Session {
     /// Creates a session that starts now.
     pub(super) fn new(security: ClientSecurity, host: &str, lifetime: Option<Duration>) -> Self {
-        let renew_at = lifetime.and_then(|all| Instant::now().checked_add(all.mul_f64(USED_PART)));
-        Self { security, host: host.to_owned(), renew_at }
+        let reauthenticate_at = lifetime
+            .and_then(|all| Instant::now().checked_add(all.mul_f64(REAUTHENTICATION_FRACTION)));
+        Self { security, host: host.to_owned(), reauthenticate_at }
     }
 
     /// Reauthenticates if due. Returns whether it did.
-    pub(super) async fn renew_if_due(
+    pub(super) async fn reauthenticate_if_due(
         &mut self,
         socket: &mut WriteHalf<Stream>,
         shared: &Shared,
     ) -> Result<bool, ConnectError> {
-        let is_due = self.renew_at.is_some_and(|at| at <= Instant::now());
+        let is_due = self.reauthenticate_at.is_some_and(|at| at <= Instant::now());
         if is_due {
-            let lifetime =
-                self.security.log_in_again(&mut Beside { socket, shared }, &self.host).await?;
+            let lifetime = self
+                .security
+                .log_in_again(&mut PipelinedExchange { socket, shared }, &self.host)
+                .await?;
             *self = Self::new(self.security.clone(), &self.host, lifetime);
         }
         Ok(is_due)
@@ -44,16 +47,17 @@ impl Session {
 }
 
 /// Sends authentication requests behind those still in flight.
-struct Beside<'a> {
+struct PipelinedExchange<'a> {
     socket: &'a mut WriteHalf<Stream>,
     shared: &'a Shared,
 }
 
-impl LoginChannel for Beside<'_> {
+impl LoginChannel for PipelinedExchange<'_> {
     async fn round_trip(&mut self, request: Bytes) -> io::Result<Bytes> {
-        let answer = self.shared.await_answer(LOGIN_CORRELATION_ID).map_err(io::Error::other)?;
+        let response =
+            self.shared.register_request(LOGIN_CORRELATION_ID).map_err(io::Error::other)?;
         self.socket.write_all(&request).await?;
         self.socket.flush().await?;
-        answer.await.map_err(io::Error::other)
+        response.await.map_err(io::Error::other)
     }
 }

@@ -8,7 +8,7 @@ use protocol::messages;
 use tokio::time::Instant;
 
 /// Maximum throttle time honoured.
-const LONGEST: Duration = Duration::from_mins(5);
+const MAX_THROTTLE_TIME: Duration = Duration::from_mins(5);
 
 /// End time of the connection's latest throttle.
 #[derive(Debug, Default)]
@@ -16,14 +16,15 @@ pub(super) struct Throttle(Mutex<Option<Instant>>);
 
 impl Throttle {
     /// Applies the throttle time of a response, if any.
-    pub(super) fn note(&self, answer: &dyn Any) {
-        if let Ok(ms @ 1..) = u64::try_from(throttle_time_ms(answer)) {
+    pub(super) fn update(&self, response: &dyn Any) {
+        if let Ok(ms @ 1..) = u64::try_from(throttle_time_ms(response)) {
             let mut end = self.0.lock();
-            *end = (*end).max(Some(Instant::now() + Duration::from_millis(ms).min(LONGEST)));
+            *end =
+                (*end).max(Some(Instant::now() + Duration::from_millis(ms).min(MAX_THROTTLE_TIME)));
         }
     }
 
-    pub(super) fn is_paused(&self) -> bool {
+    pub(super) fn is_throttled(&self) -> bool {
         self.end_after(Duration::ZERO).is_some()
     }
 
@@ -56,11 +57,11 @@ impl Throttle {
 }
 
 /// Returns the throttle time of producer, consumer and topic mutation responses.
-fn throttle_time_ms(answer: &dyn Any) -> i32 {
+fn throttle_time_ms(response: &dyn Any) -> i32 {
     macro_rules! among {
         ($($name:ident)*) => {$(
-            if let Some(answer) = answer.downcast_ref::<messages::$name>() {
-                return answer.throttle_time_ms;
+            if let Some(response) = response.downcast_ref::<messages::$name>() {
+                return response.throttle_time_ms;
             }
         )*};
     }
@@ -84,13 +85,13 @@ mod tests {
     #[tokio::test]
     async fn throttle_delays_requests_without_timing_them_out() {
         let throttle = Throttle::default();
-        let answer =
+        let response =
             |throttle_time_ms| messages::ProduceResponse { throttle_time_ms, ..Default::default() };
-        throttle.note(&answer(0));
+        throttle.update(&response(0));
         assert!(throttle.wait().now_or_never().is_some());
         assert_eq!(throttle.timeout(Duration::ZERO, std::future::pending::<()>()).await, None);
-        throttle.note(&answer(200_000));
-        throttle.note(&answer(1));
+        throttle.update(&response(200_000));
+        throttle.update(&response(1));
         let slow = tokio::time::sleep(Duration::from_millis(20));
         assert_eq!(throttle.timeout(Duration::ZERO, slow).await, Some(()));
         assert!(throttle.wait().now_or_never().is_none());

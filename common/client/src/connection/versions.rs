@@ -18,7 +18,7 @@ pub(crate) struct Versions {
 
 impl Versions {
     /// Returns the initial state, which allows only ApiVersions.
-    pub(super) fn first_contact() -> Self {
+    pub(super) fn initial() -> Self {
         Self::default()
     }
 
@@ -30,10 +30,10 @@ impl Versions {
     /// Returns the highest stable common version up to `max`.
     pub(crate) fn highest(&self, api: ApiKey, max: i16) -> Option<i16> {
         let (first, last) = *self.apis.get(&i16::from(api))?;
-        let ours = api.versions();
-        let stable = ours.end() - i16::from(api.latest_unstable());
+        let local = api.versions();
+        let stable = local.end() - i16::from(api.latest_unstable());
         let highest = last.min(stable).min(max);
-        (highest >= first && highest >= *ours.start()).then_some(highest)
+        (highest >= first && highest >= *local.start()).then_some(highest)
     }
 }
 
@@ -50,7 +50,7 @@ impl From<&ApiVersionsResponse> for Versions {
 
 /// Sends ApiVersions in the latest version. An older broker responds in version 0 with its
 /// supported range (KIP-511).
-pub(super) async fn agree(connection: &Connection) -> Result<Versions, CallError> {
+pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, CallError> {
     let newest = *ApiVersionsRequest::VERSIONS.end();
     let request = ApiVersionsRequest {
         client_software_name: Str::from_static("vltava"),
@@ -71,8 +71,8 @@ pub(super) async fn agree(connection: &Connection) -> Result<Versions, CallError
         frame::decode_response::<ApiVersionsRequest>(frame, version).map_err(malformed)?;
     if unsupported {
         let range = response.api_keys.iter().find(|a| a.api_key == i16::from(ApiKey::ApiVersions));
-        let theirs = range.map_or(0, |a| a.max_version).clamp(0, newest);
-        response = connection.call_version(&request, theirs, timeout).await?;
+        let remote = range.map_or(0, |a| a.max_version).clamp(0, newest);
+        response = connection.call_version(&request, remote, timeout).await?;
     }
     if response.error_code != 0 {
         return Err(CallError::Connect {
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn the_highest_common_version_is_used() {
+    fn negotiates_highest_common_version() {
         assert_eq!(broker(0, 11).highest(ApiKey::Fetch, i16::MAX), Some(11));
         assert_eq!(broker(0, 99).highest(ApiKey::Fetch, i16::MAX), Some(18));
         assert_eq!(broker(0, 99).highest(ApiKey::Fetch, 12), Some(12));

@@ -18,7 +18,7 @@ pub(super) struct Member {
 }
 
 impl Member {
-    fn wants(&self, topic: &Str) -> bool {
+    fn is_subscribed(&self, topic: &Str) -> bool {
         self.subscription.topics.contains(topic)
     }
 }
@@ -87,16 +87,16 @@ fn range(
     assigned: &mut [Vec<TopicPartition>],
 ) {
     for (topic, count) in counts {
-        let takers: Vec<usize> =
-            order.iter().copied().filter(|m| members[*m].wants(topic)).collect();
-        let Ok(len) = i32::try_from(takers.len()) else { continue };
+        let subscribers: Vec<usize> =
+            order.iter().copied().filter(|m| members[*m].is_subscribed(topic)).collect();
+        let Ok(len) = i32::try_from(subscribers.len()) else { continue };
         if len == 0 {
             continue;
         }
-        let (each, extra) = (count / len, count % len);
+        let (quota, extra) = (count / len, count % len);
         let mut next = 0;
-        for (i, member) in takers.into_iter().enumerate() {
-            let take = each + i32::from((i as i32) < extra);
+        for (i, member) in subscribers.into_iter().enumerate() {
+            let take = quota + i32::from((i as i32) < extra);
             let partitions = next..next + take;
             assigned[member].extend(partitions.map(|p| TopicPartition::new(topic.clone(), p)));
             next += take;
@@ -110,14 +110,14 @@ fn round_robin(
     counts: &BTreeMap<Str, i32>,
     assigned: &mut [Vec<TopicPartition>],
 ) {
-    let mut turn = order.iter().copied().cycle().peekable();
+    let mut cursor = order.iter().copied().cycle().peekable();
     for (topic, count) in counts {
-        let wanted = members.iter().any(|m| m.wants(topic));
-        for partition in 0..if wanted { *count } else { 0 } {
-            while turn.peek().is_some_and(|m| !members[*m].wants(topic)) {
-                turn.next();
+        let has_subscriber = members.iter().any(|m| m.is_subscribed(topic));
+        for partition in 0..if has_subscriber { *count } else { 0 } {
+            while cursor.peek().is_some_and(|m| !members[*m].is_subscribed(topic)) {
+                cursor.next();
             }
-            if let Some(member) = turn.next() {
+            if let Some(member) = cursor.next() {
                 assigned[member].push(TopicPartition::new(topic.clone(), partition));
             }
         }
@@ -134,8 +134,8 @@ mod tests {
         Member { id: id.into(), instance_id: None, subscription }
     }
 
-    fn counts(of: &[(&'static str, i32)]) -> BTreeMap<Str, i32> {
-        of.iter().map(|(t, n)| (Str::from_static(t), *n)).collect()
+    fn counts(pairs: &[(&'static str, i32)]) -> BTreeMap<Str, i32> {
+        pairs.iter().map(|(t, n)| (Str::from_static(t), *n)).collect()
     }
 
     fn names(assigned: &[Vec<TopicPartition>]) -> Vec<String> {

@@ -8,14 +8,14 @@ use protocol::records::{Batch, RecordIter, RecordsError, batches};
 
 use super::ConsumerConfig;
 use super::config::Isolation;
-use super::polled::{Polled, Reading};
+use super::polled::{PollState, Polled};
 
 /// Batches of one fetch response.
 #[derive(Debug, Default)]
 pub(super) struct Fetched {
     batches: VecDeque<Batch>,
     /// Decoding error after the last batch.
-    broken: Option<RecordsError>,
+    decode_error: Option<RecordsError>,
     /// Aborted transactions by first offset. One that spans responses is listed in each.
     aborted: VecDeque<AbortedTransaction>,
     /// Producers inside an aborted transaction. Kept per response, since the marker may be
@@ -31,7 +31,7 @@ impl Fetched {
         for batch in batches(records) {
             match batch {
                 Ok(batch) => fetched.batches.push_back(batch),
-                Err(e) => fetched.broken = Some(e),
+                Err(e) => fetched.decode_error = Some(e),
             }
         }
         aborted.sort_by_key(|a| a.first_offset);
@@ -50,7 +50,7 @@ impl Fetched {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.batches.is_empty() && self.broken.is_none()
+        self.batches.is_empty() && self.decode_error.is_none()
     }
 }
 
@@ -63,7 +63,7 @@ pub(super) struct Buffer {
     /// Leader epoch of the last batch opened or skipped. Initially -1.
     current_epoch: i32,
     /// Error that blocks the partition until the caller seeks.
-    broken: Option<RecordsError>,
+    decode_error: Option<RecordsError>,
 }
 
 impl Default for Buffer {
@@ -73,7 +73,7 @@ impl Default for Buffer {
             current: None,
             current_end: 0,
             current_epoch: -1,
-            broken: None,
+            decode_error: None,
         }
     }
 }
@@ -84,7 +84,7 @@ impl Buffer {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.fetched.is_empty() && self.current.is_none() && self.broken.is_none()
+        self.fetched.is_empty() && self.current.is_none() && self.decode_error.is_none()
     }
 
     pub(super) fn push(&mut self, fetched: Fetched) {
@@ -108,23 +108,23 @@ impl Buffer {
     pub(super) fn take<T: Polled>(
         &mut self,
         position: &mut i64,
-        reading: &mut Reading<'_, T>,
+        poll_state: &mut PollState<'_, T>,
     ) -> Result<(), RecordsError> {
-        let wanted = reading.wanted;
-        while reading.wanted > 0 {
-            if let Some(error) = &self.broken {
+        let remaining = poll_state.remaining;
+        while poll_state.remaining > 0 {
+            if let Some(error) = &self.decode_error {
                 return Err(error.clone());
             }
             let Some(records) = &mut self.current else {
-                let is_over = reading.wanted < wanted && self.is_epoch_over();
-                if is_over || !self.next_batch(position, reading.config) {
+                let is_over = poll_state.remaining < remaining && self.is_epoch_over();
+                if is_over || !self.next_batch(position, poll_state.config) {
                     break;
                 }
                 continue;
             };
-            match T::take(records, position, reading) {
+            match T::take(records, position, poll_state) {
                 Ok(true) => {}
-                Err(error) => self.broken = Some(error),
+                Err(error) => self.decode_error = Some(error),
                 Ok(false) => {
                     *position = self.current_end.max(*position);
                     self.current = None;
@@ -138,7 +138,7 @@ impl Buffer {
     fn next_batch(&mut self, position: &mut i64, config: &ConsumerConfig) -> bool {
         let Some(fetched) = self.fetched.front_mut() else { return false };
         let Some(batch) = fetched.batches.pop_front() else {
-            self.broken = fetched.broken.take();
+            self.decode_error = fetched.decode_error.take();
             self.fetched.pop_front();
             return true;
         };
@@ -167,7 +167,7 @@ impl Buffer {
         let checked = if config.check_crcs { batch.verify_crc() } else { Ok(()) };
         match checked.and_then(|()| batch.records()) {
             Ok(records) => self.current = Some(records),
-            Err(error) => self.broken = Some(error),
+            Err(error) => self.decode_error = Some(error),
         }
         true
     }

@@ -46,9 +46,9 @@ impl Reader {
 
     fn take(&mut self, max: usize) -> Result<Vec<String>, RecordsError> {
         let (partition, mut records) = (&TopicPartition::new("t", 0), Vec::<ConsumerRecord>::new());
-        let mut reading =
-            Reading { partition, config: &self.config, wanted: max, output: &mut records };
-        self.buffer.take(&mut self.position, &mut reading)?;
+        let mut poll_state =
+            PollState { partition, config: &self.config, remaining: max, output: &mut records };
+        self.buffer.take(&mut self.position, &mut poll_state)?;
         Ok(records
             .into_iter()
             .map(|r| String::from_utf8(r.value.unwrap().into()).unwrap())

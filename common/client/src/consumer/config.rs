@@ -74,7 +74,7 @@ impl From<Assignor> for AssignmentStrategy {
 }
 
 /// The package of Kafka's assignors.
-const KAFKAS_ASSIGNORS: &str = "org.apache.kafka.clients.consumer.";
+const KAFKA_ASSIGNOR_PACKAGE: &str = "org.apache.kafka.clients.consumer.";
 
 /// Error for an unsupported `partition.assignment.strategy`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -94,7 +94,7 @@ impl std::str::FromStr for AssignmentStrategy {
         let unknown = || UnknownStrategy(value.to_owned());
         let mut chosen = None;
         for name in value.split(',').map(str::trim) {
-            let found = match name.strip_prefix(KAFKAS_ASSIGNORS).unwrap_or(name) {
+            let found = match name.strip_prefix(KAFKA_ASSIGNOR_PACKAGE).unwrap_or(name) {
                 "range" | "RangeAssignor" => Self::Range,
                 "roundrobin" | "RoundRobinAssignor" => Self::RoundRobin,
                 "cooperative-sticky" | "CooperativeStickyAssignor" => Self::CooperativeSticky,
@@ -197,13 +197,13 @@ mod tests {
         assert_eq!("cooperative-sticky".parse(), sticky);
         assert_eq!(class("RoundRobin").parse(), Ok(AssignmentStrategy::RoundRobin));
         for unknown in ["", "range,roundrobin", "sticky", "range,", "com.example.RangeAssignor"] {
-            let refused: Result<AssignmentStrategy, _> = unknown.parse();
-            assert_eq!(refused, Err(UnknownStrategy(unknown.to_owned())));
+            let invalid: Result<AssignmentStrategy, _> = unknown.parse();
+            assert_eq!(invalid, Err(UnknownStrategy(unknown.to_owned())));
         }
     }
 
     #[test]
-    fn explicit_settings_keep_their_meaning() {
+    fn classic_only_settings_require_classic_protocol() {
         let default = ConsumerConfig::default;
         let group_id = Some("g".to_owned());
         let table = [

@@ -7,7 +7,7 @@ use protocol::Uuid;
 use protocol::records::RecordsError;
 
 use super::buffer::{Buffer, Fetched};
-use super::polled::{Polled, Reading};
+use super::polled::{PollState, Polled};
 use crate::TopicPartition;
 use crate::cluster::Leadership;
 
@@ -25,7 +25,7 @@ pub(super) enum Start {
 
 /// Partition state captured when a request was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Ticket {
+pub(super) struct FetchContext {
     pub(super) partition: TopicPartition,
     /// Topic id of the offset. Zero if the broker does not support ids.
     pub(super) topic_id: Uuid,
@@ -51,15 +51,15 @@ pub(super) struct Cursor {
     end: Option<i64>,
     buffer: Buffer,
     /// Whether a fetch, offset lookup or epoch validation is in flight.
-    busy: bool,
+    in_flight: bool,
     /// No request before this time.
     not_before: Option<Instant>,
     /// Time since which the topic id is unconfirmed. `None` if the last response confirmed it.
-    doubted: Option<Instant>,
+    unconfirmed_since: Option<Instant>,
     /// Leader epoch of the last record before the next fetch; -1 when nothing was fetched.
     read_epoch: i32,
     /// Whether the position must be validated against a new leader.
-    unchecked: bool,
+    needs_validation: bool,
     version: u64,
 }
 
@@ -74,31 +74,32 @@ impl Cursor {
             position,
             end: None,
             buffer: Buffer::default(),
-            busy: false,
+            in_flight: false,
             not_before: None,
-            doubted: None,
+            unconfirmed_since: None,
             read_epoch: -1,
-            unchecked: false,
+            needs_validation: false,
             version,
         }
     }
 
     /// Resets the position within the same topic.
     pub(super) fn restart(&mut self, start: Start, version: u64) {
-        let Self { topic_id, leader, leader_epoch, doubted, .. } = *self;
-        *self = Self { leader, leader_epoch, doubted, ..Self::new(topic_id, start, version) };
+        let Self { topic_id, leader, leader_epoch, unconfirmed_since, .. } = *self;
+        *self =
+            Self { leader, leader_epoch, unconfirmed_since, ..Self::new(topic_id, start, version) };
     }
 
     /// Seeks to `offset`, after a record of `epoch` (-1 if unknown). A newer leader must validate
     /// the position first.
-    pub(super) fn restart_behind(&mut self, offset: i64, epoch: i32, version: u64) {
+    pub(super) fn seek(&mut self, offset: i64, epoch: i32, version: u64) {
         self.restart(Start::At(offset), version);
         self.read_epoch = epoch;
-        self.unchecked = epoch >= 0 && self.leader_epoch > epoch;
+        self.needs_validation = epoch >= 0 && self.leader_epoch > epoch;
     }
 
     /// Returns the leader epoch of the last consumed offset, or -1.
-    pub(super) fn passed_epoch(&self) -> i32 {
+    pub(super) fn consumed_epoch(&self) -> i32 {
         self.buffer.leader_epoch()
     }
 
@@ -127,18 +128,18 @@ impl Cursor {
     /// Returns the start position if the metadata shows that the topic was recreated. A lagging
     /// broker may report an older topic, so a known position is dropped only if its id is in doubt
     /// and the metadata is newer than the doubt.
-    pub(super) fn start_in_other(&self, named: &Leadership) -> Option<Start> {
+    pub(super) fn start_if_recreated(&self, named: &Leadership) -> Option<Start> {
         if named.topic_id.is_zero() || self.topic_id.is_zero() || named.topic_id == self.topic_id {
             return None;
         }
         if self.start == Start::Committed {
             return Some(Start::Committed);
         }
-        self.doubted.is_some_and(|at| named.fetched > at).then_some(Start::NewTopic)
+        self.unconfirmed_since.is_some_and(|at| named.fetched > at).then_some(Start::NewTopic)
     }
 
     /// Updates the leader, unless the metadata is stale or for another topic id.
-    pub(super) fn follow_leader(&mut self, named: &Leadership) {
+    pub(super) fn update_leader(&mut self, named: &Leadership) {
         if self.topic_id.is_zero() {
             self.topic_id = named.topic_id;
         }
@@ -148,17 +149,17 @@ impl Cursor {
         }
         self.leader = named.leader;
         if named.epoch > self.leader_epoch {
-            self.unchecked = self.read_epoch >= 0 && named.epoch > self.read_epoch;
+            self.needs_validation = self.read_epoch >= 0 && named.epoch > self.read_epoch;
             self.leader_epoch = named.epoch;
         }
     }
 
     fn is_idle(&self, now: Instant) -> bool {
-        !self.busy && self.not_before.is_none_or(|at| at <= now)
+        !self.in_flight && self.not_before.is_none_or(|at| at <= now)
     }
 
-    fn ticket(&self, partition: &TopicPartition, offset: i64) -> Ticket {
-        Ticket {
+    fn fetch_context(&self, partition: &TopicPartition, offset: i64) -> FetchContext {
+        FetchContext {
             partition: partition.clone(),
             topic_id: self.topic_id,
             leader: self.leader,
@@ -169,55 +170,55 @@ impl Cursor {
     }
 
     /// Starts position validation if needed. Returns the ticket and the last record's leader epoch.
-    pub(super) fn take_check(
+    pub(super) fn begin_validation(
         &mut self,
         id: &TopicPartition,
         now: Instant,
-    ) -> Option<(Ticket, i32)> {
+    ) -> Option<(FetchContext, i32)> {
         let Start::At(offset) = self.start else { return None };
-        if !self.unchecked || !self.is_idle(now) {
+        if !self.needs_validation || !self.is_idle(now) {
             return None;
         }
-        self.busy = true;
-        Some((self.ticket(id, offset), self.read_epoch))
+        self.in_flight = true;
+        Some((self.fetch_context(id, offset), self.read_epoch))
     }
 
     /// Completes validation with the epoch's `end` offset. Records beyond it were truncated and may
     /// have been replaced.
-    pub(super) fn checked(&mut self, ticket: &Ticket, end: i64, version: u64) {
+    pub(super) fn complete_validation(&mut self, context: &FetchContext, end: i64, version: u64) {
         self.succeeded();
         // Validate again if the leader has changed since.
-        self.unchecked = self.leader_epoch > ticket.leader_epoch;
+        self.needs_validation = self.leader_epoch > context.leader_epoch;
         // If the leader does not know the epoch, the fetch will report it.
-        if end < 0 || end >= ticket.offset {
+        if end < 0 || end >= context.offset {
             return;
         }
-        tracing::warn!(partition = %ticket.partition, position = self.position, end,
+        tracing::warn!(partition = %context.partition, position = self.position, end,
             "log truncation detected: consumed records were lost with their leader; resuming \
              where the new leader's log diverges");
-        let (read_epoch, unchecked) = (self.read_epoch, self.unchecked);
+        let (read_epoch, needs_validation) = (self.read_epoch, self.needs_validation);
         self.restart(Start::At(self.position.min(end)), version);
-        (self.read_epoch, self.unchecked) = (read_epoch, unchecked);
+        (self.read_epoch, self.needs_validation) = (read_epoch, needs_validation);
     }
 
     /// Starts an offset lookup if one is needed and the buffer is drained.
-    pub(super) fn take_search(
+    pub(super) fn begin_offset_lookup(
         &mut self,
         id: &TopicPartition,
         now: Instant,
-    ) -> Option<(Ticket, Start)> {
+    ) -> Option<(FetchContext, Start)> {
         let known = matches!(self.start, Start::At(_));
         if known || !self.is_idle(now) || !self.buffer.is_empty() {
             return None;
         }
-        self.busy = true;
-        Some((self.ticket(id, -1), self.start))
+        self.in_flight = true;
+        Some((self.fetch_context(id, -1), self.start))
     }
 
     /// Returns the next fetch, if one is allowed now.
-    pub(super) fn next_fetch(&self, id: &TopicPartition, now: Instant) -> Option<Ticket> {
+    pub(super) fn next_fetch(&self, id: &TopicPartition, now: Instant) -> Option<FetchContext> {
         let Start::At(offset) = self.start else { return None };
-        (self.is_idle(now) && !self.unchecked).then(|| self.ticket(id, offset))
+        (self.is_idle(now) && !self.needs_validation).then(|| self.fetch_context(id, offset))
     }
 
     pub(super) fn buffered_bytes(&self) -> usize {
@@ -228,11 +229,11 @@ impl Cursor {
         self.leader
     }
 
-    pub(super) fn set_busy(&mut self) {
-        self.busy = true;
+    pub(super) fn set_in_flight(&mut self) {
+        self.in_flight = true;
     }
 
-    pub(super) fn take_fetched(&mut self, fetched: Fetched) {
+    pub(super) fn on_fetched(&mut self, fetched: Fetched) {
         self.succeeded();
         if let Some(next) = fetched.next_offset() {
             self.start = Start::At(next);
@@ -244,9 +245,9 @@ impl Cursor {
     /// Schedules an offset reset for when the buffer is drained. Returns `false` if the response
     /// came from a leader older than the last record's epoch (KIP-320). Without topic ids, that
     /// record may belong to another topic.
-    pub(super) fn out_of_range(&mut self, asked: &Ticket) -> bool {
-        self.busy = false;
-        if !asked.topic_id.is_zero() && (0..self.read_epoch).contains(&asked.leader_epoch) {
+    pub(super) fn out_of_range(&mut self, ticket: &FetchContext) -> bool {
+        self.in_flight = false;
+        if !ticket.topic_id.is_zero() && (0..self.read_epoch).contains(&ticket.leader_epoch) {
             return false;
         }
         self.succeeded();
@@ -255,21 +256,21 @@ impl Cursor {
     }
 
     fn succeeded(&mut self) {
-        self.busy = false;
+        self.in_flight = false;
         self.not_before = None;
-        self.doubted = None;
+        self.unconfirmed_since = None;
     }
 
     /// Backs off until `until` after a failed request.
     pub(super) fn failed(&mut self, now: Instant, until: Instant) {
-        self.busy = false;
+        self.in_flight = false;
         self.not_before = Some(until);
-        self.doubted = Some(now);
+        self.unconfirmed_since = Some(now);
     }
 
     /// Marks the topic id as unconfirmed by the last response.
-    pub(super) fn doubt_topic(&mut self, now: Instant) {
-        self.doubted = Some(now);
+    pub(super) fn mark_topic_unconfirmed(&mut self, now: Instant) {
+        self.unconfirmed_since = Some(now);
     }
 
     pub(super) fn not_before(&self) -> Option<Instant> {
@@ -277,11 +278,11 @@ impl Cursor {
     }
 
     /// Moves buffered records to a poll's result.
-    pub(super) fn give(
+    pub(super) fn drain_into(
         &mut self,
-        reading: &mut Reading<'_, impl Polled>,
+        poll_state: &mut PollState<'_, impl Polled>,
     ) -> Result<(), RecordsError> {
-        self.buffer.take(&mut self.position, reading)
+        self.buffer.take(&mut self.position, poll_state)
     }
 
     /// Returns the last position, even while a reset is pending.

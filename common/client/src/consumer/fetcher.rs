@@ -13,9 +13,9 @@ use protocol::messages::{FetchRequest, FetchResponse};
 use protocol::{ErrorCode, Str};
 
 use super::buffer::Fetched;
-use super::cursor::Ticket;
+use super::cursor::FetchContext;
 use super::partitions::push_limited;
-use super::positions::Found;
+use super::positions::ResolvedPosition;
 use super::{ConsumeError, Isolation, Shared};
 use crate::cluster::Lane;
 use crate::types::by_topic;
@@ -24,22 +24,22 @@ use crate::{ApiError, ClientError};
 /// The last version that names topics; later ones need ids.
 const LAST_VERSION_BY_NAME: i16 = 12;
 /// Maximum fetch wait while some partitions are full or paused, so that they are refilled promptly.
-const WAIT_BESIDE_FULL_MS: u32 = 50;
+const MAX_WAIT_WHEN_FULL_MS: u32 = 50;
 /// Response timeout in addition to the fetch's maximum wait.
-const ANSWER_GRACE: Duration = Duration::from_secs(30);
+const RESPONSE_GRACE: Duration = Duration::from_secs(30);
 /// Buffer limit per partition, in multiples of `max_partition_fetch_bytes`.
 const BUFFERED_FETCHES: usize = 2;
 /// Backoff for a partition without a leader.
-const NO_LEADER_PAUSE: Duration = Duration::from_millis(200);
+const NO_LEADER_BACKOFF: Duration = Duration::from_millis(200);
 /// Interval for checking missing topics and stale metadata.
-const WATCH_TOPICS_EVERY: Duration = Duration::from_secs(2);
+const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-type Answer = Result<FetchResponse, ClientError>;
+type FetchResult = Result<FetchResponse, ClientError>;
 
 enum Event {
-    Fetched { node: i32, tickets: Vec<Ticket>, answer: Box<Answer> },
-    Positions(Vec<Found>),
-    Checked(Ticket, Result<i64, ClientError>),
+    Fetched { node: i32, contexts: Vec<FetchContext>, result: Box<FetchResult> },
+    Positions(Vec<ResolvedPosition>),
+    Validated(FetchContext, Result<i64, ClientError>),
     MetadataRefreshed,
     TopicsWatched,
 }
@@ -79,12 +79,12 @@ pub(super) async fn run(shared: Arc<Shared>) {
     fetcher.watch_topics();
     loop {
         let next = fetcher.start_work();
-        let far = Instant::now() + Duration::from_secs(3600);
-        let timer = tokio::time::sleep_until(next.unwrap_or(far).into());
+        let deadline = Instant::now() + Duration::from_secs(3600);
+        let timer = tokio::time::sleep_until(next.unwrap_or(deadline).into());
         tokio::select! {
             () = shared.stop.cancelled() => break,
             () = shared.fetch.notified() => {}
-            Some(event) = fetcher.events.next() => fetcher.take(event),
+            Some(event) = fetcher.events.next() => fetcher.handle_event(event),
             () = timer => {}
         }
     }
@@ -98,89 +98,102 @@ impl Fetcher {
     fn start_work(&mut self) -> Option<Instant> {
         let now = Instant::now();
         let snapshot = self.shared.client.snapshot();
-        let (lost, tickets, full, allowance, next) = {
+        let (unpositioned, contexts, full, allowance, next) = {
             let mut state = self.shared.state.lock();
-            state.partitions.follow(|partition| snapshot.leadership(partition));
-            self.check(state.partitions.take_checks(now));
-            let lost = state.partitions.take_searches(now);
-            let room = self.room();
-            let (tickets, full) = state.partitions.fetchable(room, now);
-            (lost, tickets, full, state.fetch_allowance(), state.partitions.next_delay(now))
+            state.partitions.update_leaders(|partition| snapshot.leadership(partition));
+            self.validate_positions(state.partitions.begin_validations(now));
+            let unpositioned = state.partitions.begin_offset_lookups(now);
+            let room = self.buffer_capacity();
+            let (contexts, full) = state.partitions.fetchable(room, now);
+            (
+                unpositioned,
+                contexts,
+                full,
+                state.fetch_allowance(),
+                state.partitions.next_delay(now),
+            )
         };
-        if !lost.is_empty() {
+        if !unpositioned.is_empty() {
             let shared = Arc::clone(&self.shared);
-            self.events
-                .push(Box::pin(async move { Event::Positions(shared.find_positions(lost).await) }));
+            self.events.push(Box::pin(async move {
+                Event::Positions(shared.find_positions(unpositioned).await)
+            }));
         }
-        let mut by_leader: HashMap<i32, Vec<Ticket>> = HashMap::new();
+        let mut by_leader: HashMap<i32, Vec<FetchContext>> = HashMap::new();
         let mut leaderless = Vec::new();
-        for ticket in tickets {
-            match ticket.leader {
+        for context in contexts {
+            match context.leader {
                 Some(leader) if self.fetching.contains(&leader) => {}
-                Some(leader) => by_leader.entry(leader).or_default().push(ticket),
+                Some(leader) => by_leader.entry(leader).or_default().push(context),
                 // Unknown topic: retry after the metadata lookup.
-                None if self.tried.insert(ticket.partition.topic.clone()) => {
-                    self.stale.insert(ticket.partition.topic);
+                None if self.tried.insert(context.partition.topic.clone()) => {
+                    self.stale.insert(context.partition.topic);
                 }
-                None => leaderless.push(ticket),
+                None => leaderless.push(context),
             }
         }
-        self.delay(&leaderless, NO_LEADER_PAUSE);
+        self.delay(&leaderless, NO_LEADER_BACKOFF);
         if let Some(max_bytes) = allowance {
-            for (node, tickets) in by_leader {
-                self.fetch(node, tickets, full.contains(&node), max_bytes);
+            for (node, contexts) in by_leader {
+                self.fetch(node, contexts, full.contains(&node), max_bytes);
             }
         }
-        self.refresh_when_old(now);
+        self.refresh_if_stale(now);
         self.refresh();
-        if leaderless.is_empty() { next } else { Some(now + NO_LEADER_PAUSE) }
+        if leaderless.is_empty() { next } else { Some(now + NO_LEADER_BACKOFF) }
     }
 
     /// Validates positions against new leaders.
-    fn check(&self, unchecked: Vec<(Ticket, i32)>) {
-        for (ticket, epoch) in unchecked {
+    fn validate_positions(&self, unchecked: Vec<(FetchContext, i32)>) {
+        for (context, epoch) in unchecked {
             let client = self.shared.client.clone();
             self.events.push(Box::pin(async move {
-                let end = match ticket.leader {
+                let end = match context.leader {
                     Some(leader) => {
-                        let leader = (leader, ticket.leader_epoch);
-                        client.end_of_epoch(&ticket.partition, leader, epoch).await
+                        let leader = (leader, context.leader_epoch);
+                        client.end_of_epoch(&context.partition, leader, epoch).await
                     }
-                    None => Err(ClientError::NoLeader(ticket.partition.clone())),
+                    None => Err(ClientError::NoLeader(context.partition.clone())),
                 };
-                Event::Checked(ticket, end)
+                Event::Validated(context, end)
             }));
         }
     }
 
-    fn room(&self) -> usize {
+    fn buffer_capacity(&self) -> usize {
         self.shared.config.max_partition_fetch_bytes.max(1) as usize * BUFFERED_FETCHES
     }
 
     /// Backs off and refreshes metadata before retrying.
-    fn delay(&mut self, tickets: &[Ticket], pause: Duration) {
+    fn delay(&mut self, contexts: &[FetchContext], backoff: Duration) {
         let now = Instant::now();
         let mut state = self.shared.state.lock();
-        for ticket in tickets {
-            state.partitions.failed(ticket, now, now + pause);
-            self.stale.insert(ticket.partition.topic.clone());
+        for context in contexts {
+            state.partitions.failed(context, now, now + backoff);
+            self.stale.insert(context.partition.topic.clone());
         }
     }
 
-    fn fetch(&mut self, node: i32, tickets: Vec<Ticket>, crowded: bool, max_bytes: usize) {
-        self.shared.state.lock().partitions.set_busy(&tickets);
+    fn fetch(
+        &mut self,
+        node: i32,
+        contexts: Vec<FetchContext>,
+        has_full_partition: bool,
+        max_bytes: usize,
+    ) {
+        self.shared.state.lock().partitions.set_in_flight(&contexts);
         self.fetching.insert(node);
         let config = &self.shared.config;
-        let max_wait_ms = match crowded {
-            true => config.fetch_max_wait_ms.min(WAIT_BESIDE_FULL_MS),
+        let max_wait_ms = match has_full_partition {
+            true => config.fetch_max_wait_ms.min(MAX_WAIT_WHEN_FULL_MS),
             false => config.fetch_max_wait_ms,
         };
-        let (request, max_version) = request(&self.shared, &tickets, max_wait_ms, max_bytes);
-        let timeout = Duration::from_millis(max_wait_ms.into()) + ANSWER_GRACE;
+        let (request, max_version) = request(&self.shared, &contexts, max_wait_ms, max_bytes);
+        let timeout = Duration::from_millis(max_wait_ms.into()) + RESPONSE_GRACE;
         let (client, lane) = (self.shared.client.clone(), self.lane);
         self.events.push(Box::pin(async move {
-            let answer = client.call_node_within(node, lane, &request, max_version, timeout).await;
-            Event::Fetched { node, tickets, answer: Box::new(answer) }
+            let result = client.call_node_within(node, lane, &request, max_version, timeout).await;
+            Event::Fetched { node, contexts, result: Box::new(result) }
         }));
     }
 
@@ -192,13 +205,13 @@ impl Fetcher {
         let topics: Vec<Str> = self.stale.drain().collect();
         let (client, outdated) = (self.shared.client.clone(), self.outdated.take());
         self.events.push(Box::pin(async move {
-            client.refresh_topics_beside(outdated, &topics).await;
+            client.refresh_topics_avoiding(outdated, &topics).await;
             Event::MetadataRefreshed
         }));
     }
 
     /// Refreshes stale metadata, because leaders can change without an error.
-    fn refresh_when_old(&mut self, now: Instant) {
+    fn refresh_if_stale(&mut self, now: Instant) {
         if now.saturating_duration_since(self.refreshed)
             > self.shared.client.config().metadata_max_age()
         {
@@ -213,7 +226,7 @@ impl Fetcher {
         self.events.push(Box::pin(async move {
             tokio::select! {
                 () = shared.new_subscription.notified() => {}
-                () = tokio::time::sleep(WATCH_TOPICS_EVERY) => {}
+                () = tokio::time::sleep(TOPIC_CHECK_INTERVAL) => {}
             }
             shared.look_up_subscribed().await;
             shared.watch_topics().await;
@@ -221,55 +234,57 @@ impl Fetcher {
         }));
     }
 
-    fn take(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::MetadataRefreshed => self.refreshing = false,
             Event::TopicsWatched => self.watch_topics(),
-            Event::Positions(found) => self.take_positions(found),
-            Event::Checked(ticket, Ok(end)) => {
-                self.shared.state.lock().partitions.checked(&ticket, end);
+            Event::Positions(found) => self.handle_positions(found),
+            Event::Validated(context, Ok(end)) => {
+                self.shared.state.lock().partitions.complete_validation(&context, end);
             }
             // Validation will never succeed with this broker. The fetch reports any real problem.
-            Event::Checked(ticket, Err(error)) if !error.is_retriable() => {
-                tracing::warn!(partition = %ticket.partition, %error,
+            Event::Validated(context, Err(error)) if !error.is_retriable() => {
+                tracing::warn!(partition = %context.partition, %error,
                     "cannot validate the position with the new leader; continuing");
-                self.shared.state.lock().partitions.checked(&ticket, ticket.offset);
+                self.shared.state.lock().partitions.complete_validation(&context, context.offset);
             }
-            Event::Checked(ticket, Err(error)) => {
-                tracing::debug!(partition = %ticket.partition, %error, "validating the position with a new leader");
-                self.delay(&[ticket], self.shared.client.config().backoff(1));
+            Event::Validated(context, Err(error)) => {
+                tracing::debug!(partition = %context.partition, %error, "validating the position with a new leader");
+                self.delay(&[context], self.shared.client.config().backoff(1));
             }
-            Event::Fetched { node, tickets, answer } => {
+            Event::Fetched { node, contexts, result } => {
                 self.fetching.remove(&node);
-                self.take_answer(&tickets, *answer);
-                self.shared.arrived.notify_one();
+                self.handle_response(&contexts, *result);
+                self.shared.poll_wakeup.notify_one();
             }
         }
     }
 
-    fn take_positions(&mut self, found: Vec<Found>) {
-        for (ticket, result) in found {
+    fn handle_positions(&mut self, found: Vec<ResolvedPosition>) {
+        for (context, result) in found {
             match result {
-                Ok(position) => self.shared.state.lock().partitions.found(&ticket, position),
-                Err(ConsumeError::Client(error)) if is_to_be_waited_for(&error) => {
-                    self.delay(&[ticket], self.shared.client.config().backoff(1));
+                Ok(position) => {
+                    self.shared.state.lock().partitions.set_position(&context, position);
+                }
+                Err(ConsumeError::Client(error)) if is_retriable_lookup(&error) => {
+                    self.delay(&[context], self.shared.client.config().backoff(1));
                 }
                 Err(error) => {
                     self.report(error);
-                    self.delay(&[ticket], self.shared.client.config().backoff(u32::MAX));
+                    self.delay(&[context], self.shared.client.config().backoff(u32::MAX));
                 }
             }
         }
-        self.shared.arrived.notify_one();
+        self.shared.poll_wakeup.notify_one();
     }
 
     fn report(&self, error: ConsumeError) {
         push_limited(&mut self.shared.state.lock().errors, error);
-        self.shared.arrived.notify_one();
+        self.shared.poll_wakeup.notify_one();
     }
 
-    fn take_answer(&mut self, tickets: &[Ticket], answer: Answer) {
-        let checked = answer.and_then(|response| {
+    fn handle_response(&mut self, contexts: &[FetchContext], result: FetchResult) {
+        let checked = result.and_then(|response| {
             ApiError::check(response.error_code)?;
             Ok(response)
         });
@@ -277,65 +292,65 @@ impl Fetcher {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(%error, "fetch");
-                let pause = self.shared.client.config().backoff(self.failures);
+                let backoff = self.shared.client.config().backoff(self.failures);
                 self.failures += 1;
                 if !error.is_retriable() {
                     self.report(ConsumeError::Client(error));
                 }
-                return self.delay(tickets, pause);
+                return self.delay(contexts, backoff);
             }
         };
         self.failures = 0;
         // Old brokers identify topics by name only.
         let by_name = response.responses.iter().any(|topic| !topic.topic.is_empty());
-        let mut parts = index(response, tickets);
-        for ticket in tickets {
-            let key = (ticket.partition.topic.clone(), ticket.partition.partition);
+        let mut parts = index(response, contexts);
+        for context in contexts {
+            let key = (context.partition.topic.clone(), context.partition.partition);
             match parts.remove(&key) {
-                Some(part) => self.take_part(ticket, part),
-                None => self.delay(std::slice::from_ref(ticket), NO_LEADER_PAUSE),
+                Some(data) => self.handle_partition(context, data),
+                None => self.delay(std::slice::from_ref(context), NO_LEADER_BACKOFF),
             }
             if by_name {
-                self.shared.state.lock().partitions.doubt_topic(ticket, Instant::now());
+                self.shared.state.lock().partitions.mark_topic_unconfirmed(context, Instant::now());
             }
         }
     }
 
-    fn take_part(&mut self, ticket: &Ticket, part: PartitionData) {
-        let code = ErrorCode(part.error_code);
+    fn handle_partition(&mut self, context: &FetchContext, data: PartitionData) {
+        let code = ErrorCode(data.error_code);
         match code {
             ErrorCode::NONE => {
-                let records = part.records.as_bytes().cloned().unwrap_or_default();
-                let aborted = part.aborted_transactions.unwrap_or_default();
+                let records = data.records.as_bytes().cloned().unwrap_or_default();
+                let aborted = data.aborted_transactions.unwrap_or_default();
                 let fetched = Fetched::new(records, aborted);
                 let end = match self.shared.config.isolation {
-                    Isolation::ReadCommitted => part.last_stable_offset,
-                    Isolation::ReadUncommitted => part.high_watermark,
+                    Isolation::ReadCommitted => data.last_stable_offset,
+                    Isolation::ReadUncommitted => data.high_watermark,
                 };
                 let mut state = self.shared.state.lock();
-                state.partitions.take_fetched(ticket, fetched);
-                state.partitions.set_end(ticket, end);
+                state.partitions.on_fetched(context, fetched);
+                state.partitions.set_end(context, end);
             }
             ErrorCode::OFFSET_OUT_OF_RANGE => {
-                let lost = self.shared.state.lock().partitions.out_of_range(ticket);
-                if lost {
-                    tracing::info!(partition = %ticket.partition, ticket.offset, "out of range");
+                let unpositioned = self.shared.state.lock().partitions.out_of_range(context);
+                if unpositioned {
+                    tracing::info!(partition = %context.partition, context.offset, "out of range");
                 } else {
-                    tracing::info!(partition = %ticket.partition, ticket.offset, leader = ticket.leader,
+                    tracing::info!(partition = %context.partition, context.offset, leader = context.leader,
                         "the broker led the partition before the position was written; looking for a later leader");
-                    self.outdated = ticket.leader;
-                    let pause = self.shared.client.config().backoff(u32::MAX);
-                    self.delay(std::slice::from_ref(ticket), pause);
+                    self.outdated = context.leader;
+                    let backoff = self.shared.client.config().backoff(u32::MAX);
+                    self.delay(std::slice::from_ref(context), backoff);
                 }
             }
             code => {
-                let pause = self.shared.client.config().backoff(1);
+                let backoff = self.shared.client.config().backoff(1);
                 if !code.is_retriable() {
-                    let partition = ticket.partition.clone();
+                    let partition = context.partition.clone();
                     let error = ApiError::new(code);
                     self.report(ConsumeError::Refused { partition, error });
                 }
-                self.delay(std::slice::from_ref(ticket), pause);
+                self.delay(std::slice::from_ref(context), backoff);
             }
         }
     }
@@ -343,34 +358,34 @@ impl Fetcher {
 
 /// Returns whether a position lookup may succeed later: the topic is deleted or not yet known, or a
 /// transactional offset commit is pending.
-fn is_to_be_waited_for(error: &ClientError) -> bool {
+fn is_retriable_lookup(error: &ClientError) -> bool {
     let code = error.code();
     code == Some(ErrorCode::UNKNOWN_TOPIC_ID) || code == Some(ErrorCode::UNSTABLE_OFFSET_COMMIT)
 }
 
 fn request(
     shared: &Shared,
-    tickets: &[Ticket],
+    contexts: &[FetchContext],
     max_wait_ms: u32,
     max_bytes: usize,
 ) -> (FetchRequest, i16) {
     let bound = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
     let config = &shared.config;
-    let parts = tickets.iter().map(|t| {
-        let part = FetchPartition {
+    let parts = contexts.iter().map(|t| {
+        let data = FetchPartition {
             partition: t.partition.partition,
             current_leader_epoch: t.leader_epoch,
             fetch_offset: t.offset,
             partition_max_bytes: bound(config.max_partition_fetch_bytes),
             ..Default::default()
         };
-        ((t.partition.topic.clone(), t.topic_id), part)
+        ((t.partition.topic.clone(), t.topic_id), data)
     });
     let topics: Vec<FetchTopic> = by_topic(parts)
         .into_iter()
         .map(|((topic, topic_id), partitions)| FetchTopic { topic, topic_id, partitions })
         .collect();
-    let every_id = topics.iter().all(|t| !t.topic_id.is_zero());
+    let has_all_ids = topics.iter().all(|t| !t.topic_id.is_zero());
     let request = FetchRequest {
         max_wait_ms: bound(max_wait_ms),
         min_bytes: bound(config.fetch_min_bytes),
@@ -379,22 +394,22 @@ fn request(
         topics,
         ..Default::default()
     };
-    (request, if every_id { i16::MAX } else { LAST_VERSION_BY_NAME })
+    (request, if has_all_ids { i16::MAX } else { LAST_VERSION_BY_NAME })
 }
 
-/// Indexes a response by topic and partition, resolving topic ids through `tickets`.
-fn index(response: FetchResponse, tickets: &[Ticket]) -> HashMap<(Str, i32), PartitionData> {
+/// Indexes a response by topic and partition, resolving topic ids through `contexts`.
+fn index(response: FetchResponse, contexts: &[FetchContext]) -> HashMap<(Str, i32), PartitionData> {
     let mut parts = HashMap::new();
     for topic in response.responses {
         let name = if topic.topic.is_empty() {
-            let asked = tickets.iter().find(|t| t.topic_id == topic.topic_id);
-            asked.map(|t| t.partition.topic.clone())
+            let requested = contexts.iter().find(|t| t.topic_id == topic.topic_id);
+            requested.map(|t| t.partition.topic.clone())
         } else {
             Some(topic.topic)
         };
         let Some(name) = name else { continue };
-        for part in topic.partitions {
-            parts.insert((name.clone(), part.partition_index), part);
+        for data in topic.partitions {
+            parts.insert((name.clone(), data.partition_index), data);
         }
     }
     parts

@@ -69,14 +69,14 @@ impl Consumer {
         let shared = &self.shared;
         let coordinator = shared.coordinator.as_ref().ok_or(CommitError::NoGroup)?;
         let mut metadata = GroupMetadata::of_group(Str::copy(&coordinator.group));
-        let gone = || CommitError::Rebalanced(ApiError::new(ErrorCode::UNKNOWN_MEMBER_ID));
+        let not_a_member = || CommitError::Rebalanced(ApiError::new(ErrorCode::UNKNOWN_MEMBER_ID));
         if shared.stop.is_cancelled() {
-            return Err(gone());
+            return Err(not_a_member());
         }
         let member = shared.state.lock().member.clone();
         if let Some(identity) = member.map(|member| member.identity()) {
             if identity.generation < 0 || shared.has_lost() {
-                return Err(gone());
+                return Err(not_a_member());
             }
             (metadata.generation, metadata.member_id) = (identity.generation, identity.member_id);
             metadata.instance_id = shared.config.group_instance_id.as_deref().map(Str::copy);

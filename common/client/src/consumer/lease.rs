@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Consumer, Shared};
 
 /// Poll interval of a producer whose lease is uncertain.
-pub(crate) const ASK_AGAIN: Duration = Duration::from_millis(50);
+pub(crate) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Permission to write until the consumer loses its partitions or closes. See [`Consumer::lease`].
 #[derive(Debug, Clone)]
@@ -18,10 +18,10 @@ pub struct Lease {
 
 /// Current state of a lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Leave {
-    Granted,
+pub(crate) enum LeaseState {
+    Valid,
     /// No coordinator response within the session timeout. The partitions may be reassigned.
-    Doubtful,
+    Uncertain,
     /// Permanently revoked.
     Ended,
 }
@@ -40,16 +40,16 @@ impl Consumer {
 impl Lease {
     /// Returns whether the lease has ended permanently.
     pub fn has_ended(&self) -> bool {
-        self.leave() == Leave::Ended
+        self.state() == LeaseState::Ended
     }
 
-    pub(crate) fn leave(&self) -> Leave {
-        let Some(consumer) = self.consumer.upgrade() else { return Leave::Ended };
+    pub(crate) fn state(&self) -> LeaseState {
+        let Some(consumer) = self.consumer.upgrade() else { return LeaseState::Ended };
         // Check membership first, so that the second check catches a concurrent loss.
         let is_member = consumer.is_member();
         if consumer.stop.is_cancelled() || consumer.state.lock().losses != self.losses {
-            return Leave::Ended;
+            return LeaseState::Ended;
         }
-        if is_member { Leave::Granted } else { Leave::Doubtful }
+        if is_member { LeaseState::Valid } else { LeaseState::Uncertain }
     }
 }

@@ -33,7 +33,7 @@ impl fmt::Debug for Membership {
 }
 
 pub(super) fn start(shared: &Arc<Shared>, coordinator: &Arc<Coordinator>) -> GroupMember {
-    let (coordinator, group, membership) = parts(shared, coordinator);
+    let (coordinator, group, membership) = group_config_and_protocol(shared, coordinator);
     match shared.is_classic {
         true => GroupMember::start_at(coordinator, group, membership),
         false => GroupMember::start_consumer(coordinator, group, membership),
@@ -43,13 +43,13 @@ pub(super) fn start(shared: &Arc<Shared>, coordinator: &Arc<Coordinator>) -> Gro
 pub(super) fn start_in_streams_group(
     shared: &Arc<Shared>,
     coordinator: &Arc<Coordinator>,
-    who: StreamsMember,
+    streams_member: StreamsMember,
 ) -> GroupMember {
-    let (coordinator, group, membership) = parts(shared, coordinator);
-    GroupMember::start_in_streams_group(coordinator, group, membership, who)
+    let (coordinator, group, membership) = group_config_and_protocol(shared, coordinator);
+    GroupMember::start_in_streams_group(coordinator, group, membership, streams_member)
 }
 
-fn parts(
+fn group_config_and_protocol(
     shared: &Arc<Shared>,
     coordinator: &Arc<Coordinator>,
 ) -> (Arc<Coordinator>, GroupConfig, Arc<Membership>) {
@@ -83,14 +83,14 @@ impl AssignedConsumer for Membership {
         })
     }
 
-    fn keeps(&self) -> bool {
+    fn is_incremental(&self) -> bool {
         self.consumer.upgrade().is_some_and(|consumer| consumer.keeps_partitions())
     }
 
-    fn give_up(&self, staying: Vec<TopicPartition>) -> BoxFuture<'_, ()> {
+    fn revoke_except(&self, retained: Vec<TopicPartition>) -> BoxFuture<'_, ()> {
         let Some(consumer) = self.consumer.upgrade() else { return Box::pin(async {}) };
-        let wait = consumer.state.lock().want_back(staying);
-        consumer.arrived.notify_one();
+        let wait = consumer.state.lock().request_revocation(retained);
+        consumer.poll_wakeup.notify_one();
         Box::pin(async move {
             if let Some(wait) = wait {
                 // An error means that the consumer was closed, or changed to `assign`.
@@ -99,10 +99,10 @@ impl AssignedConsumer for Membership {
         })
     }
 
-    fn take(&self, partitions: Vec<TopicPartition>) {
+    fn assign_partitions(&self, partitions: Vec<TopicPartition>) {
         let Some(consumer) = self.consumer.upgrade() else { return };
         consumer.state.lock().set_assigned(partitions, wire::NO_GENERATION);
-        consumer.arrived.notify_one();
+        consumer.poll_wakeup.notify_one();
     }
 }
 
@@ -113,11 +113,11 @@ impl GroupProtocol for Membership {
 
     fn protocols(&self) -> Vec<(Str, Bytes)> {
         let Some(consumer) = self.consumer.upgrade() else { return Vec::new() };
-        let said = consumer.state.lock().said_when_joining();
+        let subscription = consumer.state.lock().join_subscription();
         let offered = consumer.strategy().offered().iter().map(|assignor| {
             let bytes = match assignor {
-                AssignmentStrategy::CooperativeSticky => said.encode_sticky(),
-                _ => said.encode(),
+                AssignmentStrategy::CooperativeSticky => subscription.encode_sticky(),
+                _ => subscription.encode(),
             };
             Ok((assignor.name(), bytes?))
         });
@@ -140,41 +140,41 @@ impl GroupProtocol for Membership {
 
     fn leads_again(&self, members: &[JoinedMember]) {
         if let Some(consumer) = self.consumer.upgrade() {
-            let topics = members.iter().flat_map(|member| said_by(member).topics).collect();
-            consumer.state.lock().watch = Watch::Returned(topics);
+            let topics = members.iter().flat_map(|member| subscription_of(member).topics).collect();
+            consumer.state.lock().watch = Watch::Rejoined(topics);
         }
     }
 
     fn revoke(&self) -> BoxFuture<'_, ()> {
         if !self.keeps_while_joining() {
-            return self.give_up(Vec::new());
+            return self.revoke_except(Vec::new());
         }
-        let taken = self.consumer.upgrade().and_then(|c| c.state.lock().when_taken());
+        let applied = self.consumer.upgrade().and_then(|c| c.state.lock().assignment_applied());
         Box::pin(async move {
-            if let Some(taken) = taken {
+            if let Some(applied) = applied {
                 // Finish the previous generation's revocation first: those partitions have no new
                 // owner yet. An error means that the consumer was closed or lost its partitions.
-                let _ = taken.await;
+                let _ = applied.await;
             }
-            let staying = self.consumer.upgrade().map(|c| c.state.lock().still_wanted());
-            self.give_up(staying.unwrap_or_default()).await;
+            let retained = self.consumer.upgrade().map(|c| c.state.lock().still_subscribed());
+            self.revoke_except(retained.unwrap_or_default()).await;
         })
     }
 
     fn keeps_while_joining(&self) -> bool {
-        self.consumer.upgrade().is_some_and(|consumer| consumer.cooperates())
+        self.consumer.upgrade().is_some_and(|consumer| consumer.is_cooperative())
     }
 
     fn lost(&self, reason: LostReason) {
         let Some(consumer) = self.consumer.upgrade() else { return };
         tracing::warn!(?reason, "partitions lost");
         consumer.state.lock().set_lost();
-        consumer.arrived.notify_one();
+        consumer.poll_wakeup.notify_one();
     }
 
     fn assigned(&self, assigned: Assigned) {
         let Some(consumer) = self.consumer.upgrade() else { return };
-        let cooperates = consumer.cooperates();
+        let is_cooperative = consumer.is_cooperative();
         let mut partitions = wire::partitions_of(&assigned.data).unwrap_or_else(|error| {
             tracing::error!(%error, "the leader's assignment cannot be read");
             Vec::new()
@@ -183,13 +183,13 @@ impl GroupProtocol for Membership {
         if !assigned.is_leader() {
             state.watch = Watch::Nothing;
         }
-        if cooperates {
+        if is_cooperative {
             // Skip topics unsubscribed since the join. The next rejoin would revoke them anyway.
             partitions.retain(|partition| state.subscription.contains(&partition.topic));
         }
         state.set_assigned(partitions, assigned.generation);
         drop(state);
-        consumer.arrived.notify_one();
+        consumer.poll_wakeup.notify_one();
     }
 
     fn failed(&self, error: GroupError) {
@@ -200,7 +200,7 @@ impl GroupProtocol for Membership {
             state.watch = Watch::Nothing;
             push_limited(&mut state.errors, ConsumeError::Group(error));
         }
-        consumer.arrived.notify_one();
+        consumer.poll_wakeup.notify_one();
     }
 
     fn is_alive(&self) -> bool {
@@ -211,7 +211,7 @@ impl GroupProtocol for Membership {
     }
 }
 
-fn said_by(member: &JoinedMember) -> Subscription {
+fn subscription_of(member: &JoinedMember) -> Subscription {
     Subscription::decode(&member.metadata).unwrap_or_else(|error| {
         tracing::warn!(member = %member.member_id, %error, "unreadable subscription");
         Subscription::default()
@@ -232,7 +232,7 @@ impl Shared {
 
     /// Returns whether classic rebalances are cooperative, which requires offering no eager
     /// assignor.
-    pub(super) fn cooperates(&self) -> bool {
+    pub(super) fn is_cooperative(&self) -> bool {
         self.strategy() == AssignmentStrategy::CooperativeSticky && self.keeps_partitions()
     }
 
@@ -246,7 +246,7 @@ impl Shared {
         let mut members = Vec::with_capacity(joined.len());
         for member in joined {
             let (id, instance_id) = (member.member_id.clone(), member.instance_id.clone());
-            members.push(Member { id, instance_id, subscription: said_by(member) });
+            members.push(Member { id, instance_id, subscription: subscription_of(member) });
         }
         let topics: BTreeSet<Str> =
             members.iter().flat_map(|m| m.subscription.topics.clone()).collect();
@@ -273,7 +273,7 @@ impl Shared {
             {
                 let error = ConsumeError::Client(error.clone().into());
                 push_limited(&mut self.state.lock().errors, error);
-                self.arrived.notify_one();
+                self.poll_wakeup.notify_one();
             }
             let count = result.map_or(0, |t| t.partitions.len());
             counts.insert(topic, i32::try_from(count).unwrap_or(i32::MAX));

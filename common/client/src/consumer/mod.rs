@@ -41,7 +41,7 @@ use tokio_util::sync::CancellationToken;
 use crate::cluster::Retry;
 use crate::group::commit::{Position, commit};
 use crate::group::coordinator::Coordinator;
-use crate::group::{Identity, offsets};
+use crate::group::{MemberGeneration, offsets};
 use crate::{ApiError, Client, ClientError, CommittedOffset, GroupMember, TopicPartition};
 pub use config::{
     AssignmentStrategy, Assignor, AutoOffsetReset, ConsumerConfig, Isolation, UnknownStrategy,
@@ -49,7 +49,7 @@ pub use config::{
 pub use error::{CommitError, ConsumeError};
 pub use group_metadata::GroupMetadata;
 pub use lease::Lease;
-pub(crate) use lease::{ASK_AGAIN, Leave};
+pub(crate) use lease::{LEASE_POLL_INTERVAL, LeaseState};
 use partitions::Partitions;
 pub use polled::EncodedPartition;
 use rebalance::Rebalance;
@@ -145,7 +145,7 @@ struct Shared {
     /// Wakes the fetcher.
     fetch: Notify,
     /// Wakes `poll`.
-    arrived: Notify,
+    poll_wakeup: Notify,
     /// Signals a subscription change.
     new_subscription: Notify,
     /// One `poll` at a time.
@@ -172,7 +172,7 @@ struct State {
     /// Number of times that partitions were lost.
     losses: u64,
     /// Number of times that partitions were revoked or lost.
-    departures: u64,
+    revocations: u64,
     events: VecDeque<RebalanceEvent>,
     /// Errors for `poll` to return.
     errors: VecDeque<ConsumeError>,
@@ -225,7 +225,7 @@ impl Consumer {
             config,
             is_classic,
             fetch: Notify::new(),
-            arrived: Notify::new(),
+            poll_wakeup: Notify::new(),
             new_subscription: Notify::new(),
             polling: tokio::sync::Mutex::new(()),
             closing: CancellationToken::new(),
@@ -362,7 +362,7 @@ impl Consumer {
     pub fn resume(&self, partitions: &[TopicPartition]) {
         self.shared.state.lock().partitions.set_paused(partitions, false);
         self.shared.fetch.notify_one();
-        self.shared.arrived.notify_one();
+        self.shared.poll_wakeup.notify_one();
     }
 
     /// Commits, for each partition, the offset of the *next* record to read.
@@ -450,18 +450,18 @@ impl Consumer {
     /// the group.
     pub async fn close(&self) {
         self.shared.closing.cancel();
-        let _one = self.shared.polling.lock().await;
+        let _guard = self.shared.polling.lock().await;
         // Stay in the group during revocation, or commits would be rejected.
         let member = self.shared.state.lock().member.clone();
         if self.shared.has_lost() {
             self.shared.lose().await;
         } else if member.is_some() {
-            self.shared.hand_over(&[]).await;
+            self.shared.revoke(&[]).await;
         } else if self.shared.config.auto_commit_interval_ms.is_some() {
             self.shared.commit_positions(self.shared.client.config().retry_timeout()).await;
         }
         self.shared.stop.cancel();
-        self.shared.arrived.notify_one();
+        self.shared.poll_wakeup.notify_one();
         self.shared.state.lock().member = None;
         if let Some(member) = member {
             member.leave().await;
@@ -482,7 +482,7 @@ impl State {
             generation: wire::NO_GENERATION,
             announced: Vec::new(),
             losses: 0,
-            departures: 0,
+            revocations: 0,
             events: VecDeque::new(),
             errors: VecDeque::new(),
             in_poll: false,
@@ -493,10 +493,10 @@ impl State {
         }
     }
 
-    /// Returns whether the partitions have stayed assigned since the counter was `departures`.
-    fn has_kept(&self, positions: &[Position], departures: u64) -> bool {
+    /// Returns whether the partitions have stayed assigned since the counter was `revocations`.
+    fn is_assignment_unchanged(&self, positions: &[Position], revocations: u64) -> bool {
         let assigned = self.partitions.ids();
-        self.departures == departures && positions.iter().all(|p| assigned.contains(&p.partition))
+        self.revocations == revocations && positions.iter().all(|p| assigned.contains(&p.partition))
     }
 }
 
@@ -525,16 +525,16 @@ impl Shared {
     async fn commit_within(
         &self,
         positions: Vec<Position>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<(), CommitError> {
         let coordinator = self.coordinator.as_ref().ok_or(CommitError::NoGroup)?;
         if positions.is_empty() {
             return Ok(());
         }
         let instance = self.config.group_instance_id.as_deref();
-        let departures = self.state.lock().departures;
-        let mut retry = Retry::within(&self.client, patience);
-        let mut refusal = None;
+        let revocations = self.state.lock().revocations;
+        let mut retry = Retry::within(&self.client, timeout);
+        let mut rejection = None;
         loop {
             let member = self.state.lock().member.clone();
             let identity = match member.map(|member| member.identity()) {
@@ -545,20 +545,20 @@ impl Shared {
                     let error = ApiError::new(ErrorCode::UNKNOWN_MEMBER_ID);
                     return Err(CommitError::Rebalanced(error));
                 }
-                identity => identity.unwrap_or(Identity::NOBODY),
+                identity => identity.unwrap_or(MemberGeneration::NON_MEMBER),
             };
             // With the current epoch, the coordinator would accept offsets of a reassigned
             // partition. Check after reading the epoch, which advances only after revocation.
-            if let Some(error) = refusal.take()
-                && !self.state.lock().has_kept(&positions, departures)
+            if let Some(error) = rejection.take()
+                && !self.state.lock().is_assignment_unchanged(&positions, revocations)
             {
                 return Err(error);
             }
             match commit(coordinator, &identity, instance, positions.clone()).await {
                 // A heartbeat or join response with a newer epoch or generation may be in flight.
-                Err(error) if self.may_succeed_later(&error) => {
-                    retry.again_later(error.clone()).await?;
-                    refusal = Some(CommitError::from(error));
+                Err(error) if self.is_retriable_commit_error(&error) => {
+                    retry.force_backoff(error.clone()).await?;
+                    rejection = Some(CommitError::from(error));
                 }
                 result => return Ok(result?),
             }
@@ -567,20 +567,20 @@ impl Shared {
 
     /// Returns whether a commit failed during an epoch or generation change that may retain the
     /// partitions.
-    fn may_succeed_later(&self, refusal: &ClientError) -> bool {
-        match refusal.code() {
+    fn is_retriable_commit_error(&self, rejection: &ClientError) -> bool {
+        match rejection.code() {
             Some(ErrorCode::STALE_MEMBER_EPOCH) => true,
             Some(ErrorCode::ILLEGAL_GENERATION | ErrorCode::REBALANCE_IN_PROGRESS) => {
-                self.cooperates()
+                self.is_cooperative()
             }
             _ => false,
         }
     }
 
     /// Commits the polled positions. Failures are only logged, as the next commit covers them.
-    async fn commit_positions(&self, patience: Duration) {
+    async fn commit_positions(&self, timeout: Duration) {
         let positions = self.state.lock().partitions.positions();
-        if let Err(error) = self.commit_within(positions, patience).await {
+        if let Err(error) = self.commit_within(positions, timeout).await {
             tracing::warn!(%error, "automatic commit");
         }
     }

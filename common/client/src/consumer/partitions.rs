@@ -7,8 +7,8 @@ use std::time::Instant;
 use protocol::{Str, Uuid};
 
 use super::buffer::Fetched;
-use super::cursor::{Cursor, Start, Ticket};
-use super::polled::{Polled, Reading};
+use super::cursor::{Cursor, FetchContext, Start};
+use super::polled::{PollState, Polled};
 use super::{ConsumeError, ConsumerConfig};
 use crate::TopicPartition;
 use crate::cluster::Leadership;
@@ -19,19 +19,19 @@ struct Partition {
     id: TopicPartition,
     paused: bool,
     /// Topic id of the last polled records, to which commits apply. Zero until known.
-    given_topic_id: Uuid,
+    polled_topic_id: Uuid,
     /// Leader epoch of the last polled records. Initially -1.
-    given_epoch: i32,
+    polled_epoch: i32,
     /// Sequence number of the last fetch that listed this partition first. Initially 0.
-    last_first_in: u64,
+    last_listed_first: u64,
     cursor: Cursor,
 }
 
 impl Partition {
     /// Returns the leader epoch of the record or marker before the position.
     fn position_epoch(&self) -> i32 {
-        match self.cursor.passed_epoch() {
-            -1 => self.given_epoch,
+        match self.cursor.consumed_epoch() {
+            -1 => self.polled_epoch,
             epoch => epoch,
         }
     }
@@ -41,7 +41,7 @@ impl Partition {
 pub(super) struct Partitions {
     all: Vec<Partition>,
     /// Partition that comes first in the next poll.
-    turn: usize,
+    next_partition: usize,
     versions: u64,
     fetches: u64,
 }
@@ -60,9 +60,9 @@ impl Partitions {
                 None => Partition {
                     id: id.clone(),
                     paused: false,
-                    given_topic_id: Uuid::ZERO,
-                    given_epoch: -1,
-                    last_first_in: 0,
+                    polled_topic_id: Uuid::ZERO,
+                    polled_epoch: -1,
+                    last_listed_first: 0,
                     cursor: Cursor::new(Uuid::ZERO, Start::Committed, self.next_version()),
                 },
             };
@@ -84,15 +84,15 @@ impl Partitions {
     }
 
     /// Returns the ticket's partition, unless its cursor has been reset.
-    fn asker(&mut self, ticket: &Ticket) -> Option<&mut Partition> {
+    fn partition_for(&mut self, context: &FetchContext) -> Option<&mut Partition> {
         let sent =
-            |p: &&mut Partition| p.id == ticket.partition && p.cursor.version() == ticket.version;
+            |p: &&mut Partition| p.id == context.partition && p.cursor.version() == context.version;
         self.all.iter_mut().find(sent)
     }
 
     /// Returns the ticket's cursor, unless it has been reset.
-    fn sender(&mut self, ticket: &Ticket) -> Option<&mut Cursor> {
-        self.asker(ticket).map(|partition| &mut partition.cursor)
+    fn cursor_for(&mut self, context: &FetchContext) -> Option<&mut Cursor> {
+        self.partition_for(context).map(|partition| &mut partition.cursor)
     }
 
     /// Seeks to `offset`, after a record of leader epoch `epoch` (-1 if unknown).
@@ -102,16 +102,16 @@ impl Partitions {
         offset: i64,
         epoch: i32,
     ) -> Result<(), ConsumeError> {
-        self.begin_again(id, epoch, |cursor, version| cursor.restart_behind(offset, epoch, version))
+        self.reset_position(id, epoch, |cursor, version| cursor.seek(offset, epoch, version))
     }
 
     /// Seeks to the committed offset, falling back to the reset policy.
     pub(super) fn seek_to_committed(&mut self, id: &TopicPartition) -> Result<(), ConsumeError> {
-        self.begin_again(id, -1, |cursor, version| cursor.restart(Start::Committed, version))
+        self.reset_position(id, -1, |cursor, version| cursor.restart(Start::Committed, version))
     }
 
     /// Resets the position, after a record of leader epoch `epoch`.
-    fn begin_again(
+    fn reset_position(
         &mut self,
         id: &TopicPartition,
         epoch: i32,
@@ -121,8 +121,8 @@ impl Partitions {
         let partition = self.all.iter_mut().find(|p| p.id == *id);
         let partition = partition.ok_or_else(|| ConsumeError::NotAssigned(id.clone()))?;
         restart(&mut partition.cursor, version);
-        partition.given_epoch = epoch;
-        partition.given_topic_id = partition.cursor.topic_id();
+        partition.polled_epoch = epoch;
+        partition.polled_topic_id = partition.cursor.topic_id();
         Ok(())
     }
 
@@ -143,27 +143,27 @@ impl Partitions {
     }
 
     /// Records the end offset from a fetch response.
-    pub(super) fn set_end(&mut self, ticket: &Ticket, end: i64) {
-        if let Some(cursor) = self.sender(ticket) {
+    pub(super) fn set_end(&mut self, context: &FetchContext, end: i64) {
+        if let Some(cursor) = self.cursor_for(context) {
             cursor.set_end(end);
         }
     }
 
     /// Returns the topic id to which the caller's offsets apply, if known.
     pub(super) fn topic_id(&self, id: &TopicPartition) -> Option<Uuid> {
-        Some(self.find(id)?.given_topic_id).filter(|id| !id.is_zero())
+        Some(self.find(id)?.polled_topic_id).filter(|id| !id.is_zero())
     }
 
     /// Returns the leader epoch of the last polled record or of the start position, if known.
     pub(super) fn leader_epoch(&self, id: &TopicPartition) -> Option<i32> {
-        Some(self.find(id)?.given_epoch).filter(|epoch| *epoch >= 0)
+        Some(self.find(id)?.polled_epoch).filter(|epoch| *epoch >= 0)
     }
 
     /// Returns the leader epoch to commit with `offset`, or -1.
     pub(super) fn epoch_before(&self, id: &TopicPartition, offset: i64) -> i32 {
         self.find(id).map_or(-1, |partition| match partition.cursor.position() {
             Some(position) if position == offset => partition.position_epoch(),
-            _ => partition.given_epoch,
+            _ => partition.polled_epoch,
         })
     }
 
@@ -181,64 +181,68 @@ impl Partitions {
     }
 
     /// Applies leader changes from the metadata. A recreated topic is read from the beginning.
-    pub(super) fn follow(&mut self, named: impl Fn(&TopicPartition) -> Option<Leadership>) {
+    pub(super) fn update_leaders(&mut self, named: impl Fn(&TopicPartition) -> Option<Leadership>) {
         for partition in &mut self.all {
             let Some(named) = named(&partition.id) else { continue };
-            if let Some(start) = partition.cursor.start_in_other(&named) {
+            if let Some(start) = partition.cursor.start_if_recreated(&named) {
                 if start == Start::NewTopic {
                     tracing::warn!(partition = %partition.id, position = partition.cursor.last_position(),
                         "the topic was deleted and created again: it is read from its beginning");
                 } else {
-                    partition.given_topic_id = named.topic_id;
+                    partition.polled_topic_id = named.topic_id;
                 }
                 self.versions += 1;
                 partition.cursor = Cursor::new(named.topic_id, start, self.versions);
             }
-            partition.cursor.follow_leader(&named);
-            if partition.given_topic_id.is_zero() {
-                partition.given_topic_id = partition.cursor.topic_id();
+            partition.cursor.update_leader(&named);
+            if partition.polled_topic_id.is_zero() {
+                partition.polled_topic_id = partition.cursor.topic_id();
             }
         }
     }
 
     /// Returns the positions to validate, each with its last record's leader epoch.
-    pub(super) fn take_checks(&mut self, now: Instant) -> Vec<(Ticket, i32)> {
-        self.all.iter_mut().filter_map(|p| p.cursor.take_check(&p.id, now)).collect()
+    pub(super) fn begin_validations(&mut self, now: Instant) -> Vec<(FetchContext, i32)> {
+        self.all.iter_mut().filter_map(|p| p.cursor.begin_validation(&p.id, now)).collect()
     }
 
     /// Completes validation with the epoch's end offset on the new leader.
-    pub(super) fn checked(&mut self, ticket: &Ticket, end: i64) {
+    pub(super) fn complete_validation(&mut self, context: &FetchContext, end: i64) {
         let version = self.next_version();
-        if let Some(cursor) = self.sender(ticket) {
-            cursor.checked(ticket, end, version);
+        if let Some(cursor) = self.cursor_for(context) {
+            cursor.complete_validation(context, end, version);
         }
     }
 
     /// Returns the partitions that need an offset lookup.
-    pub(super) fn take_searches(&mut self, now: Instant) -> Vec<(Ticket, Start)> {
-        self.all.iter_mut().filter_map(|p| p.cursor.take_search(&p.id, now)).collect()
+    pub(super) fn begin_offset_lookups(&mut self, now: Instant) -> Vec<(FetchContext, Start)> {
+        self.all.iter_mut().filter_map(|p| p.cursor.begin_offset_lookup(&p.id, now)).collect()
     }
 
     /// Sets a resolved position and the preceding record's leader epoch (-1 if unknown).
-    pub(super) fn found(&mut self, ticket: &Ticket, (offset, epoch): (i64, i32)) {
+    pub(super) fn set_position(&mut self, context: &FetchContext, (offset, epoch): (i64, i32)) {
         let version = self.next_version();
-        let Some(partition) = self.asker(ticket) else { return };
-        partition.cursor.restart_behind(offset, epoch, version);
-        partition.given_epoch = epoch;
+        let Some(partition) = self.partition_for(context) else { return };
+        partition.cursor.seek(offset, epoch, version);
+        partition.polled_epoch = epoch;
     }
 
     /// Returns the fetchable partitions, and the leaders of those skipped only because they are
-    /// paused or buffer `room` bytes.
+    /// paused or buffer `capacity` bytes.
     ///
     /// The first position rotates, because brokers fill responses in order and only the first
     /// partition with records may exceed the size limits.
-    pub(super) fn fetchable(&self, room: usize, now: Instant) -> (Vec<Ticket>, HashSet<i32>) {
+    pub(super) fn fetchable(
+        &self,
+        capacity: usize,
+        now: Instant,
+    ) -> (Vec<FetchContext>, HashSet<i32>) {
         let fetches = self.all.iter().filter_map(|p| Some((p, p.cursor.next_fetch(&p.id, now)?)));
-        let (mut room, full): (Vec<_>, Vec<_>) =
-            fetches.partition(|(p, _)| !p.paused && p.cursor.buffered_bytes() < room);
-        room.sort_by_key(|(p, _)| p.last_first_in);
-        let tickets = room.into_iter().map(|(_, ticket)| ticket).collect();
-        (tickets, full.into_iter().filter_map(|(_, ticket)| ticket.leader).collect())
+        let (mut capacity, full): (Vec<_>, Vec<_>) =
+            fetches.partition(|(p, _)| !p.paused && p.cursor.buffered_bytes() < capacity);
+        capacity.sort_by_key(|(p, _)| p.last_listed_first);
+        let contexts = capacity.into_iter().map(|(_, context)| context).collect();
+        (contexts, full.into_iter().filter_map(|(_, context)| context.leader).collect())
     }
 
     /// Returns the buffered bytes, excluding paused partitions.
@@ -251,41 +255,41 @@ impl Partitions {
     }
 
     /// Marks the partitions of one fetch request as in flight.
-    pub(super) fn set_busy(&mut self, tickets: &[Ticket]) {
+    pub(super) fn set_in_flight(&mut self, contexts: &[FetchContext]) {
         self.fetches += 1;
         let fetch = self.fetches;
-        if let Some(first) = tickets.first().and_then(|ticket| self.asker(ticket)) {
-            first.last_first_in = fetch;
+        if let Some(first) = contexts.first().and_then(|context| self.partition_for(context)) {
+            first.last_listed_first = fetch;
         }
-        for ticket in tickets {
-            if let Some(cursor) = self.sender(ticket) {
-                cursor.set_busy();
+        for context in contexts {
+            if let Some(cursor) = self.cursor_for(context) {
+                cursor.set_in_flight();
             }
         }
     }
 
-    pub(super) fn take_fetched(&mut self, ticket: &Ticket, fetched: Fetched) {
-        if let Some(cursor) = self.sender(ticket) {
-            cursor.take_fetched(fetched);
+    pub(super) fn on_fetched(&mut self, context: &FetchContext, fetched: Fetched) {
+        if let Some(cursor) = self.cursor_for(context) {
+            cursor.on_fetched(fetched);
         }
     }
 
     /// Schedules an offset reset. Returns `false` if a newer leader must be asked instead.
-    pub(super) fn out_of_range(&mut self, ticket: &Ticket) -> bool {
-        self.sender(ticket).is_none_or(|cursor| cursor.out_of_range(ticket))
+    pub(super) fn out_of_range(&mut self, context: &FetchContext) -> bool {
+        self.cursor_for(context).is_none_or(|cursor| cursor.out_of_range(context))
     }
 
     /// Backs off the partition until `until` after a failed request.
-    pub(super) fn failed(&mut self, ticket: &Ticket, now: Instant, until: Instant) {
-        if let Some(cursor) = self.sender(ticket) {
+    pub(super) fn failed(&mut self, context: &FetchContext, now: Instant, until: Instant) {
+        if let Some(cursor) = self.cursor_for(context) {
             cursor.failed(now, until);
         }
     }
 
     /// Marks the topic id as unconfirmed after a response that used names.
-    pub(super) fn doubt_topic(&mut self, ticket: &Ticket, now: Instant) {
-        if let Some(cursor) = self.sender(ticket) {
-            cursor.doubt_topic(now);
+    pub(super) fn mark_topic_unconfirmed(&mut self, context: &FetchContext, now: Instant) {
+        if let Some(cursor) = self.cursor_for(context) {
+            cursor.mark_topic_unconfirmed(now);
         }
     }
 
@@ -301,8 +305,8 @@ impl Partitions {
         max: usize,
         config: &ConsumerConfig,
     ) -> Result<Vec<T>, ConsumeError> {
-        let (mut records, mut wanted) = (Vec::new(), max);
-        let (first, count) = (self.turn, self.all.len());
+        let (mut records, mut remaining) = (Vec::new(), max);
+        let (first, count) = (self.next_partition, self.all.len());
         for i in 0..count {
             let at = (first + i) % count;
             let partition = &mut self.all[at];
@@ -310,15 +314,15 @@ impl Partitions {
                 continue;
             }
             let before = records.len();
-            let mut reading =
-                Reading { partition: &partition.id, config, wanted, output: &mut records };
-            let given = partition.cursor.give(&mut reading);
-            wanted = reading.wanted;
+            let mut poll_state =
+                PollState { partition: &partition.id, config, remaining, output: &mut records };
+            let drained = partition.cursor.drain_into(&mut poll_state);
+            remaining = poll_state.remaining;
             if records.len() > before {
-                partition.given_topic_id = partition.cursor.topic_id();
-                partition.given_epoch = partition.cursor.passed_epoch();
+                partition.polled_topic_id = partition.cursor.topic_id();
+                partition.polled_epoch = partition.cursor.consumed_epoch();
             }
-            match given {
+            match drained {
                 Ok(()) => {}
                 // Return the records before the corruption first.
                 Err(_) if !records.is_empty() => break,
@@ -331,9 +335,9 @@ impl Partitions {
                 }
             }
             if records.len() > before {
-                self.turn = (at + 1) % count;
+                self.next_partition = (at + 1) % count;
             }
-            if wanted == 0 {
+            if remaining == 0 {
                 break;
             }
         }

@@ -38,17 +38,17 @@ fn fetched_of(epoch: i32, base_offset: i64, count: usize) -> Fetched {
 fn partitions(count: i32) -> Partitions {
     let mut partitions = Partitions::default();
     partitions.set(&(0..count).map(id).collect::<Vec<_>>(), true);
-    for (ticket, start) in partitions.take_searches(Instant::now()) {
+    for (context, start) in partitions.begin_offset_lookups(Instant::now()) {
         assert_eq!(start, Start::Committed);
-        partitions.found(&ticket, (0, -1));
+        partitions.set_position(&context, (0, -1));
     }
     partitions
 }
 
-fn fetch(partitions: &mut Partitions) -> Vec<Ticket> {
-    let (tickets, _) = partitions.fetchable(SPACE, Instant::now());
-    partitions.set_busy(&tickets);
-    tickets
+fn fetch(partitions: &mut Partitions) -> Vec<FetchContext> {
+    let (contexts, _) = partitions.fetchable(SPACE, Instant::now());
+    partitions.set_in_flight(&contexts);
+    contexts
 }
 
 fn offsets(partitions: &mut Partitions, max: usize) -> Vec<(i32, i64)> {
@@ -60,9 +60,9 @@ fn offsets(partitions: &mut Partitions, max: usize) -> Vec<(i32, i64)> {
 #[test]
 fn fetch_offset_advances_independently_of_position() {
     let mut p = partitions(1);
-    let tickets = fetch(&mut p);
+    let contexts = fetch(&mut p);
     assert!(fetch(&mut p).is_empty(), "one fetch at a time");
-    p.take_fetched(&tickets[0], fetched(0, 3));
+    p.on_fetched(&contexts[0], fetched(0, 3));
     assert_eq!(fetch(&mut p)[0].offset, 3);
     assert_eq!(p.position(&id(0)), Some(0));
     assert_eq!(offsets(&mut p, 2), [(0, 0), (0, 1)]);
@@ -72,12 +72,12 @@ fn fetch_offset_advances_independently_of_position() {
 #[test]
 fn discards_response_from_before_seek_or_reassignment() {
     let mut p = partitions(2);
-    let tickets = fetch(&mut p);
+    let contexts = fetch(&mut p);
     p.seek(&id(0), 10, -1).unwrap();
     p.set(&[id(0)], true);
     p.set(&[id(0), id(1)], true);
-    for ticket in &tickets {
-        p.take_fetched(ticket, fetched(0, 3));
+    for context in &contexts {
+        p.on_fetched(context, fetched(0, 3));
     }
     assert!(offsets(&mut p, 10).is_empty());
     assert_eq!((p.position(&id(0)), p.position(&id(1))), (Some(10), None));
@@ -88,12 +88,12 @@ fn discards_response_from_before_seek_or_reassignment() {
 #[test]
 fn full_partition_is_not_fetched_and_paused_one_is_not_polled() {
     let mut p = partitions(2);
-    p.follow(|_| named(TOPIC, 0));
-    for ticket in fetch(&mut p) {
-        p.take_fetched(&ticket, fetched(0, 100));
+    p.update_leaders(|_| named(TOPIC, 0));
+    for context in fetch(&mut p) {
+        p.on_fetched(&context, fetched(0, 100));
     }
-    let (tickets, full) = p.fetchable(SPACE, Instant::now());
-    assert_eq!((tickets, full), (vec![], HashSet::from([1])));
+    let (contexts, full) = p.fetchable(SPACE, Instant::now());
+    assert_eq!((contexts, full), (vec![], HashSet::from([1])));
     p.set_paused(&[id(0)], true);
     assert!(offsets(&mut p, 1000).iter().all(|(partition, _)| *partition == 1));
     p.set_paused(&[id(0)], false);
@@ -103,17 +103,17 @@ fn full_partition_is_not_fetched_and_paused_one_is_not_polled() {
 #[test]
 fn paused_partition_shortens_the_wait_for_its_leader() {
     let mut p = partitions(2);
-    p.follow(|_| named(TOPIC, 0));
+    p.update_leaders(|_| named(TOPIC, 0));
     p.set_paused(&[id(0)], true);
-    let (tickets, skipped) = p.fetchable(SPACE, Instant::now());
-    assert_eq!((tickets.len(), skipped), (1, HashSet::from([1])));
+    let (contexts, skipped) = p.fetchable(SPACE, Instant::now());
+    assert_eq!((contexts.len(), skipped), (1, HashSet::from([1])));
 }
 
 #[test]
 fn polls_partitions_round_robin() {
     let mut p = partitions(3);
-    for ticket in fetch(&mut p) {
-        p.take_fetched(&ticket, fetched(0, 4));
+    for context in fetch(&mut p) {
+        p.on_fetched(&context, fetched(0, 4));
     }
     let first: Vec<i32> = (0..3).map(|_| offsets(&mut p, 2)[0].0).collect();
     assert_eq!(first, [0, 1, 2]);
@@ -122,13 +122,13 @@ fn polls_partitions_round_robin() {
 #[test]
 fn drains_buffer_before_offset_reset() {
     let mut p = partitions(1);
-    let tickets = fetch(&mut p);
-    p.take_fetched(&tickets[0], fetched(0, 2));
-    let tickets = fetch(&mut p);
-    p.out_of_range(&tickets[0]);
-    assert!(p.take_searches(Instant::now()).is_empty());
+    let contexts = fetch(&mut p);
+    p.on_fetched(&contexts[0], fetched(0, 2));
+    let contexts = fetch(&mut p);
+    p.out_of_range(&contexts[0]);
+    assert!(p.begin_offset_lookups(Instant::now()).is_empty());
     assert_eq!(offsets(&mut p, 10).len(), 2);
-    assert_eq!(p.take_searches(Instant::now())[0].1, Start::OutOfRange);
+    assert_eq!(p.begin_offset_lookups(Instant::now())[0].1, Start::OutOfRange);
 }
 
 #[test]
@@ -136,8 +136,8 @@ fn failed_fetch_backs_off() {
     let mut p = partitions(1);
     let now = Instant::now();
     let later = now + Duration::from_secs(5);
-    let tickets = fetch(&mut p);
-    p.failed(&tickets[0], now, later);
+    let contexts = fetch(&mut p);
+    p.failed(&contexts[0], now, later);
     assert!(p.fetchable(SPACE, now).0.is_empty());
     assert_eq!(p.next_delay(now), Some(later));
     assert_eq!(p.fetchable(SPACE, later).0.len(), 1);
@@ -147,40 +147,40 @@ fn failed_fetch_backs_off() {
 fn ignores_unassigned_partition() {
     let mut p = partitions(1);
     assert!(matches!(p.seek(&id(7), 0, -1), Err(ConsumeError::NotAssigned(_))));
-    let ticket = Ticket { partition: id(7), ..fetch(&mut p).remove(0) };
-    p.take_fetched(&ticket, Fetched::new(Bytes::new(), Vec::new()));
+    let context = FetchContext { partition: id(7), ..fetch(&mut p).remove(0) };
+    p.on_fetched(&context, Fetched::new(Bytes::new(), Vec::new()));
     assert_eq!(p.ids(), [id(0)]);
 }
 
 /// Sends a fetch of the only partition, which fails.
-fn refuse(p: &mut Partitions) {
+fn fail_fetch(p: &mut Partitions) {
     let now = Instant::now();
-    let tickets = fetch(p);
-    assert_eq!(tickets.len(), 1);
-    p.failed(&tickets[0], now, now);
+    let contexts = fetch(p);
+    assert_eq!(contexts.len(), 1);
+    p.failed(&contexts[0], now, now);
 }
 
 #[test]
 fn position_does_not_carry_over_to_recreated_topic() {
     let mut p = partitions(1);
-    p.follow(|_| named(TOPIC, 0));
-    let tickets = fetch(&mut p);
-    p.take_fetched(&tickets[0], fetched(0, 3));
+    p.update_leaders(|_| named(TOPIC, 0));
+    let contexts = fetch(&mut p);
+    p.on_fetched(&contexts[0], fetched(0, 3));
     assert_eq!(offsets(&mut p, 2), [(0, 0), (0, 1)]);
     // The topic is gone for a moment.
-    refuse(&mut p);
-    p.follow(|_| None);
+    fail_fetch(&mut p);
+    p.update_leaders(|_| None);
     assert_eq!((p.position(&id(0)), p.topic_id(&id(0))), (Some(2), Some(TOPIC)));
-    p.follow(|_| named(NEXT, 0));
+    p.update_leaders(|_| named(NEXT, 0));
     assert_eq!((p.position(&id(0)), p.topic_id(&id(0))), (None, Some(TOPIC)));
     assert!(offsets(&mut p, 9).is_empty(), "the rest of the old topic is not given out");
-    let (ticket, start) = p.take_searches(Instant::now()).remove(0);
-    assert_eq!((start, ticket.topic_id), (Start::NewTopic, NEXT));
-    p.found(&ticket, (0, -1));
+    let (context, start) = p.begin_offset_lookups(Instant::now()).remove(0);
+    assert_eq!((start, context.topic_id), (Start::NewTopic, NEXT));
+    p.set_position(&context, (0, -1));
     // Commits apply to the old topic until records of the new one are polled.
     assert_eq!((p.position(&id(0)), p.topic_id(&id(0))), (Some(0), Some(TOPIC)));
-    let tickets = fetch(&mut p);
-    p.take_fetched(&tickets[0], fetched(0, 1));
+    let contexts = fetch(&mut p);
+    p.on_fetched(&contexts[0], fetched(0, 1));
     assert_eq!(offsets(&mut p, 9), [(0, 0)]);
     assert_eq!((p.position(&id(0)), p.topic_id(&id(0))), (Some(1), Some(NEXT)));
 }
@@ -188,16 +188,16 @@ fn position_does_not_carry_over_to_recreated_topic() {
 #[test]
 fn stale_metadata_does_not_revert_to_deleted_topic() {
     let mut p = partitions(1);
-    p.follow(|_| named(NEXT, 0));
-    let tickets = fetch(&mut p);
-    p.take_fetched(&tickets[0], fetched(0, 3));
+    p.update_leaders(|_| named(NEXT, 0));
+    let contexts = fetch(&mut p);
+    p.on_fetched(&contexts[0], fetched(0, 3));
     // Neither its records nor its leader epoch are used.
-    p.follow(|_| named(TOPIC, 7));
-    let tickets = fetch(&mut p);
-    let asked = (tickets[0].topic_id, tickets[0].leader_epoch, tickets[0].offset);
-    assert_eq!(asked, (NEXT, 0, 3));
-    p.take_fetched(&tickets[0], fetched(3, 1));
-    p.follow(|_| named(NEXT, 1));
+    p.update_leaders(|_| named(TOPIC, 7));
+    let contexts = fetch(&mut p);
+    let ticket = (contexts[0].topic_id, contexts[0].leader_epoch, contexts[0].offset);
+    assert_eq!(ticket, (NEXT, 0, 3));
+    p.on_fetched(&contexts[0], fetched(3, 1));
+    p.update_leaders(|_| named(NEXT, 1));
     assert_eq!(fetch(&mut p)[0].leader_epoch, 1);
     assert_eq!(offsets(&mut p, 9).len(), 4);
 }
@@ -205,12 +205,12 @@ fn stale_metadata_does_not_revert_to_deleted_topic() {
 #[test]
 fn response_without_ids_does_not_confirm_deleted_topic() {
     let mut p = partitions(1);
-    p.follow(|_| named(TOPIC, 0));
-    let tickets = fetch(&mut p);
-    p.take_fetched(&tickets[0], fetched(0, 3));
-    p.doubt_topic(&tickets[0], Instant::now());
-    p.follow(|_| named(NEXT, 0));
-    assert_eq!(p.take_searches(Instant::now())[0].1, Start::NewTopic);
+    p.update_leaders(|_| named(TOPIC, 0));
+    let contexts = fetch(&mut p);
+    p.on_fetched(&contexts[0], fetched(0, 3));
+    p.mark_topic_unconfirmed(&contexts[0], Instant::now());
+    p.update_leaders(|_| named(NEXT, 0));
+    assert_eq!(p.begin_offset_lookups(Instant::now())[0].1, Start::NewTopic);
 }
 
 #[test]
@@ -219,22 +219,25 @@ fn consumer_started_on_deleted_topic_switches_to_recreated_one() {
     p.set(&[id(0)], true);
     // Without a position, the latest metadata wins.
     for topic in [NEXT, TOPIC, NEXT] {
-        p.follow(|_| named(topic, 0));
+        p.update_leaders(|_| named(topic, 0));
         assert_eq!(p.topic_id(&id(0)), Some(topic));
     }
-    let (ticket, start) = p.take_searches(Instant::now()).remove(0);
-    assert_eq!((ticket.topic_id, start), (NEXT, Start::Committed));
+    let (context, start) = p.begin_offset_lookups(Instant::now()).remove(0);
+    assert_eq!((context.topic_id, start), (NEXT, Start::Committed));
     // With a position, the topic changes once its leader rejects a fetch.
-    p.found(&ticket, (5, -1));
+    p.set_position(&context, (5, -1));
     for topic in [TOPIC, NEXT] {
         let before = Instant::now();
-        refuse(&mut p);
-        p.follow(|_| named(topic, 0).map(|named| Leadership { fetched: before, ..named }));
-        assert!(p.take_searches(Instant::now()).is_empty(), "the response is older than the error");
-        p.follow(|_| named(topic, 0));
-        let (ticket, start) = p.take_searches(Instant::now()).remove(0);
-        assert_eq!((ticket.topic_id, start), (topic, Start::NewTopic));
-        p.found(&ticket, (0, -1));
+        fail_fetch(&mut p);
+        p.update_leaders(|_| named(topic, 0).map(|named| Leadership { fetched: before, ..named }));
+        assert!(
+            p.begin_offset_lookups(Instant::now()).is_empty(),
+            "the response is older than the error"
+        );
+        p.update_leaders(|_| named(topic, 0));
+        let (context, start) = p.begin_offset_lookups(Instant::now()).remove(0);
+        assert_eq!((context.topic_id, start), (topic, Start::NewTopic));
+        p.set_position(&context, (0, -1));
     }
 }
 
@@ -242,32 +245,32 @@ fn consumer_started_on_deleted_topic_switches_to_recreated_one() {
 fn validates_position_after_leader_change() {
     let now = Instant::now();
     let mut p = partitions(1);
-    p.follow(|_| named(TOPIC, 3));
-    let tickets = fetch(&mut p);
-    assert_eq!(tickets[0].leader_epoch, 3);
-    p.take_fetched(&tickets[0], fetched_of(3, 0, 5));
+    p.update_leaders(|_| named(TOPIC, 3));
+    let contexts = fetch(&mut p);
+    assert_eq!(contexts[0].leader_epoch, 3);
+    p.on_fetched(&contexts[0], fetched_of(3, 0, 5));
     assert_eq!(offsets(&mut p, 4).len(), 4);
-    p.follow(|_| named(TOPIC, 3));
-    assert!(p.take_checks(now).is_empty(), "the same leader");
+    p.update_leaders(|_| named(TOPIC, 3));
+    assert!(p.begin_validations(now).is_empty(), "the same leader");
 
-    p.follow(|_| named(TOPIC, 4));
+    p.update_leaders(|_| named(TOPIC, 4));
     assert!(fetch(&mut p).is_empty(), "nothing is fetched before it is asked");
-    let (ticket, read) = p.take_checks(now).remove(0);
-    assert_eq!((ticket.offset, ticket.leader_epoch, read), (5, 4, 3));
-    p.checked(&ticket, 5);
+    let (context, read) = p.begin_validations(now).remove(0);
+    assert_eq!((context.offset, context.leader_epoch, read), (5, 4, 3));
+    p.complete_validation(&context, 5);
     assert_eq!(fetch(&mut p)[0].offset, 5);
     assert_eq!(offsets(&mut p, 9), [(0, 4)], "what was fetched stays");
 
-    p.follow(|_| named(TOPIC, 6));
+    p.update_leaders(|_| named(TOPIC, 6));
     // The old leader's response arrives late.
-    p.take_fetched(&tickets[0], Fetched::new(Bytes::new(), Vec::new()));
-    let (ticket, _) = p.take_checks(now).remove(0);
-    p.follow(|_| named(TOPIC, 7));
-    p.checked(&ticket, 2);
+    p.on_fetched(&contexts[0], Fetched::new(Bytes::new(), Vec::new()));
+    let (context, _) = p.begin_validations(now).remove(0);
+    p.update_leaders(|_| named(TOPIC, 7));
+    p.complete_validation(&context, 2);
     assert_eq!(p.position(&id(0)), Some(2), "what is behind it is lost");
     assert!(fetch(&mut p).is_empty(), "the next leader was not queried yet");
-    let (ticket, _) = p.take_checks(now).remove(0);
-    p.checked(&ticket, 2);
+    let (context, _) = p.begin_validations(now).remove(0);
+    p.complete_validation(&context, 2);
     assert_eq!(fetch(&mut p)[0].offset, 2);
 }
 
@@ -275,28 +278,28 @@ fn validates_position_after_leader_change() {
 fn does_not_validate_epoch_from_before_position_jump() {
     let now = Instant::now();
     let mut p = partitions(1);
-    p.follow(|_| named(TOPIC, 3));
-    let tickets = fetch(&mut p);
-    p.take_fetched(&tickets[0], fetched_of(3, 0, 5));
+    p.update_leaders(|_| named(TOPIC, 3));
+    let contexts = fetch(&mut p);
+    p.on_fetched(&contexts[0], fetched_of(3, 0, 5));
     assert_eq!(offsets(&mut p, 9).len(), 5);
-    let tickets = fetch(&mut p);
-    p.out_of_range(&tickets[0]);
-    let (ticket, start) = p.take_searches(now).remove(0);
+    let contexts = fetch(&mut p);
+    p.out_of_range(&contexts[0]);
+    let (context, start) = p.begin_offset_lookups(now).remove(0);
     assert_eq!(start, Start::OutOfRange);
-    p.found(&ticket, (900, -1));
+    p.set_position(&context, (900, -1));
     // Its log has the end of epoch 3 long before 900.
-    p.follow(|_| named(TOPIC, 5));
-    assert!(p.take_checks(now).is_empty());
+    p.update_leaders(|_| named(TOPIC, 5));
+    assert!(p.begin_validations(now).is_empty());
     assert_eq!(fetch(&mut p)[0].offset, 900);
 }
 
 #[test]
-fn a_poll_gives_records_of_one_leader_epoch() {
+fn poll_returns_records_of_one_leader_epoch() {
     let mut p = partitions(1);
     assert_eq!(p.leader_epoch(&id(0)), None);
     for (epoch, offset) in [(3, 0), (3, 2), (5, 4)] {
-        let tickets = fetch(&mut p);
-        p.take_fetched(&tickets[0], fetched_of(epoch, offset, 2));
+        let contexts = fetch(&mut p);
+        p.on_fetched(&contexts[0], fetched_of(epoch, offset, 2));
     }
     assert_eq!(offsets(&mut p, 9).len(), 4);
     assert_eq!(p.leader_epoch(&id(0)), Some(3));
@@ -305,12 +308,12 @@ fn a_poll_gives_records_of_one_leader_epoch() {
 }
 
 #[test]
-fn a_poll_takes_from_every_partition_once() {
+fn poll_visits_each_partition_once() {
     for count in 2..6 {
         let mut p = partitions(count);
         for (epoch, offset) in [(3, 0), (5, 1)] {
-            for ticket in fetch(&mut p) {
-                p.take_fetched(&ticket, fetched_of(epoch, offset, 1));
+            for context in fetch(&mut p) {
+                p.on_fetched(&context, fetched_of(epoch, offset, 1));
             }
         }
         assert_eq!(offsets(&mut p, 99), (0..count).map(|i| (i, 0)).collect::<Vec<_>>());
@@ -323,17 +326,17 @@ fn validates_position_after_seek_with_epoch() {
     let now = Instant::now();
     let mut p = partitions(1);
     p.seek(&id(0), 900, 3).unwrap();
-    p.follow(|_| named(TOPIC, 5));
-    let (ticket, read) = p.take_checks(now).remove(0);
-    assert_eq!((ticket.offset, read), (900, 3));
-    p.checked(&ticket, 0);
+    p.update_leaders(|_| named(TOPIC, 5));
+    let (context, read) = p.begin_validations(now).remove(0);
+    assert_eq!((context.offset, read), (900, 3));
+    p.complete_validation(&context, 0);
     assert_eq!(fetch(&mut p)[0].offset, 0, "its log has begun again");
     // Also when the leader is known already.
     p.seek(&id(0), 900, 4).unwrap();
-    assert_eq!(p.take_checks(now).len(), 1);
+    assert_eq!(p.begin_validations(now).len(), 1);
     for epoch in [5, -1] {
         p.seek(&id(0), 900, epoch).unwrap();
-        assert!(p.take_checks(now).is_empty(), "epoch {epoch}");
+        assert!(p.begin_validations(now).is_empty(), "epoch {epoch}");
     }
 }
 
@@ -347,28 +350,28 @@ fn stale_leader_does_not_reset_position() {
             named(TOPIC, epoch).map(|named| Leadership { leader: Some(leader), ..named })
         }
     };
-    p.follow(led(1, 5));
-    let (ticket, _) = p.take_searches(now).remove(0);
+    p.update_leaders(led(1, 5));
+    let (context, _) = p.begin_offset_lookups(now).remove(0);
     // Committed by a member that has read from the next leader already.
-    p.found(&ticket, (100, 6));
-    let tickets = fetch(&mut p);
-    assert_eq!((tickets[0].leader, tickets[0].offset), (Some(1), 100));
-    assert!(!p.out_of_range(&tickets[0]));
-    assert!(p.take_searches(now).is_empty());
+    p.set_position(&context, (100, 6));
+    let contexts = fetch(&mut p);
+    assert_eq!((contexts[0].leader, contexts[0].offset), (Some(1), 100));
+    assert!(!p.out_of_range(&contexts[0]));
+    assert!(p.begin_offset_lookups(now).is_empty());
     assert_eq!(p.position(&id(0)), Some(100));
-    p.follow(led(2, 6));
-    let tickets = fetch(&mut p);
-    assert_eq!((tickets[0].leader, tickets[0].offset), (Some(2), 100));
+    p.update_leaders(led(2, 6));
+    let contexts = fetch(&mut p);
+    assert_eq!((contexts[0].leader, contexts[0].offset), (Some(2), 100));
     // This leader is current.
-    assert!(p.out_of_range(&tickets[0]));
-    assert_eq!(p.take_searches(now)[0].1, Start::OutOfRange);
+    assert!(p.out_of_range(&contexts[0]));
+    assert_eq!(p.begin_offset_lookups(now)[0].1, Start::OutOfRange);
 }
 
 #[test]
 fn tracks_leader_epoch_of_marker() {
     let mut p = partitions(1);
-    let ticket = fetch(&mut p).remove(0);
-    p.take_fetched(&ticket, fetched_of(3, 0, 10));
+    let context = fetch(&mut p).remove(0);
+    p.on_fetched(&context, fetched_of(3, 0, 10));
     assert_eq!(offsets(&mut p, 100).len(), 10);
     assert_eq!((p.epoch_before(&id(0), 10), p.positions()[0].leader_epoch), (3, 3));
     let mut marker = BatchBuilder::new(Compression::None);
@@ -378,8 +381,8 @@ fn tracks_leader_epoch_of_marker() {
     marker.set_transactional(true);
     marker.set_control(true);
     marker.append(1, Some(b"key"), Some(b"value"), &[]).unwrap();
-    let ticket = fetch(&mut p).remove(0);
-    p.take_fetched(&ticket, Fetched::new(marker.build().unwrap(), Vec::new()));
+    let context = fetch(&mut p).remove(0);
+    p.on_fetched(&context, Fetched::new(marker.build().unwrap(), Vec::new()));
     assert_eq!(offsets(&mut p, 100), []);
     let position = p.positions().remove(0);
     assert_eq!((position.offset, position.leader_epoch), (11, 5));
@@ -392,9 +395,9 @@ fn rotates_first_partition_of_fetch() {
     let mut p = partitions(3);
     let mut first = Vec::new();
     for _ in 0..6 {
-        let tickets = fetch(&mut p);
-        first.push(tickets[0].partition.partition);
-        tickets.iter().for_each(|ticket| p.take_fetched(ticket, Fetched::default()));
+        let contexts = fetch(&mut p);
+        first.push(contexts[0].partition.partition);
+        contexts.iter().for_each(|context| p.on_fetched(context, Fetched::default()));
     }
     assert_eq!(first, [0, 1, 2, 0, 1, 2]);
 }

@@ -9,13 +9,13 @@ use super::{ConsumeError, Consumer, ConsumerRecord, RebalanceEvent, Shared, Stat
 use crate::TopicPartition;
 
 /// Recheck interval while `poll` waits for the coordinator to confirm membership.
-const MEMBERSHIP_CHECK: Duration = Duration::from_millis(50);
+const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 impl State {
     /// Returns the next error for `poll`. A rejected join is then retried, as in Kafka's consumer.
     fn next_error(&mut self) -> Option<ConsumeError> {
         let error = self.errors.pop_front()?;
-        if joins_again(&error)
+        if should_rejoin(&error)
             && let Some(member) = &self.member
         {
             member.rejoin();
@@ -26,7 +26,7 @@ impl State {
 
 /// Returns whether to rejoin after `error`. Two members with one `group.instance.id` would keep
 /// fencing each other.
-fn joins_again(error: &ConsumeError) -> bool {
+fn should_rejoin(error: &ConsumeError) -> bool {
     match error {
         ConsumeError::Group(error) => !error.is_replaced(),
         _ => false,
@@ -34,16 +34,16 @@ fn joins_again(error: &ConsumeError) -> bool {
 }
 
 /// Marks the consumer as polling, which keeps it in its group.
-struct InPoll<'a>(&'a Shared);
+struct PollGuard<'a>(&'a Shared);
 
-impl<'a> InPoll<'a> {
+impl<'a> PollGuard<'a> {
     fn begin(shared: &'a Shared) -> Self {
         shared.state.lock().in_poll = true;
         Self(shared)
     }
 }
 
-impl Drop for InPoll<'_> {
+impl Drop for PollGuard<'_> {
     fn drop(&mut self) {
         let mut state = self.0.state.lock();
         state.in_poll = false;
@@ -69,8 +69,8 @@ impl Consumer {
 
     async fn poll_as<T: Polled>(&self, timeout: Duration) -> Result<Vec<T>, ConsumeError> {
         let shared = &*self.shared;
-        let _one = shared.polling.lock().await;
-        let _in_poll = InPoll::begin(shared);
+        let _guard = shared.polling.lock().await;
+        let _in_poll = PollGuard::begin(shared);
         let deadline = tokio::time::Instant::now() + timeout;
         loop {
             if shared.closing.is_cancelled() {
@@ -88,8 +88,8 @@ impl Consumer {
                 }
                 let buffered = state.partitions.buffered_bytes();
                 let records = if is_member {
-                    let most = shared.config.max_poll_records.max(1);
-                    state.partitions.take_records(most, &shared.config)?
+                    let max_records = shared.config.max_poll_records.max(1);
+                    state.partitions.take_records(max_records, &shared.config)?
                 } else {
                     Vec::new()
                 };
@@ -103,10 +103,10 @@ impl Consumer {
                 return Ok(records);
             }
             tokio::select! {
-                () = shared.arrived.notified() => {}
+                () = shared.poll_wakeup.notified() => {}
                 () = shared.closing.cancelled() => {}
                 // A heartbeat may have confirmed the membership.
-                () = tokio::time::sleep(MEMBERSHIP_CHECK), if !is_member => {}
+                () = tokio::time::sleep(MEMBERSHIP_CHECK_INTERVAL), if !is_member => {}
                 () = tokio::time::sleep_until(deadline) => return Ok(Vec::new()),
             }
         }
@@ -149,7 +149,7 @@ impl Shared {
             let mut reported = false;
             match &step {
                 Step::None => return false,
-                Step::HandOver(staying) => self.hand_over(staying).await,
+                Step::Revoke(retained) => self.revoke(retained).await,
                 Step::Lose => reported = self.lose().await,
                 Step::Take(ids) => {
                     let mut new = ids.clone();
@@ -173,7 +173,7 @@ impl Shared {
             }
             {
                 let mut state = self.state.lock();
-                if state.done_with(&step)
+                if state.complete_step(&step)
                     && let Some(member) = &state.member
                 {
                     member.rejoin();
@@ -185,22 +185,22 @@ impl Shared {
         }
     }
 
-    /// Revokes all partitions except `staying`.
-    pub(super) async fn hand_over(&self, staying: &[TopicPartition]) {
+    /// Revokes all partitions except `retained`.
+    pub(super) async fn revoke(&self, retained: &[TopicPartition]) {
         let (ids, listener) = {
             let state = self.state.lock();
             (state.partitions.ids(), state.listener.clone())
         };
-        let (_, gone) = split(ids, staying);
+        let (_, revoked) = split(ids, retained);
         if let Some(listener) = listener
-            && !gone.is_empty()
+            && !revoked.is_empty()
         {
-            listener.revoked(&gone).await;
+            listener.revoked(&revoked).await;
         }
         if self.config.auto_commit_interval_ms.is_some() {
             self.commit_positions(self.client.config().retry_timeout()).await;
         }
-        self.state.lock().give_up(staying);
+        self.state.lock().revoke_except(retained);
     }
 
     /// Drops lost partitions without committing. Returns `true` if it queued an event for the

@@ -13,12 +13,12 @@ fn partitions(numbers: &[i32]) -> Vec<TopicPartition> {
 
 /// A listener that is assigned another partition during its first callback.
 #[derive(Debug)]
-struct Slow {
+struct SlowListener {
     consumer: Weak<Shared>,
-    told: Mutex<Vec<Vec<TopicPartition>>>,
+    notifications: Mutex<Vec<Vec<TopicPartition>>>,
 }
 
-impl RebalanceListener for Slow {
+impl RebalanceListener for SlowListener {
     fn keeps_partitions(&self) -> bool {
         true
     }
@@ -28,8 +28,8 @@ impl RebalanceListener for Slow {
     }
 
     fn assigned<'a>(&'a self, new: &'a [TopicPartition]) -> BoxFuture<'a, ()> {
-        self.told.lock().push(new.to_vec());
-        if self.told.lock().len() == 1 {
+        self.notifications.lock().push(new.to_vec());
+        if self.notifications.lock().len() == 1 {
             let consumer = self.consumer.upgrade().unwrap();
             consumer.state.lock().set_assigned(partitions(&[0, 1, 2]), NO_GENERATION);
         }
@@ -44,13 +44,16 @@ async fn incremental_listener_is_notified_once_per_partition() {
     let client = Client::new(ClientConfig::new(&broker.local_addr().unwrap().to_string()));
     let consumer = Consumer::new(&client, ConsumerConfig::default());
     let shared = &consumer.shared;
-    let listener = Arc::new(Slow { consumer: Arc::downgrade(shared), told: Mutex::default() });
+    let listener = Arc::new(SlowListener {
+        consumer: Arc::downgrade(shared),
+        notifications: Mutex::default(),
+    });
     {
         let mut state = shared.state.lock();
         state.listener = Some(Arc::clone(&listener) as _);
         state.set_assigned(partitions(&[0, 1]), NO_GENERATION);
     }
     assert!(!shared.rebalance().await);
-    assert_eq!(*listener.told.lock(), [partitions(&[0, 1]), partitions(&[2])]);
+    assert_eq!(*listener.notifications.lock(), [partitions(&[0, 1]), partitions(&[2])]);
     assert_eq!(consumer.assignment(), partitions(&[0, 1, 2]));
 }

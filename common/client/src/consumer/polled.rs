@@ -19,11 +19,11 @@ pub struct EncodedPartition {
 }
 
 /// The state of a poll while it reads one partition.
-pub(super) struct Reading<'a, T> {
+pub(super) struct PollState<'a, T> {
     pub(super) partition: &'a TopicPartition,
     pub(super) config: &'a ConsumerConfig,
     /// Number of records that the poll still accepts.
-    pub(super) wanted: usize,
+    pub(super) remaining: usize,
     pub(super) output: &'a mut Vec<T>,
 }
 
@@ -34,7 +34,7 @@ pub(super) trait Polled: Sized {
     fn take(
         records: &mut RecordIter,
         position: &mut i64,
-        reading: &mut Reading<'_, Self>,
+        poll_state: &mut PollState<'_, Self>,
     ) -> Result<bool, RecordsError>;
 }
 
@@ -42,19 +42,19 @@ impl Polled for ConsumerRecord {
     fn take(
         records: &mut RecordIter,
         position: &mut i64,
-        reading: &mut Reading<'_, Self>,
+        poll_state: &mut PollState<'_, Self>,
     ) -> Result<bool, RecordsError> {
-        let TopicPartition { topic, partition } = reading.partition;
-        if reading.output.is_empty() {
-            reading.output.reserve(reading.wanted.min(PREALLOCATED_RECORDS));
+        let TopicPartition { topic, partition } = poll_state.partition;
+        if poll_state.output.is_empty() {
+            poll_state.output.reserve(poll_state.remaining.min(PREALLOCATED_RECORDS));
         }
-        while reading.wanted > 0 {
+        while poll_state.remaining > 0 {
             let Some(record) = records.next() else { return Ok(false) };
             let record = record?;
             if record.offset >= *position {
                 *position = record.offset.saturating_add(1);
-                reading.wanted -= 1;
-                reading.output.push(Self::new(topic.clone(), *partition, record));
+                poll_state.remaining -= 1;
+                poll_state.output.push(Self::new(topic.clone(), *partition, record));
             }
         }
         Ok(true)
@@ -65,22 +65,22 @@ impl Polled for EncodedPartition {
     fn take(
         records: &mut RecordIter,
         position: &mut i64,
-        reading: &mut Reading<'_, Self>,
+        poll_state: &mut PollState<'_, Self>,
     ) -> Result<bool, RecordsError> {
-        let batch = records.next_encoded(reading.config.max_poll_records).transpose()?;
+        let batch = records.next_encoded(poll_state.config.max_poll_records).transpose()?;
         let Some(mut batch) = batch else { return Ok(false) };
         batch.retain(|record| {
             let is_new = record.offset() >= *position;
             *position = record.offset().saturating_add(1).max(*position);
             is_new
         });
-        reading.wanted = reading.wanted.saturating_sub(batch.len());
-        match reading.output.last_mut() {
+        poll_state.remaining = poll_state.remaining.saturating_sub(batch.len());
+        match poll_state.output.last_mut() {
             _ if batch.is_empty() => {}
-            Some(last) if last.partition == *reading.partition => last.batches.push(batch),
+            Some(last) if last.partition == *poll_state.partition => last.batches.push(batch),
             _ => {
-                let partition = reading.partition.clone();
-                reading.output.push(Self { partition, batches: vec![batch] });
+                let partition = poll_state.partition.clone();
+                poll_state.output.push(Self { partition, batches: vec![batch] });
             }
         }
         Ok(true)

@@ -17,15 +17,15 @@ use crate::TopicPartition;
 pub(super) enum Rebalance {
     #[default]
     None,
-    /// The member task requested revocation of all partitions except `staying`.
-    Wanted {
+    /// The member task requested revocation of all partitions except `retained`.
+    RevocationRequested {
         done: oneshot::Sender<()>,
-        staying: Vec<TopicPartition>,
+        retained: Vec<TopicPartition>,
     },
     /// The caller got a revocation event. The next `poll` releases the partitions.
-    Told {
+    RevocationNotified {
         done: oneshot::Sender<()>,
-        staying: Vec<TopicPartition>,
+        retained: Vec<TopicPartition>,
     },
     Lost,
     /// A new assignment is pending.
@@ -35,25 +35,25 @@ pub(super) enum Rebalance {
 #[derive(Debug)]
 pub(super) struct Assignment {
     ids: Vec<TopicPartition>,
-    first: First,
+    previous: PreviousPartitions,
     /// Whether to rejoin afterwards, so that revoked partitions can be reassigned.
-    joins_again: bool,
+    should_rejoin: bool,
     /// Whether the assignment is unchanged.
-    is_same: bool,
+    is_unchanged: bool,
     /// The next rebalance waits for this one.
     done: Option<oneshot::Sender<()>>,
 }
 
 /// Handling of the previous partitions before a new assignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum First {
+enum PreviousPartitions {
     Nothing,
     /// Report them as lost.
     Lose,
     /// Revoke those that are no longer assigned.
-    GiveUp,
-    /// Like `GiveUp`, after the caller got the event.
-    GiveUpTold,
+    Revoke,
+    /// Like `Revoke`, after the caller got the event.
+    RevokeNotified,
 }
 
 /// A rebalance step for `poll` to execute.
@@ -61,7 +61,7 @@ enum First {
 pub(super) enum Step {
     None,
     /// Revoke all partitions except these.
-    HandOver(Vec<TopicPartition>),
+    Revoke(Vec<TopicPartition>),
     Lose,
     Take(Vec<TopicPartition>),
 }
@@ -70,14 +70,15 @@ impl Rebalance {
     pub(super) fn step(&self) -> Step {
         match self {
             Self::None => Step::None,
-            Self::Wanted { staying, .. } | Self::Told { staying, .. } => {
-                Step::HandOver(staying.clone())
-            }
+            Self::RevocationRequested { retained, .. }
+            | Self::RevocationNotified { retained, .. } => Step::Revoke(retained.clone()),
             Self::Lost => Step::Lose,
-            Self::Assigned(assignment) => match assignment.first {
-                First::Lose => Step::Lose,
-                First::GiveUp | First::GiveUpTold => Step::HandOver(assignment.ids.clone()),
-                First::Nothing => Step::Take(assignment.ids.clone()),
+            Self::Assigned(assignment) => match assignment.previous {
+                PreviousPartitions::Lose => Step::Lose,
+                PreviousPartitions::Revoke | PreviousPartitions::RevokeNotified => {
+                    Step::Revoke(assignment.ids.clone())
+                }
+                PreviousPartitions::Nothing => Step::Take(assignment.ids.clone()),
             },
         }
     }
@@ -86,17 +87,17 @@ impl Rebalance {
 /// Splits partitions into those that stay and the others.
 pub(super) fn split(
     ids: Vec<TopicPartition>,
-    staying: &[TopicPartition],
+    retained: &[TopicPartition],
 ) -> (Vec<TopicPartition>, Vec<TopicPartition>) {
-    let staying: HashSet<&TopicPartition> = staying.iter().collect();
-    ids.into_iter().partition(|id| staying.contains(id))
+    let retained: HashSet<&TopicPartition> = retained.iter().collect();
+    ids.into_iter().partition(|id| retained.contains(id))
 }
 
 impl State {
     /// Returns the subscription and owned partitions to send when joining.
-    pub(super) fn said_when_joining(&self) -> Subscription {
+    pub(super) fn join_subscription(&self) -> Subscription {
         let topics = self.subscription.clone();
-        let owned = self.kept();
+        let owned = self.retained();
         // Omit the generation if nothing is owned, so that unchanged metadata triggers no
         // rebalance.
         let generation = if owned.is_empty() { NO_GENERATION } else { self.generation };
@@ -104,27 +105,27 @@ impl State {
     }
 
     /// Returns the partitions retained from an earlier generation.
-    fn kept(&self) -> Vec<TopicPartition> {
-        let is_kept = self.generation != NO_GENERATION && !self.has_lost();
-        if is_kept { self.partitions.ids() } else { Vec::new() }
+    fn retained(&self) -> Vec<TopicPartition> {
+        let is_retained = self.generation != NO_GENERATION && !self.has_lost();
+        if is_retained { self.partitions.ids() } else { Vec::new() }
     }
 
     /// Sets the complete assignment of a classic generation. Server-side assignment passes
     /// `NO_GENERATION` and has already revoked the removed partitions.
     pub(super) fn set_assigned(&mut self, ids: Vec<TopicPartition>, generation: i32) {
-        let (staying, gone) = split(self.kept(), &ids);
-        let first = if self.has_lost() {
-            First::Lose
-        } else if gone.is_empty() {
-            First::Nothing
+        let (retained, revoked) = split(self.retained(), &ids);
+        let previous = if self.has_lost() {
+            PreviousPartitions::Lose
+        } else if revoked.is_empty() {
+            PreviousPartitions::Nothing
         } else {
-            First::GiveUp
+            PreviousPartitions::Revoke
         };
         self.generation = generation;
         self.rebalance = Rebalance::Assigned(Assignment {
-            first,
-            joins_again: !gone.is_empty(),
-            is_same: gone.is_empty() && !staying.is_empty() && staying.len() == ids.len(),
+            previous,
+            should_rejoin: !revoked.is_empty(),
+            is_unchanged: revoked.is_empty() && !retained.is_empty() && retained.len() == ids.len(),
             done: None,
             ids,
         });
@@ -132,7 +133,7 @@ impl State {
 
     /// Returns a receiver that completes once `poll` has applied the assignment, or `None` if it
     /// has.
-    pub(super) fn when_taken(&mut self) -> Option<oneshot::Receiver<()>> {
+    pub(super) fn assignment_applied(&mut self) -> Option<oneshot::Receiver<()>> {
         let Rebalance::Assigned(assignment) = &mut self.rebalance else { return None };
         let (done, wait) = oneshot::channel();
         assignment.done = Some(done);
@@ -140,7 +141,7 @@ impl State {
     }
 
     /// Returns the partitions of topics that are still subscribed.
-    pub(super) fn still_wanted(&self) -> Vec<TopicPartition> {
+    pub(super) fn still_subscribed(&self) -> Vec<TopicPartition> {
         let mut ids = self.partitions.ids();
         ids.retain(|id| self.subscription.contains(&id.topic));
         ids
@@ -148,21 +149,21 @@ impl State {
 
     /// Requests revocation of all but the retained partitions. Returns a receiver that completes
     /// once `poll` has revoked them, or `None` if there are none.
-    pub(super) fn want_back(
+    pub(super) fn request_revocation(
         &mut self,
-        staying: Vec<TopicPartition>,
+        retained: Vec<TopicPartition>,
     ) -> Option<oneshot::Receiver<()>> {
         if self.has_lost() {
             self.rebalance = Rebalance::Lost;
             return None;
         }
-        if split(self.partitions.ids(), &staying).1.is_empty() {
+        if split(self.partitions.ids(), &retained).1.is_empty() {
             // Silently drop an assignment that `poll` has not seen.
             self.rebalance = Rebalance::None;
             return None;
         }
         let (done, wait) = oneshot::channel();
-        self.rebalance = Rebalance::Wanted { done, staying };
+        self.rebalance = Rebalance::RevocationRequested { done, retained };
         Some(wait)
     }
 
@@ -170,69 +171,79 @@ impl State {
         self.rebalance = Rebalance::Lost;
         self.generation = NO_GENERATION;
         self.losses += 1;
-        self.departures += 1;
+        self.revocations += 1;
     }
 
     /// Returns whether partitions were lost and `poll` has not handled that yet.
     pub(super) fn has_lost(&self) -> bool {
         match &self.rebalance {
             Rebalance::Lost => true,
-            Rebalance::Assigned(assignment) => assignment.first == First::Lose,
+            Rebalance::Assigned(assignment) => assignment.previous == PreviousPartitions::Lose,
             _ => false,
         }
     }
 
     /// Queues a revocation event if there is no listener. Returns whether it did.
     pub(super) fn report_revocation(&mut self) -> bool {
-        let staying = match &self.rebalance {
+        let retained = match &self.rebalance {
             _ if self.listener.is_some() => return false,
-            Rebalance::Wanted { staying, .. } => staying,
-            Rebalance::Assigned(Assignment { ids, first: First::GiveUp, .. }) => ids,
+            Rebalance::RevocationRequested { retained, .. } => retained,
+            Rebalance::Assigned(Assignment {
+                ids, previous: PreviousPartitions::Revoke, ..
+            }) => ids,
             _ => return false,
         };
-        let (_, gone) = split(self.partitions.ids(), staying);
-        push_limited(&mut self.events, RebalanceEvent::Revoked(gone));
+        let (_, revoked) = split(self.partitions.ids(), retained);
+        push_limited(&mut self.events, RebalanceEvent::Revoked(revoked));
         self.rebalance = match std::mem::take(&mut self.rebalance) {
-            Rebalance::Wanted { done, staying } => Rebalance::Told { done, staying },
-            Rebalance::Assigned(assignment) => {
-                Rebalance::Assigned(Assignment { first: First::GiveUpTold, ..assignment })
+            Rebalance::RevocationRequested { done, retained } => {
+                Rebalance::RevocationNotified { done, retained }
             }
+            Rebalance::Assigned(assignment) => Rebalance::Assigned(Assignment {
+                previous: PreviousPartitions::RevokeNotified,
+                ..assignment
+            }),
             other => other,
         };
         true
     }
 
-    /// Releases all partitions except `staying`.
-    pub(super) fn give_up(&mut self, staying: &[TopicPartition]) {
-        let (kept, _) = split(self.partitions.ids(), staying);
-        self.departures += 1;
-        self.partitions.set(&kept, true);
-        self.announced = split(std::mem::take(&mut self.announced), &kept).0;
+    /// Releases all partitions except `retained`.
+    pub(super) fn revoke_except(&mut self, retained: &[TopicPartition]) {
+        let (retained, _) = split(self.partitions.ids(), retained);
+        self.revocations += 1;
+        self.partitions.set(&retained, true);
+        self.announced = split(std::mem::take(&mut self.announced), &retained).0;
     }
 
     /// Completes `step` unless it was superseded. Returns whether the member must rejoin.
-    pub(super) fn done_with(&mut self, step: &Step) -> bool {
+    pub(super) fn complete_step(&mut self, step: &Step) -> bool {
         if self.rebalance.step() != *step {
             return false;
         }
         match std::mem::take(&mut self.rebalance) {
-            Rebalance::Wanted { done, .. } | Rebalance::Told { done, .. } => {
+            Rebalance::RevocationRequested { done, .. }
+            | Rebalance::RevocationNotified { done, .. } => {
                 // The receiver is gone if membership was lost in the meantime.
                 let _ = done.send(());
             }
             // The old partitions are revoked, so the new ones can be assigned.
-            Rebalance::Assigned(assignment) if assignment.first != First::Nothing => {
-                self.rebalance =
-                    Rebalance::Assigned(Assignment { first: First::Nothing, ..assignment });
+            Rebalance::Assigned(assignment)
+                if assignment.previous != PreviousPartitions::Nothing =>
+            {
+                self.rebalance = Rebalance::Assigned(Assignment {
+                    previous: PreviousPartitions::Nothing,
+                    ..assignment
+                });
             }
             Rebalance::Assigned(assignment) => {
-                if self.listener.is_none() && !assignment.is_same {
+                if self.listener.is_none() && !assignment.is_unchanged {
                     push_limited(&mut self.events, RebalanceEvent::Assigned(assignment.ids));
                 }
                 if let Some(done) = assignment.done {
                     let _ = done.send(());
                 }
-                return assignment.joins_again;
+                return assignment.should_rejoin;
             }
             Rebalance::None | Rebalance::Lost => {}
         }

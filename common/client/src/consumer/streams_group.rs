@@ -15,10 +15,10 @@ impl Consumer {
     /// `poll` fails with [`ConsumeError::Group`] if the coordinator rejects the member or cannot
     /// run the topology on the existing topics. The code is `UNSUPPORTED_VERSION` if streams groups
     /// are unsupported, and `GROUP_ID_NOT_FOUND` while the group has members of another protocol.
-    pub fn join_streams_group(&self, who: StreamsMember) -> Result<(), ConsumeError> {
+    pub fn join_streams_group(&self, streams_member: StreamsMember) -> Result<(), ConsumeError> {
         let coordinator = self.shared.coordinator.as_ref().ok_or(ConsumeError::NoGroup)?;
         self.shared.state.lock().last_poll = Instant::now();
-        let member = membership::start_in_streams_group(&self.shared, coordinator, who);
+        let member = membership::start_in_streams_group(&self.shared, coordinator, streams_member);
         self.shared.state.lock().member = Some(member);
         Ok(())
     }

@@ -31,7 +31,7 @@ impl SubscribedTopics {
     }
 
     /// Applies a metadata response and returns the missing topics.
-    fn take(&mut self, results: &TopicResults) -> Vec<Str> {
+    fn update(&mut self, results: &TopicResults) -> Vec<Str> {
         let mut missing = Vec::new();
         for (topic, result) in results {
             let id = match result {
@@ -50,7 +50,7 @@ impl SubscribedTopics {
     }
 
     /// Returns whether the topic with `id` was created after the subscription.
-    pub(super) fn is_younger(&self, topic: &Str, id: Uuid) -> bool {
+    pub(super) fn is_created_after_subscription(&self, topic: &Str, id: Uuid) -> bool {
         !id.is_zero() && self.ids.get(topic).is_some_and(|first| *first != id)
     }
 }
@@ -66,12 +66,12 @@ impl Shared {
         if topics.is_empty() {
             return;
         }
-        if let Err(error) = self.find_or_make(&topics).await {
+        if let Err(error) = self.find_or_create(&topics).await {
             tracing::debug!(%error, "the subscribed topics cannot be looked up");
         }
     }
 
-    async fn find_or_make(&self, topics: &[Str]) -> Result<(), ClientError> {
+    async fn find_or_create(&self, topics: &[Str]) -> Result<(), ClientError> {
         // Only a request without auto-creation reveals the missing topics.
         let found = self.client.fetch_metadata(Some(topics), false).await?;
         let missing = {
@@ -79,7 +79,7 @@ impl Shared {
             if state.subscription != topics {
                 return Ok(());
             }
-            state.subscribed.take(&found)
+            state.subscribed.update(&found)
         };
         if !missing.is_empty() {
             self.client.fetch_metadata(Some(&missing), true).await?;
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
     use crate::{ApiError, TopicMetadata};
 
-    fn answer(name: &'static str, id: Result<u8, ErrorCode>) -> TopicResults {
+    fn metadata_result(name: &'static str, id: Result<u8, ErrorCode>) -> TopicResults {
         let name = Str::from_static(name);
         let metadata = |id| TopicMetadata {
             name: name.clone(),
@@ -114,20 +114,26 @@ mod tests {
         let mut topics = SubscribedTopics::default();
         topics.set(&[a.clone(), b.clone()]);
         assert!(topics.is_due(Duration::MAX));
-        assert!(!topics.is_younger(&a, Uuid([1; 16])), "it was not looked up yet");
-        assert_eq!(topics.take(&answer("a", missing)), ["a"]);
+        assert!(
+            !topics.is_created_after_subscription(&a, Uuid([1; 16])),
+            "it was not looked up yet"
+        );
+        assert_eq!(topics.update(&metadata_result("a", missing)), ["a"]);
         assert!(topics.is_due(Duration::MAX), "it is still missing");
-        assert!(topics.take(&answer("a", Ok(1))).is_empty());
+        assert!(topics.update(&metadata_result("a", Ok(1))).is_empty());
         assert!(!topics.is_due(Duration::MAX));
-        assert!(topics.is_younger(&a, Uuid([1; 16])));
+        assert!(topics.is_created_after_subscription(&a, Uuid([1; 16])));
 
-        topics.take(&answer("b", Err(ErrorCode::LEADER_NOT_AVAILABLE)));
-        topics.take(&answer("b", Ok(2)));
-        assert!(!topics.is_younger(&b, Uuid([2; 16])));
-        assert!(topics.is_younger(&b, Uuid([3; 16])), "it was recreated");
-        assert!(!topics.is_younger(&b, Uuid::ZERO), "its id is not known");
+        topics.update(&metadata_result("b", Err(ErrorCode::LEADER_NOT_AVAILABLE)));
+        topics.update(&metadata_result("b", Ok(2)));
+        assert!(!topics.is_created_after_subscription(&b, Uuid([2; 16])));
+        assert!(topics.is_created_after_subscription(&b, Uuid([3; 16])), "it was recreated");
+        assert!(!topics.is_created_after_subscription(&b, Uuid::ZERO), "its id is not known");
         topics.set(std::slice::from_ref(&b));
         topics.set(&[a.clone(), b]);
-        assert!(!topics.is_younger(&a, Uuid([1; 16])), "this is another subscription");
+        assert!(
+            !topics.is_created_after_subscription(&a, Uuid([1; 16])),
+            "this is another subscription"
+        );
     }
 }

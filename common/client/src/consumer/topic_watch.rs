@@ -18,7 +18,7 @@ pub(super) enum Watch {
     #[default]
     Nothing,
     /// The leader rejoined and knows the subscribed topics, but not the assigned partition counts.
-    Returned(BTreeSet<Str>),
+    Rejoined(BTreeSet<Str>),
     /// Partition counts used for the assignment, and the time of the last check.
     Assigned { counts: Counts, looked: Instant },
 }
@@ -39,7 +39,7 @@ impl Shared {
         };
         let counts = match watch {
             Watch::Nothing => return,
-            Watch::Returned(topics) => match self.assigned_counts(topics).await {
+            Watch::Rejoined(topics) => match self.assigned_counts(topics).await {
                 Ok(Some(counts)) => counts,
                 Ok(None) => return,
                 Err(error) => {

@@ -140,8 +140,8 @@ mod tests {
         // What a member of generation 5 with the CooperativeStickyAssignor sends: the generation is
         // in its user data, too.
         let owned = vec![TopicPartition::new("t", 1), TopicPartition::new("t", 0)];
-        let said = Subscription { owned, generation: 5, ..subscription("t") };
-        let bytes = said.encode_sticky().unwrap();
+        let decoded = Subscription { owned, generation: 5, ..subscription("t") };
+        let bytes = decoded.encode_sticky().unwrap();
         let java = b"\x00\x03\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x04\x00\x00\x00\x05\
             \x00\x00\x00\x01\x00\x01t\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x01\
             \x00\x00\x00\x05\xff\xff";
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_and_broken_subscriptions() {
+    fn decodes_newer_and_rejects_malformed_subscriptions() {
         let mut bytes = subscription("t").encode().unwrap().to_vec();
         bytes[1] = 9;
         bytes.push(0);

@@ -13,7 +13,7 @@ use protocol::messages::offset_commit_request::{
 };
 use protocol::{ApiKey, ErrorCode, Str, Uuid};
 
-use super::Identity;
+use super::MemberGeneration;
 use super::coordinator::Coordinator;
 use crate::cluster::Retry;
 use crate::types::by_topic;
@@ -23,7 +23,7 @@ use crate::{ApiError, Client, ClientError, TopicMetadata, TopicPartition};
 const FIRST_VERSION_BY_ID: i16 = 10;
 /// Rejections after which a topic id counts as deleted. The coordinator may not know a new topic
 /// yet.
-const REFUSALS_OF_DELETED: u32 = 3;
+const MAX_UNKNOWN_TOPIC_ID_ERRORS: u32 = 3;
 
 /// The offset of the next record that a group reads of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,21 +41,21 @@ pub(crate) struct Position {
 /// first error is returned, but other partitions may be committed.
 pub(crate) async fn commit(
     coordinator: &Coordinator,
-    identity: &Identity,
+    identity: &MemberGeneration,
     instance_id: Option<&str>,
     mut positions: Vec<Position>,
 ) -> Result<(), ClientError> {
     let mut retry = Retry::new(&coordinator.client);
-    let mut refusals = 0;
+    let mut rejections = 0;
     while !positions.is_empty() {
         let error = match commit_once(coordinator, identity, instance_id, &positions).await {
             Ok(()) => return Ok(()),
             Err(error) => error,
         };
         let unknown_id = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_ID);
-        retry.again(error).await?;
-        refusals += u32::from(unknown_id);
-        if unknown_id && refusals >= REFUSALS_OF_DELETED {
+        retry.backoff(error).await?;
+        rejections += u32::from(unknown_id);
+        if unknown_id && rejections >= MAX_UNKNOWN_TOPIC_ID_ERRORS {
             remove_deleted(&coordinator.client, &mut positions).await;
         }
     }
@@ -64,14 +64,14 @@ pub(crate) async fn commit(
 
 async fn commit_once(
     coordinator: &Coordinator,
-    identity: &Identity,
+    identity: &MemberGeneration,
     instance_id: Option<&str>,
     positions: &[Position],
 ) -> Result<(), ClientError> {
     let connection = coordinator.connection().await?;
     let version = connection.version(ApiKey::OffsetCommit).unwrap_or(0);
-    let every_id = positions.iter().all(|p| !p.topic_id.is_zero());
-    let by_id = every_id && version >= FIRST_VERSION_BY_ID;
+    let has_all_ids = positions.iter().all(|p| !p.topic_id.is_zero());
+    let by_id = has_all_ids && version >= FIRST_VERSION_BY_ID;
     if !by_id {
         let current = current_topics(&coordinator.client, positions).await?;
         if !positions.iter().all(|p| is_current(p, &current)) {
@@ -94,9 +94,10 @@ async fn commit_once(
             positions.iter().find(|p| topic.name.is_empty() && p.topic_id == topic.topic_id);
         let name = of_id.map_or(&topic.name, |p| &p.partition.topic);
         for partition in &topic.partitions {
-            coordinator.note(partition.error_code);
-            ApiError::check_topic(partition.error_code, name)
-                .map_err(|e| e.naming(ErrorCode::GROUP_AUTHORIZATION_FAILED, &coordinator.group))?;
+            coordinator.observe_error(partition.error_code);
+            ApiError::check_topic(partition.error_code, name).map_err(|e| {
+                e.with_resource(ErrorCode::GROUP_AUTHORIZATION_FAILED, &coordinator.group)
+            })?;
         }
     }
     Ok(())
@@ -157,12 +158,12 @@ async fn remove_deleted(client: &Client, positions: &mut Vec<Position>) {
         }
     };
     positions.retain(|position| {
-        let stays = is_current(position, &current);
-        if !stays {
+        let is_retained = is_current(position, &current);
+        if !is_retained {
             tracing::info!(partition = %position.partition, offset = position.offset,
                 "the offset is not committed: its topic was deleted");
         }
-        stays
+        is_retained
     });
 }
 
@@ -191,8 +192,12 @@ mod tests {
             (Uuid::ZERO, Some(new), true),
             (Uuid::ZERO, None, true),
         ];
-        for (of, now, want) in table {
-            assert_eq!(is_current(&position(of), &current(now)), want, "{of:?} {now:?}");
+        for (committed_id, now, expected) in table {
+            assert_eq!(
+                is_current(&position(committed_id), &current(now)),
+                expected,
+                "{committed_id:?} {now:?}"
+            );
         }
     }
 }

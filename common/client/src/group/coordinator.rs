@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use protocol::{ErrorCode, Request};
 
-use crate::cluster::{Coordinated, Lane};
+use crate::cluster::{CoordinatorType, Lane};
 use crate::{Client, ClientError, Connection};
 
 /// A cached coordinator with dedicated connections.
 #[derive(Debug)]
 pub(crate) struct Coordinator {
     pub(crate) client: Client,
-    kind: Coordinated,
+    kind: CoordinatorType,
     /// The group's id, or the transactional id.
     pub(crate) group: String,
     lane: Lane,
@@ -21,11 +21,11 @@ pub(crate) struct Coordinator {
 
 impl Coordinator {
     pub(crate) fn new(client: &Client, group: &str) -> Self {
-        Self::of(client, Coordinated::Group, group)
+        Self::with_type(client, CoordinatorType::Group, group)
     }
 
     /// Creates a handle to the coordinator of `id`.
-    pub(crate) fn of(client: &Client, kind: Coordinated, id: &str) -> Self {
+    pub(crate) fn with_type(client: &Client, kind: CoordinatorType, id: &str) -> Self {
         Self {
             client: client.clone(),
             kind,
@@ -49,7 +49,7 @@ impl Coordinator {
         };
         let connection = self.client.connection(node, self.lane).await;
         if connection.is_err() {
-            self.forget();
+            self.invalidate();
         }
         connection
     }
@@ -62,7 +62,7 @@ impl Coordinator {
         match tokio::time::timeout(timeout, self.connection()).await {
             Ok(connection) => connection,
             Err(_) => {
-                self.forget();
+                self.invalidate();
                 Err(ErrorCode::COORDINATOR_NOT_AVAILABLE.into())
             }
         }
@@ -94,23 +94,23 @@ impl Coordinator {
         let left = until.saturating_duration_since(Instant::now());
         let result = connection.call_up_to(request, max_version, left).await;
         if result.as_ref().is_err_and(crate::CallError::is_retriable) {
-            self.forget();
+            self.invalidate();
         }
         Ok(result?)
     }
 
     /// Invalidates the cached coordinator.
-    pub(crate) fn forget(&self) {
+    pub(crate) fn invalidate(&self) {
         *self.node.lock() = None;
     }
 
     /// Invalidates the cache if `code` indicates that the coordinator moved.
-    pub(crate) fn note(&self, code: i16) {
+    pub(crate) fn observe_error(&self, code: i16) {
         if matches!(
             ErrorCode(code),
             ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE
         ) {
-            self.forget();
+            self.invalidate();
         }
     }
 }

@@ -40,7 +40,7 @@ pub(crate) async fn fetch_by_id(
             Ok(None) => break,
             Err(error) => error,
         };
-        retry.again(error).await?;
+        retry.backoff(error).await?;
     }
     let names: Vec<TopicPartition> = partitions.iter().map(|(p, _)| p.clone()).collect();
     let offsets = offsets::fetch(coordinator, Some(&names), true).await?;
@@ -58,7 +58,7 @@ async fn fetch_once(
     if version < FIRST_VERSION_BY_ID || partitions.iter().any(|(_, id)| id.is_zero()) {
         return Ok(None);
     }
-    let asked = by_topic(partitions.iter().map(|(p, id)| (*id, p.partition)));
+    let requested = by_topic(partitions.iter().map(|(p, id)| (*id, p.partition)));
     let topic = |(topic_id, partition_indexes)| OffsetFetchRequestTopics {
         topic_id,
         partition_indexes,
@@ -66,14 +66,14 @@ async fn fetch_once(
     };
     let group = OffsetFetchRequestGroup {
         group_id: Str::copy(&coordinator.group),
-        topics: Some(asked.into_iter().map(topic).collect()),
+        topics: Some(requested.into_iter().map(topic).collect()),
         ..Default::default()
     };
     let request =
         OffsetFetchRequest { require_stable: true, groups: vec![group], ..Default::default() };
     let response = coordinator.call(&request).await?;
     let code = first_error(&response);
-    coordinator.note(code);
+    coordinator.observe_error(code);
     ApiError::check(code)?;
     Ok(Some(read(&response, partitions)))
 }
@@ -89,18 +89,18 @@ fn first_error(response: &OffsetFetchResponse) -> i16 {
     codes.find(|code| *code != 0 && *code != unknown).unwrap_or(0)
 }
 
-fn read(response: &OffsetFetchResponse, asked: &[(TopicPartition, Uuid)]) -> Committed {
+fn read(response: &OffsetFetchResponse, requested: &[(TopicPartition, Uuid)]) -> Committed {
     let mut committed = Committed::default();
     for topic in response.groups.iter().flat_map(|group| &group.topics) {
-        for answer in &topic.partitions {
-            let is_asked = |(p, id): &&(TopicPartition, Uuid)| {
-                *id == topic.topic_id && p.partition == answer.partition_index
+        for result in &topic.partitions {
+            let is_requested = |(p, id): &&(TopicPartition, Uuid)| {
+                *id == topic.topic_id && p.partition == result.partition_index
             };
-            let Some((partition, _)) = asked.iter().find(is_asked) else { continue };
-            if answer.error_code != 0 {
+            let Some((partition, _)) = requested.iter().find(is_requested) else { continue };
+            if result.error_code != 0 {
                 committed.unknown.insert(partition.clone());
-            } else if answer.committed_offset >= 0 {
-                let position = (answer.committed_offset, answer.committed_leader_epoch);
+            } else if result.committed_offset >= 0 {
+                let position = (result.committed_offset, result.committed_leader_epoch);
                 committed.offsets.insert(partition.clone(), position);
             }
         }
@@ -116,7 +116,7 @@ mod tests {
 
     use super::*;
 
-    fn response(answers: &[(u8, i64, ErrorCode)]) -> OffsetFetchResponse {
+    fn response(results: &[(u8, i64, ErrorCode)]) -> OffsetFetchResponse {
         let topic = |(id, committed_offset, error): &(u8, i64, ErrorCode)| {
             let partition = OffsetFetchResponsePartitions {
                 committed_offset: *committed_offset,
@@ -130,7 +130,7 @@ mod tests {
                 ..Default::default()
             }
         };
-        let topics = answers.iter().map(topic).collect();
+        let topics = results.iter().map(topic).collect();
         let group = OffsetFetchResponseGroup { topics, ..Default::default() };
         OffsetFetchResponse { groups: vec![group], ..Default::default() }
     }
@@ -138,19 +138,19 @@ mod tests {
     #[test]
     fn distinguishes_unknown_topic_from_missing_offsets() {
         let partition = |name: &'static str| TopicPartition::new(name, 0);
-        let asked = [("read", 1), ("new", 2), ("deleted", 3)]
+        let requested = [("read", 1), ("new", 2), ("deleted", 3)]
             .map(|(name, id)| (partition(name), Uuid([id; 16])));
         let unknown = ErrorCode::UNKNOWN_TOPIC_ID;
-        let answer =
+        let result =
             response(&[(1, 7, ErrorCode::NONE), (2, -1, ErrorCode::NONE), (3, -1, unknown)]);
-        assert_eq!(first_error(&answer), 0);
+        assert_eq!(first_error(&result), 0);
         let committed = Committed {
             offsets: Offsets::from([(partition("read"), (7, 2))]),
             unknown: HashSet::from([partition("deleted")]),
         };
-        assert_eq!(read(&answer, &asked), committed);
+        assert_eq!(read(&result, &requested), committed);
         let unstable = ErrorCode::UNSTABLE_OFFSET_COMMIT;
-        let answer = response(&[(3, -1, unknown), (1, -1, unstable)]);
-        assert_eq!(first_error(&answer), i16::from(unstable));
+        let result = response(&[(3, -1, unknown), (1, -1, unstable)]);
+        assert_eq!(first_error(&result), i16::from(unstable));
     }
 }

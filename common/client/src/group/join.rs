@@ -9,7 +9,7 @@ use protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use protocol::messages::{JoinGroupRequest, JoinGroupResponse, SyncGroupRequest};
 use protocol::{ErrorCode, Str};
 
-use super::{Assigned, Identity, JoinedMember, Shared};
+use super::{Assigned, JoinedMember, MemberGeneration, Shared};
 use crate::{ApiError, ClientError};
 
 /// Time allowed for a JoinGroup response beyond the rebalance timeout.
@@ -21,7 +21,7 @@ impl Shared {
     }
 
     pub(super) fn set_identity(&self, member_id: Str, generation: i32) {
-        *self.identity.lock() = Identity { member_id, generation };
+        *self.identity.lock() = MemberGeneration { member_id, generation };
     }
 
     /// Makes one attempt to join. Member id errors update the identity for the next attempt.
@@ -37,7 +37,7 @@ impl Shared {
         // The process may be paused for longer than its session while awaiting the response.
         let sent = Instant::now();
         let data = self.sync_group(&joined, assignments).await?;
-        self.heard_of_coordinator(sent);
+        self.renew_session(sent);
         self.protocol.synced(sent);
         self.set_identity(Str::copy(&joined.member_id), joined.generation_id);
         Ok(Assigned {
@@ -69,22 +69,22 @@ impl Shared {
             ..Default::default()
         };
         let timeout = Duration::from_millis(self.config.rebalance_timeout_ms.into()) + JOIN_GRACE;
-        let coordinator = self.joins_at();
+        let coordinator = self.join_coordinator();
         let response = coordinator.call_within(&request, timeout).await?;
-        coordinator.note(response.error_code);
+        coordinator.observe_error(response.error_code);
         match ErrorCode(response.error_code) {
             ErrorCode::MEMBER_ID_REQUIRED => {
                 self.set_identity(Str::copy(&response.member_id), -1);
             }
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION => {
-                *self.identity.lock() = Identity::NOBODY;
+                *self.identity.lock() = MemberGeneration::NON_MEMBER;
             }
             _ => {}
         }
         ApiError::check(response.error_code)?;
         // Retained partitions move to the new generation. Commits and heartbeats of older ones are
         // now rejected.
-        let generation = self.kept_generation().map_or(-1, |_| response.generation_id);
+        let generation = self.retained_generation().map_or(-1, |_| response.generation_id);
         // The coordinator now knows this id, even if the round fails.
         self.set_identity(Str::copy(&response.member_id), generation);
         Ok(response)
@@ -118,11 +118,11 @@ impl Shared {
             assignments,
         };
         let timeout = Duration::from_millis(self.config.rebalance_timeout_ms.into()) + JOIN_GRACE;
-        let coordinator = self.joins_at();
+        let coordinator = self.join_coordinator();
         let response = coordinator.call_within(&request, timeout).await?;
-        coordinator.note(response.error_code);
+        coordinator.observe_error(response.error_code);
         if ErrorCode(response.error_code) == ErrorCode::UNKNOWN_MEMBER_ID {
-            *self.identity.lock() = Identity::NOBODY;
+            *self.identity.lock() = MemberGeneration::NON_MEMBER;
         }
         ApiError::check(response.error_code)?;
         Ok(response.assignment)

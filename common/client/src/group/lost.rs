@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use protocol::ErrorCode;
 
 use super::member::{heartbeat, leave};
-use super::{GroupError, Identity, LostReason, Shared};
+use super::{GroupError, LostReason, MemberGeneration, Shared};
 use crate::ApiError;
 
 /// Gives up the membership, and waits until the member may join again, or is stopped.
@@ -19,19 +19,19 @@ pub(super) async fn lose(shared: &Shared, reason: LostReason) {
     if reason == LostReason::NotAlive {
         leave(shared, &shared.coordinator).await;
     }
-    *shared.identity.lock() = Identity::NOBODY;
+    *shared.identity.lock() = MemberGeneration::NON_MEMBER;
     shared.protocol.lost(reason.clone());
     let may_join = async {
         let is_replaced = match reason {
             LostReason::Expelled(code) => code == ErrorCode::FENCED_INSTANCE_ID,
             LostReason::SessionTimeout => is_replaced(shared, &last).await,
             LostReason::NotAlive => {
-                wait_for_life(shared).await;
+                wait_until_alive(shared).await;
                 is_replaced(shared, &last).await
             }
         };
         if is_replaced {
-            wait_as_replaced(shared).await;
+            wait_while_fenced(shared).await;
         }
     };
     tokio::select! {
@@ -41,8 +41,8 @@ pub(super) async fn lose(shared: &Shared, reason: LostReason) {
 }
 
 /// Reports that the member was fenced and waits for an explicit rejoin request.
-pub(super) async fn wait_as_replaced(shared: &Shared) {
-    *shared.identity.lock() = Identity::NOBODY;
+pub(super) async fn wait_while_fenced(shared: &Shared) {
+    *shared.identity.lock() = MemberGeneration::NON_MEMBER;
     // Discard rejoin requests from before the fencing.
     let _ = shared.rejoin.notified().now_or_never();
     let instance_id = shared.config.group_instance_id.as_deref().unwrap_or_default();
@@ -57,7 +57,7 @@ pub(super) async fn wait_as_replaced(shared: &Shared) {
 
 /// Checks whether this static member's last identity was fenced. Joining without a member id would
 /// fence the new holder.
-async fn is_replaced(shared: &Shared, last: &Identity) -> bool {
+async fn is_replaced(shared: &Shared, last: &MemberGeneration) -> bool {
     if shared.config.group_instance_id.is_none() || last.member_id.is_empty() {
         return false;
     }
@@ -68,7 +68,7 @@ async fn is_replaced(shared: &Shared, last: &Identity) -> bool {
             Ok(code) if !code.is_retriable() || code == ErrorCode::REBALANCE_IN_PROGRESS => {
                 return code == ErrorCode::FENCED_INSTANCE_ID;
             }
-            Ok(code) => shared.coordinator.note(code.0),
+            Ok(code) => shared.coordinator.observe_error(code.0),
             // Joining fails for the same reason, and reports it.
             Err(error) if !error.is_retriable() => return false,
             Err(error) => {
@@ -81,7 +81,7 @@ async fn is_replaced(shared: &Shared, last: &Identity) -> bool {
 }
 
 /// Waits until the protocol is alive again.
-pub(super) async fn wait_for_life(shared: &Shared) {
+pub(super) async fn wait_until_alive(shared: &Shared) {
     let period = Duration::from_millis(shared.config.heartbeat_interval_ms.max(1).into());
     while !shared.protocol.is_alive() {
         tokio::select! {

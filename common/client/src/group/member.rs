@@ -10,7 +10,7 @@ use protocol::messages::{HeartbeatRequest, LeaveGroupRequest};
 use protocol::{ApiKey, ErrorCode, Str};
 
 use super::coordinator::Coordinator;
-use super::{Assigned, GroupError, Identity, LostReason, Shared, kept, lost};
+use super::{Assigned, GroupError, LostReason, MemberGeneration, Shared, cooperative, lost};
 use crate::{ApiError, ClientError};
 
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
                 break;
             }
             joined = join(&shared) => joined,
-            never = kept::send_heartbeats(&shared) => match never {},
+            never = cooperative::send_heartbeats(&shared) => match never {},
         };
         let Some(assigned) = joined else { continue };
         tracing::debug!(
@@ -45,9 +45,9 @@ pub(super) async fn run(shared: Arc<Shared>) {
         );
         shared.protocol.before_assigned(&assigned).await;
         shared.protocol.assigned(assigned);
-        let mut end = stable(&shared).await;
+        let mut end = heartbeat_until_rebalance(&shared).await;
         if matches!(end, End::Rebalance) {
-            end = give_up(&shared).await;
+            end = revoke_except(&shared).await;
         }
         match end {
             End::Rebalance => {}
@@ -70,10 +70,10 @@ pub(super) async fn run(shared: Arc<Shared>) {
 /// Joins with retries. Returns `None` after a reported failure and a rejoin request.
 async fn join(shared: &Shared) -> Option<Assigned> {
     // A non-empty id means that the member was already in the group.
-    let known_as = shared.identity.lock().member_id.clone();
+    let member_id = shared.identity.lock().member_id.clone();
     let mut attempt = 0;
     loop {
-        let keeps = shared.kept_generation().is_some();
+        let keeps = shared.retained_generation().is_some();
         if keeps {
             // This join carries the latest metadata and satisfies earlier rejoin requests.
             let _ = shared.rejoin.notified().now_or_never();
@@ -83,7 +83,7 @@ async fn join(shared: &Shared) -> Option<Assigned> {
             Err(e) => e,
         };
         if keeps {
-            shared.lose_kept(&error);
+            shared.lose_retained(&error);
         }
         match error.code() {
             // The coordinator returned the member id to use.
@@ -94,14 +94,16 @@ async fn join(shared: &Shared) -> Option<Assigned> {
                 | ErrorCode::REBALANCE_IN_PROGRESS,
             ) => {}
             Some(ErrorCode::FENCED_INSTANCE_ID)
-                if !known_as.is_empty() && shared.identity.lock().member_id == known_as =>
+                if !member_id.is_empty() && shared.identity.lock().member_id == member_id =>
             {
-                lost::wait_as_replaced(shared).await;
+                lost::wait_while_fenced(shared).await;
                 return None;
             }
             // The id is new: either another new member fenced it, or a new coordinator has not
             // loaded it yet.
-            Some(ErrorCode::FENCED_INSTANCE_ID) => *shared.identity.lock() = Identity::NOBODY,
+            Some(ErrorCode::FENCED_INSTANCE_ID) => {
+                *shared.identity.lock() = MemberGeneration::NON_MEMBER;
+            }
             _ if error.is_retriable() => {}
             _ => {
                 tracing::warn!(group = shared.config.group_id, %error, "cannot join");
@@ -112,7 +114,7 @@ async fn join(shared: &Shared) -> Option<Assigned> {
         }
         tracing::debug!(group = shared.config.group_id, %error, "joining again");
         tokio::time::sleep(shared.coordinator.client.config().backoff(attempt)).await;
-        shared.lose_kept_if_expired();
+        shared.lose_retained_if_expired();
         attempt += 1;
     }
 }
@@ -126,12 +128,12 @@ pub(super) fn group_error(shared: &Shared, error: ClientError) -> GroupError {
 }
 
 /// Heartbeats of one generation.
-struct Pulse<'a> {
+struct HeartbeatTimer<'a> {
     shared: &'a Shared,
     interval: tokio::time::Interval,
 }
 
-impl<'a> Pulse<'a> {
+impl<'a> HeartbeatTimer<'a> {
     fn new(shared: &'a Shared) -> Self {
         let period = Duration::from_millis(shared.config.heartbeat_interval_ms.max(1).into());
         let mut interval = tokio::time::interval_at(tokio::time::Instant::now() + period, period);
@@ -140,7 +142,7 @@ impl<'a> Pulse<'a> {
     }
 
     /// Waits for the next heartbeat. Returns `None` if the generation continues.
-    async fn beat(&mut self) -> Option<End> {
+    async fn tick(&mut self) -> Option<End> {
         self.interval.tick().await;
         if !self.shared.protocol.is_alive() {
             return Some(End::Lost(LostReason::NotAlive));
@@ -154,14 +156,14 @@ impl<'a> Pulse<'a> {
                 return self.timed_out();
             }
         };
-        self.shared.coordinator.note(code.0);
+        self.shared.coordinator.observe_error(code.0);
         match code {
             ErrorCode::NONE => {
-                self.shared.heard_of_coordinator(sent);
+                self.shared.renew_session(sent);
                 None
             }
             ErrorCode::REBALANCE_IN_PROGRESS => {
-                self.shared.heard_of_coordinator(sent);
+                self.shared.renew_session(sent);
                 Some(End::Rebalance)
             }
             ErrorCode::UNKNOWN_MEMBER_ID
@@ -180,7 +182,7 @@ impl<'a> Pulse<'a> {
 pub(super) async fn heartbeat(
     shared: &Shared,
     coordinator: &Coordinator,
-    identity: &Identity,
+    identity: &MemberGeneration,
 ) -> Result<ErrorCode, ClientError> {
     let session = Duration::from_millis(shared.config.session_timeout_ms.into());
     let request = HeartbeatRequest {
@@ -199,26 +201,26 @@ pub(super) async fn heartbeat(
 }
 
 /// Sends heartbeats until the generation ends.
-async fn stable(shared: &Shared) -> End {
-    let mut pulse = Pulse::new(shared);
+async fn heartbeat_until_rebalance(shared: &Shared) -> End {
+    let mut timer = HeartbeatTimer::new(shared);
     loop {
         tokio::select! {
             () = shared.stop.cancelled() => return End::Stopped,
             () = shared.rejoin.notified() => return End::Rebalance,
-            end = pulse.beat() => if let Some(end) = end { return end },
+            end = timer.tick() => if let Some(end) = end { return end },
         }
     }
 }
 
 /// Runs the protocol's revocation while heartbeats continue.
-async fn give_up(shared: &Shared) -> End {
-    let mut pulse = Pulse::new(shared);
+async fn revoke_except(shared: &Shared) -> End {
+    let mut timer = HeartbeatTimer::new(shared);
     let mut revoked = shared.protocol.revoke();
     loop {
         tokio::select! {
             () = shared.stop.cancelled() => return End::Stopped,
             () = &mut revoked => return End::Rebalance,
-            end = pulse.beat() => match end {
+            end = timer.tick() => match end {
                 None | Some(End::Rebalance) => {}
                 Some(end) => return end,
             },
@@ -228,10 +230,10 @@ async fn give_up(shared: &Shared) -> End {
 
 /// Sends LeaveGroup once. A static member does so only when leaving permanently.
 pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
-    let identity = std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
+    let identity = std::mem::replace(&mut *shared.identity.lock(), MemberGeneration::NON_MEMBER);
     let instance_id = shared.config.group_instance_id.as_deref().map(Str::copy);
-    let comes_back = instance_id.is_some() && !shared.permanently.load(Ordering::Relaxed);
-    if identity.member_id.is_empty() || comes_back {
+    let is_returning = instance_id.is_some() && !shared.permanently.load(Ordering::Relaxed);
+    if identity.member_id.is_empty() || is_returning {
         return;
     }
     let leaving = async {

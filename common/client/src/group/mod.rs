@@ -1,15 +1,16 @@
 //! Group membership, either classic with a custom protocol or server-assigned (`heartbeats`).
 //!
 //! `member` is the task that joins and heartbeats, and `join` is one round of JoinGroup and
-//! SyncGroup. `kept` handles cooperative members and `lost` handles lost membership. `coordinator`
-//! finds the coordinator. `commit` writes offsets, and `offsets` and `fetch_by_id` read them.
+//! SyncGroup. `cooperative` handles cooperative members and `lost` handles lost membership.
+//! `coordinator` finds the coordinator. `commit` writes offsets, and `offsets` and `fetch_by_id`
+//! read them.
 
 pub(crate) mod commit;
+mod cooperative;
 pub(crate) mod coordinator;
 pub(crate) mod fetch_by_id;
 pub(crate) mod heartbeats;
 mod join;
-mod kept;
 mod lost;
 mod member;
 pub(crate) mod offsets;
@@ -192,14 +193,14 @@ pub trait GroupProtocol: Send + Sync + std::fmt::Debug + 'static {
 
 /// The member id and generation to send in requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Identity {
+pub(crate) struct MemberGeneration {
     pub(crate) member_id: Str,
     pub(crate) generation: i32,
 }
 
-impl Identity {
+impl MemberGeneration {
     /// Identity for committing offsets from outside the group.
-    pub(crate) const NOBODY: Self = Self { member_id: Str::EMPTY, generation: -1 };
+    pub(crate) const NON_MEMBER: Self = Self { member_id: Str::EMPTY, generation: -1 };
 }
 
 /// Group membership maintained by a background task. Clones share it. Dropping the last one leaves
@@ -217,9 +218,9 @@ struct Shared {
     /// Second connection, for a cooperative member's joins and an eager member's LeaveGroup.
     joins: Coordinator,
     protocol: Arc<dyn GroupProtocol>,
-    identity: Mutex<Identity>,
+    identity: Mutex<MemberGeneration>,
     /// Send time of the last accepted request, from which the session is measured.
-    session_from: Mutex<Instant>,
+    session_start: Mutex<Instant>,
     session: Mutex<Duration>,
     /// Subtopology id and partition of each standby task in a streams group.
     standby_tasks: Mutex<Vec<(Str, i32)>>,
@@ -228,13 +229,13 @@ struct Shared {
     /// Whether a static member is leaving permanently.
     permanently: AtomicBool,
     /// Whether a streams member skips leaving because it will return with the same id.
-    stays: AtomicBool,
+    skips_leave: AtomicBool,
     ended: CancellationToken,
 }
 
 impl Shared {
-    fn heard_of_coordinator(&self, sent: Instant) {
-        let mut from = self.session_from.lock();
+    fn renew_session(&self, sent: Instant) {
+        let mut from = self.session_start.lock();
         *from = sent.max(*from);
     }
 
@@ -245,7 +246,7 @@ impl Shared {
 
     fn is_expired(&self) -> bool {
         let session = *self.session.lock();
-        self.session_from.lock().elapsed() > session
+        self.session_start.lock().elapsed() > session
     }
 }
 
@@ -281,10 +282,10 @@ impl GroupMember {
         coordinator: Arc<Coordinator>,
         config: GroupConfig,
         consumer: Arc<dyn heartbeats::AssignedConsumer>,
-        who: heartbeats::streams::StreamsMember,
+        streams_member: heartbeats::streams::StreamsMember,
     ) -> Self {
         let (member, shared) = Self::prepare(coordinator, config, Arc::clone(&consumer) as _);
-        tokio::spawn(heartbeats::streams::run(shared, consumer, who));
+        tokio::spawn(heartbeats::streams::run(shared, consumer, streams_member));
         member
     }
 
@@ -301,14 +302,14 @@ impl GroupMember {
             coordinator,
             joins,
             protocol,
-            identity: Mutex::new(Identity::NOBODY),
-            session_from: Mutex::new(Instant::now()),
+            identity: Mutex::new(MemberGeneration::NON_MEMBER),
+            session_start: Mutex::new(Instant::now()),
             session: Mutex::new(session),
             standby_tasks: Mutex::default(),
             rejoin: Notify::new(),
             stop: stop.clone(),
             permanently: AtomicBool::new(false),
-            stays: AtomicBool::new(false),
+            skips_leave: AtomicBool::new(false),
             ended: CancellationToken::new(),
         });
         let member = Self { shared: Arc::clone(&shared), _running: Arc::new(stop.drop_guard()) };
@@ -339,18 +340,18 @@ impl GroupMember {
 
     /// Returns whether the coordinator accepted a request sent after `time`.
     pub(crate) fn is_confirmed_since(&self, time: Instant) -> bool {
-        self.generation() >= 0 && *self.shared.session_from.lock() > time
+        self.generation() >= 0 && *self.shared.session_start.lock() > time
     }
 
     pub(crate) fn stay_in_streams_group(&self) {
-        self.shared.stays.store(true, Ordering::Relaxed);
+        self.shared.skips_leave.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn standby_tasks(&self) -> Vec<(Str, i32)> {
         self.shared.standby_tasks.lock().clone()
     }
 
-    pub(crate) fn identity(&self) -> Identity {
+    pub(crate) fn identity(&self) -> MemberGeneration {
         self.shared.identity.lock().clone()
     }
 

@@ -46,7 +46,7 @@ pub(crate) async fn fetch(
     loop {
         match fetch_once(coordinator, partitions, require_stable).await {
             Ok(offsets) => return Ok(offsets),
-            Err(e) => retry.again(e).await?,
+            Err(e) => retry.backoff(e).await?,
         }
     }
 }
@@ -85,8 +85,8 @@ async fn fetch_once(
     let timeout = coordinator.client.config().request_timeout();
     let response = connection.call_up_to(&request, LAST_VERSION_BY_NAME, timeout).await?;
     let mut offsets = HashMap::new();
-    let mut take = |name: &Str, partition: i32, position: (i64, i32, Option<&str>), code: i16| {
-        coordinator.note(code);
+    let mut insert = |name: &Str, partition: i32, position: (i64, i32, Option<&str>), code: i16| {
+        coordinator.observe_error(code);
         ApiError::check_topic(code, name)?;
         let (offset, leader_epoch, metadata) = position;
         if offset >= 0 {
@@ -96,23 +96,23 @@ async fn fetch_once(
         }
         Ok::<(), ClientError>(())
     };
-    coordinator.note(response.error_code);
+    coordinator.observe_error(response.error_code);
     ApiError::check(response.error_code)?;
     for group in &response.groups {
-        coordinator.note(group.error_code);
+        coordinator.observe_error(group.error_code);
         ApiError::check(group.error_code)?;
         for topic in &group.topics {
             for p in &topic.partitions {
                 let position =
                     (p.committed_offset, p.committed_leader_epoch, p.metadata.as_deref());
-                take(&topic.name, p.partition_index, position, p.error_code)?;
+                insert(&topic.name, p.partition_index, position, p.error_code)?;
             }
         }
     }
     for topic in &response.topics {
         for p in &topic.partitions {
             let position = (p.committed_offset, p.committed_leader_epoch, p.metadata.as_deref());
-            take(&topic.name, p.partition_index, position, p.error_code)?;
+            insert(&topic.name, p.partition_index, position, p.error_code)?;
         }
     }
     Ok(offsets)

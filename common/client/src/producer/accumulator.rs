@@ -7,9 +7,9 @@ use protocol::records::{Compression, EncodedRecords};
 use protocol::{Str, Uuid};
 
 use super::batch::{Appendable, Batch};
-use super::delivery::{BatchDone, Place};
-use super::identity::Identity;
-use super::queue::{Answer, Finished, Gaps, PartitionQueue};
+use super::delivery::{BatchDone, RecordLocation};
+use super::producer_id::ProducerIdAndEpoch;
+use super::queue::{Finished, Gaps, PartitionQueue, SendResult};
 use super::transaction::{Protocol, Transaction};
 use super::{ProduceError, ProducerConfig};
 use crate::TopicPartition;
@@ -31,17 +31,17 @@ pub(super) struct Accumulator {
     incomplete: HashMap<u64, BatchDone>,
     next_number: u64,
     /// Producer id and epoch for new partitions.
-    identity: Option<Identity>,
+    identity: Option<ProducerIdAndEpoch>,
     /// State of a transactional producer, which accepts and sends records only in a transaction.
     pub(super) transaction: Option<Transaction>,
     /// Number of senders waiting for buffer space.
-    short_of_space: usize,
+    blocked_senders: usize,
     /// Where the last drain began, so that no partition is always last.
-    turn: usize,
+    drain_start: usize,
     idempotent: bool,
     /// Limits each partition to one in-flight batch, even across leader changes. Preserves order
     /// without idempotence.
-    one_at_a_time: bool,
+    single_in_flight: bool,
     gaps: Gaps,
     compression: Compression,
     batch_size: usize,
@@ -51,7 +51,7 @@ pub(super) struct Accumulator {
 }
 
 pub(super) struct Appended {
-    pub(super) place: Place,
+    pub(super) location: RecordLocation,
     /// Whether to wake the sender.
     pub(super) wake: bool,
 }
@@ -64,7 +64,7 @@ pub(super) struct Drained {
     pub(super) finished: Vec<Finished>,
     /// Topics whose leaders are not known.
     pub(super) leaderless: HashSet<Str>,
-    pub(super) needs_identity: bool,
+    pub(super) needs_producer_id: bool,
     /// Whether a drained partition has another batch ready.
     pub(super) has_more: bool,
     /// Next wakeup time.
@@ -80,10 +80,10 @@ impl Accumulator {
             next_number: 0,
             identity: None,
             transaction: None,
-            short_of_space: 0,
-            turn: 0,
+            blocked_senders: 0,
+            drain_start: 0,
             idempotent: config.idempotent,
-            one_at_a_time: !config.idempotent && config.max_in_flight == 1,
+            single_in_flight: !config.idempotent && config.max_in_flight == 1,
             gaps,
             compression: config.compression,
             batch_size: config.batch_size_bytes,
@@ -94,11 +94,11 @@ impl Accumulator {
     }
 
     /// Disables lingering while a sender waits for buffer space.
-    pub(super) fn set_short_of_space(&mut self, short: bool) {
+    pub(super) fn set_buffer_exhausted(&mut self, short: bool) {
         if short {
-            self.short_of_space += 1;
+            self.blocked_senders += 1;
         } else {
-            self.short_of_space = self.short_of_space.saturating_sub(1);
+            self.blocked_senders = self.blocked_senders.saturating_sub(1);
         }
     }
 
@@ -114,25 +114,25 @@ impl Accumulator {
         self.join_transaction()?;
         let batch_size = self.batch_size.min(self.queues[queue].max_batch_bytes);
         let filled = self.queues[queue].open_batch().map(|batch| batch.len());
-        let began = filled.is_none_or(|filled| filled + size > batch_size);
-        if began {
+        let is_new_batch = filled.is_none_or(|filled| filled + size > batch_size);
+        if is_new_batch {
             // A partition that has filled one batch will probably fill the next.
-            self.begin_batch(queue).reserve(filled.map_or(0, |_| batch_size));
+            self.start_batch(queue).reserve(filled.map_or(0, |_| batch_size));
         }
         let queue = &mut self.queues[queue];
         queue.topic_id = topic_id;
         let Some(batch) = queue.open_batch() else { return Err(ProduceError::Closed) };
-        let place = batch.append(record, size)?;
+        let location = batch.append(record, size)?;
         let full = batch.len() >= batch_size;
         if full {
             queue.close_open();
         }
-        Ok(Appended { place, wake: began || full })
+        Ok(Appended { location, wake: is_new_batch || full })
     }
 
     /// Enqueues the compressed batch that holds `records` and returns its number. Returns `None` if
     /// they must be appended individually instead.
-    pub(super) fn append_whole(
+    pub(super) fn append_batch(
         &mut self,
         queue: usize,
         topic_id: Uuid,
@@ -151,7 +151,7 @@ impl Accumulator {
         }
         self.join_transaction()?;
         let whole = whole.for_forwarding(self.transaction.is_some());
-        let batch = self.begin_batch(queue);
+        let batch = self.start_batch(queue);
         batch.fill(&whole, size);
         let number = batch.number;
         self.queues[queue].topic_id = topic_id;
@@ -168,7 +168,7 @@ impl Accumulator {
         Ok(())
     }
 
-    fn begin_batch(&mut self, queue: usize) -> &mut Batch {
+    fn start_batch(&mut self, queue: usize) -> &mut Batch {
         let mut batch = Batch::new(self.next_number, self.compression, Instant::now());
         batch.set_transactional(self.transaction.is_some());
         self.incomplete.insert(batch.number, batch.done.clone());
@@ -196,13 +196,13 @@ impl Accumulator {
         self.incomplete.values().cloned().collect()
     }
 
-    pub(super) fn set_identity(&mut self, identity: Identity) {
+    pub(super) fn set_producer_id(&mut self, identity: ProducerIdAndEpoch) {
         self.identity = Some(identity);
     }
 
     /// Fails the records that are waiting for the first producer id.
-    pub(super) fn reject_identity(&mut self, error: &crate::ApiError) -> Vec<Finished> {
-        self.queues.iter_mut().flat_map(|queue| queue.reject_without_identity(error)).collect()
+    pub(super) fn fail_without_producer_id(&mut self, error: &crate::ApiError) -> Vec<Finished> {
+        self.queues.iter_mut().flat_map(|queue| queue.fail_without_producer_id(error)).collect()
     }
 
     /// Takes all ready batches. `is_free` tells whether a broker can accept another request.
@@ -213,48 +213,51 @@ impl Accumulator {
         is_free: impl Fn(i32) -> bool,
     ) -> Drained {
         let mut drained = Drained::default();
-        let linger = if self.short_of_space > 0 { Duration::ZERO } else { self.linger };
+        let linger = if self.blocked_senders > 0 { Duration::ZERO } else { self.linger };
         let mut sizes: HashMap<i32, usize> = HashMap::new();
         let identity = self.transaction.as_ref().map(Transaction::identity);
         let has_stopped = self.transaction.as_ref().is_some_and(Transaction::has_stopped);
         let count = self.queues.len();
-        self.turn = (self.turn + 1) % count.max(1);
+        self.drain_start = (self.drain_start + 1) % count.max(1);
         for i in 0..count {
-            let queue = &mut self.queues[(self.turn + i) % count];
+            let queue = &mut self.queues[(self.drain_start + i) % count];
             drained.finished.extend(queue.expire(self.delivery_timeout, now));
-            drained.finished.extend(queue.give_up());
+            drained.finished.extend(queue.fail_after_gap());
             if has_stopped {
                 drained.finished.extend(queue.abandon());
                 continue;
             }
             let oldest = queue.batches().next().map(|b| b.created);
-            sooner(&mut drained.next, oldest.map(|created| created + self.delivery_timeout));
-            if self.one_at_a_time && queue.has_in_flight() {
+            update_earliest(
+                &mut drained.next,
+                oldest.map(|created| created + self.delivery_timeout),
+            );
+            if self.single_in_flight && queue.has_in_flight() {
                 continue;
             }
             let Some(at) = queue.ready_at(linger, now) else { continue };
             if at > now {
-                sooner(&mut drained.next, Some(at));
+                update_earliest(&mut drained.next, Some(at));
                 continue;
             }
             if let Some(identity) = identity {
                 if !queue.follow_transaction(identity) {
-                    drained.finished.extend(queue.fail_spoiled());
+                    drained.finished.extend(queue.fail_invalidated());
                     continue;
                 }
-            } else if self.idempotent && queue.needs_identity() {
-                if self.identity == queue.spoiled_identity() {
+            } else if self.idempotent && queue.needs_producer_id() {
+                if self.identity == queue.invalidated_producer_id() {
                     self.identity = None;
                 }
                 let Some(identity) = self.identity else {
-                    drained.needs_identity = true;
+                    drained.needs_producer_id = true;
                     continue;
                 };
-                drained.finished.extend(queue.set_identity(identity));
-                drained.finished.extend(queue.give_up());
+                drained.finished.extend(queue.set_producer_id(identity));
+                drained.finished.extend(queue.fail_after_gap());
             }
-            let lacking = snapshot.lacks_since_other_topic(&queue.partition, queue.topic_id);
-            if queue.is_gone(lacking) {
+            let missing = snapshot.missing_in_recreated_topic(&queue.partition, queue.topic_id);
+            if queue.is_partition_deleted(missing) {
                 drained.finished.extend(queue.fail_unknown());
                 continue;
             }
@@ -281,7 +284,7 @@ impl Accumulator {
     /// transactions.
     pub(super) fn max_version(&self) -> i16 {
         match self.transaction.as_ref().map(Transaction::protocol) {
-            Some(Protocol::First) => LAST_VERSION_WITHOUT_ADDING,
+            Some(Protocol::V1) => LAST_VERSION_WITHOUT_ADDING,
             _ => i16::MAX,
         }
     }
@@ -293,23 +296,23 @@ impl Accumulator {
     }
 
     /// Handles the response to a sent batch.
-    pub(super) fn take_answer(
+    pub(super) fn handle_response(
         &mut self,
         partition: &TopicPartition,
         batch: Batch,
-        answer: Answer,
+        result: SendResult,
         retry_at: Instant,
     ) -> Option<Finished> {
-        self.queues[*self.index.get(partition)?].take_answer(batch, answer, retry_at)
+        self.queues[*self.index.get(partition)?].handle_response(batch, result, retry_at)
     }
 
     /// Removes a batch once all its records are complete.
-    pub(super) fn forget(&mut self, number: u64) {
+    pub(super) fn remove_if_complete(&mut self, number: u64) {
         self.incomplete.remove(&number);
     }
 }
 
-fn sooner(next: &mut Option<Instant>, at: Option<Instant>) {
+fn update_earliest(next: &mut Option<Instant>, at: Option<Instant>) {
     *next = match (*next, at) {
         (Some(a), Some(b)) => Some(a.min(b)),
         (a, b) => a.or(b),

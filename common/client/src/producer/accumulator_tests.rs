@@ -6,7 +6,7 @@ const OLD: Uuid = Uuid([1; 16]);
 const NEW: Uuid = Uuid([2; 16]);
 
 /// Returns metadata for the topic `t`.
-fn said(id: Uuid, partitions: i32, at: Instant) -> Snapshot {
+fn metadata(id: Uuid, partitions: i32, at: Instant) -> Snapshot {
     let partition = |id| PartitionMetadata {
         id,
         leader: 1,
@@ -32,19 +32,19 @@ fn with_record(topic_id: Uuid) -> (Accumulator, Instant) {
 #[test]
 fn briefly_stale_metadata_does_not_fail_records() {
     let (mut accumulator, now) = with_record(NEW);
-    let drained = accumulator.drain(&said(OLD, 1, now), now, |_| true);
+    let drained = accumulator.drain(&metadata(OLD, 1, now), now, |_| true);
     assert!(drained.finished.is_empty());
     assert!(drained.leaderless.contains("t"));
-    let drained = accumulator.drain(&said(NEW, 3, now), now, |_| true);
+    let drained = accumulator.drain(&metadata(NEW, 3, now), now, |_| true);
     assert_eq!(drained.requests[&1].len(), 1);
 }
 
 #[test]
 fn record_fails_when_recreated_topic_lacks_its_partition() {
     let (mut accumulator, start) = with_record(OLD);
-    let mut finished_at = |said_s, now_s| {
+    let mut finished_at = |fetched_s, now_s| {
         let at = |seconds| start + Duration::from_secs(seconds);
-        let drained = accumulator.drain(&said(NEW, 1, at(said_s)), at(now_s), |_| true);
+        let drained = accumulator.drain(&metadata(NEW, 1, at(fetched_s)), at(now_s), |_| true);
         drained.finished.len()
     };
     assert_eq!(finished_at(0, 0), 0);
@@ -67,17 +67,17 @@ fn single_in_flight_preserves_order_across_leader_change() {
         assert!(accumulator.append(queue, OLD, (&ProducerRecord::new("t", "v"), 0), 10).is_ok());
     }
     let now = Instant::now();
-    let snapshot = said(OLD, 1, now);
+    let snapshot = metadata(OLD, 1, now);
     // The leader is always free, as a new one is.
     let next = |accumulator: &mut Accumulator| {
         accumulator.drain(&snapshot, now, |_| true).requests.into_values().flatten().next()
     };
-    let written = Answer::Written { base_offset: 0, append_time_ms: None };
-    for answer in [Answer::Failed { error: "gone".to_owned(), maybe_written: true }, written] {
+    let written = SendResult::Written { base_offset: 0, append_time_ms: None };
+    for result in [SendResult::Failed { error: "gone".to_owned(), maybe_written: true }, written] {
         let (partition, batch) = next(&mut accumulator).unwrap();
         assert_eq!(batch.number, 0);
         assert!(next(&mut accumulator).is_none());
-        accumulator.take_answer(&partition, batch, answer, now);
+        accumulator.handle_response(&partition, batch, result, now);
     }
     assert_eq!(next(&mut accumulator).unwrap().1.number, 1);
 }
@@ -89,14 +89,14 @@ fn batches_shrink_after_the_topic_rejects_their_size() {
     let queue = accumulator.queue_of(TopicPartition::new("t", 0));
     let record = ProducerRecord::new("t", vec![0; 100]);
     let count_batches = |accumulator: &mut Accumulator| {
-        let append = |_| accumulator.append(queue, OLD, (&record, 0), 100).unwrap().place.batch;
+        let append = |_| accumulator.append(queue, OLD, (&record, 0), 100).unwrap().location.batch;
         (0..20).map(append).collect::<HashSet<_>>().len()
     };
     assert_eq!(count_batches(&mut accumulator), 1);
     let now = Instant::now();
-    let requests = accumulator.drain(&said(OLD, 1, now), now, |_| true).requests;
+    let requests = accumulator.drain(&metadata(OLD, 1, now), now, |_| true).requests;
     let (partition, batch) = requests.into_values().flatten().next().unwrap();
-    let too_large = Answer::Refused(ApiError::new(protocol::ErrorCode::MESSAGE_TOO_LARGE));
-    accumulator.take_answer(&partition, batch, too_large, now);
+    let too_large = SendResult::Rejected(ApiError::new(protocol::ErrorCode::MESSAGE_TOO_LARGE));
+    accumulator.handle_response(&partition, batch, too_large, now);
     assert_eq!(count_batches(&mut accumulator), 2);
 }

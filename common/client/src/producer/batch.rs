@@ -8,13 +8,13 @@ use protocol::records::{
 };
 
 use super::ProducerRecord;
-use super::delivery::{self, BatchDone, Outcome, Place};
-use super::identity::{Identity, sequence_after};
-use super::pieces::{Report, halves};
+use super::delivery::{self, BatchDone, Outcome, RecordLocation};
+use super::producer_id::{ProducerIdAndEpoch, sequence_after};
+use super::split::{Recipient, split_records};
 
 /// Field offsets in the batch header.
-const CRC_AT: usize = 17;
-const PRODUCER_ID_AT: usize = 43;
+const CRC_OFFSET: usize = 17;
+const PRODUCER_ID_OFFSET: usize = 43;
 
 #[derive(Debug)]
 enum Body {
@@ -55,16 +55,16 @@ pub(super) struct Batch {
     first: i32,
     pub(super) created: Instant,
     /// Bytes of the producer's buffer that its records hold.
-    pub(super) room: usize,
+    pub(super) reserved_bytes: usize,
     pub(super) count: i32,
     /// Identity and first sequence number, once it has been sent.
-    pub(super) stamp: Option<(Identity, i32)>,
+    pub(super) stamp: Option<(ProducerIdAndEpoch, i32)>,
     /// Whether an earlier attempt may have been written.
     pub(super) maybe_written: bool,
     pub(super) attempts: u32,
     pub(super) last_error: Option<String>,
     pub(super) done: BatchDone,
-    report: Report,
+    recipient: Recipient,
     body: Body,
 }
 
@@ -75,14 +75,14 @@ impl Batch {
             number,
             first: 0,
             created: now,
-            room: 0,
+            reserved_bytes: 0,
             count: 0,
             stamp: None,
             maybe_written: false,
             attempts: 0,
             last_error: None,
             done,
-            report: Report::Records(sender),
+            recipient: Recipient::Records(sender),
             body: Body::Open(Box::new(BatchBuilder::new(compression))),
         }
     }
@@ -110,8 +110,8 @@ impl Batch {
     }
 
     /// Fills an empty batch with a complete one.
-    pub(super) fn fill(&mut self, batch: &records::Batch, room: usize) {
-        (self.count, self.room) = (batch.header().record_count, room);
+    pub(super) fn fill(&mut self, batch: &records::Batch, reserved_bytes: usize) {
+        (self.count, self.reserved_bytes) = (batch.header().record_count, reserved_bytes);
         self.body = Body::Built(batch.bytes().clone());
     }
 
@@ -119,13 +119,13 @@ impl Batch {
     pub(super) fn append(
         &mut self,
         record: impl Appendable,
-        room: usize,
-    ) -> Result<Place, RecordsError> {
+        reserved_bytes: usize,
+    ) -> Result<RecordLocation, RecordsError> {
         let Body::Open(builder) = &mut self.body else { return Err(RecordsError::Unwritable) };
         let (index, timestamp_ms) = record.append_to(builder)?;
-        self.room += room;
+        self.reserved_bytes += reserved_bytes;
         self.count = builder.count();
-        Ok(Place { batch: self.number, index, timestamp_ms })
+        Ok(RecordLocation { batch: self.number, index, timestamp_ms })
     }
 
     /// Returns the encoded batch. It is built once, and later stamps are patched in place.
@@ -148,7 +148,7 @@ impl Batch {
     }
 
     /// Sets or replaces the producer id, epoch and base sequence.
-    pub(super) fn set_stamp(&mut self, identity: Identity, sequence: i32) {
+    pub(super) fn set_stamp(&mut self, identity: ProducerIdAndEpoch, sequence: i32) {
         self.stamp = Some((identity, sequence));
         if let Body::Built(bytes) = &self.body {
             self.body = Body::Built(restamp(bytes, identity, sequence));
@@ -156,7 +156,7 @@ impl Batch {
     }
 
     /// Returns the sort key among batches and their pieces.
-    pub(super) fn place(&self) -> (u64, i32) {
+    pub(super) fn sort_key(&self) -> (u64, i32) {
         (self.number, self.first)
     }
 
@@ -165,45 +165,46 @@ impl Batch {
     /// # Errors
     /// Returns the batch if it cannot be decoded.
     pub(super) fn split(mut self) -> Result<[Batch; 2], Box<Batch>> {
-        let Ok([left, right]) = self.bytes().and_then(|bytes| halves(&bytes)) else {
+        let Ok([left, right]) = self.bytes().and_then(|bytes| split_records(&bytes)) else {
             return Err(Box::new(self));
         };
-        let [left_report, right_report] = self.report.split(self.count);
+        let [left_recipient, right_recipient] = self.recipient.split(self.count);
         let count = left.count();
         let after = |(identity, sequence)| (identity, sequence_after(sequence, count));
         let right = Batch {
             number: self.number,
             first: self.first + count,
             created: self.created,
-            room: 0,
+            reserved_bytes: 0,
             count: right.count(),
             stamp: self.stamp.map(after),
             maybe_written: self.maybe_written,
             attempts: self.attempts,
             last_error: self.last_error.clone(),
             done: self.done.clone(),
-            report: right_report,
+            recipient: right_recipient,
             body: Body::Open(Box::new(right)),
         };
-        let left = Batch { count, report: left_report, body: Body::Open(Box::new(left)), ..self };
+        let left =
+            Batch { count, recipient: left_recipient, body: Body::Open(Box::new(left)), ..self };
         Ok([left, right])
     }
 
     /// Completes the deliveries. Returns whether the whole original batch is now complete.
     pub(super) fn finish(self, outcome: Outcome) -> bool {
-        self.report.finish(self.first, self.count, outcome)
+        self.recipient.finish(self.first, self.count, outcome)
     }
 }
 
-fn restamp(batch: &Bytes, identity: Identity, sequence: i32) -> Bytes {
+fn restamp(batch: &Bytes, identity: ProducerIdAndEpoch, sequence: i32) -> Bytes {
     let mut bytes = BytesMut::from(&batch[..]);
     if bytes.len() >= BATCH_OVERHEAD {
-        let at = PRODUCER_ID_AT;
+        let at = PRODUCER_ID_OFFSET;
         bytes[at..at + 8].copy_from_slice(&identity.id.to_be_bytes());
         bytes[at + 8..at + 10].copy_from_slice(&identity.epoch.to_be_bytes());
         bytes[at + 10..at + 14].copy_from_slice(&sequence.to_be_bytes());
         let crc = crc_of(&bytes);
-        bytes[CRC_AT..CRC_AT + 4].copy_from_slice(&crc.to_be_bytes());
+        bytes[CRC_OFFSET..CRC_OFFSET + 4].copy_from_slice(&crc.to_be_bytes());
     }
     bytes.freeze()
 }
@@ -220,7 +221,7 @@ mod tests {
             let mut batch = Batch::new(0, Compression::Lz4, now);
             batch.append((&record, 0), 100).unwrap();
             for (id, epoch, sequence) in stamps {
-                batch.set_stamp(Identity { id: *id, epoch: *epoch }, *sequence);
+                batch.set_stamp(ProducerIdAndEpoch { id: *id, epoch: *epoch }, *sequence);
                 batch.bytes().unwrap();
             }
             batch.bytes().unwrap()

@@ -72,7 +72,7 @@ const MAX_IDEMPOTENT_IN_FLIGHT: usize = 5;
 
 impl ProducerConfig {
     /// Adjusts conflicting settings to valid values.
-    pub(super) fn in_bounds(mut self) -> Self {
+    pub(super) fn normalized(mut self) -> Self {
         self.idempotent &= self.acks == Acks::All;
         self.max_in_flight = self.max_in_flight.max(1);
         if self.idempotent {

@@ -5,7 +5,7 @@ use std::collections::btree_map::Entry;
 
 use futures_util::FutureExt;
 
-use super::delivery::{BatchDone, Outcomes, Place};
+use super::delivery::{BatchDone, Outcomes, RecordLocation};
 use super::{ProduceError, RecordMetadata};
 
 /// Records accepted by [`super::Producer::send_all`], indexed from 0. Dropping this does not cancel
@@ -14,7 +14,7 @@ use super::{ProduceError, RecordMetadata};
 pub struct Deliveries {
     /// Keyed by batch number.
     batches: BTreeMap<u64, BatchDone>,
-    records: Vec<Place>,
+    records: Vec<RecordLocation>,
 }
 
 impl Deliveries {
@@ -62,7 +62,7 @@ impl Deliveries {
         let (outcomes, mut offsets) = (self.outcomes().await, Vec::with_capacity(self.len()));
         for run in self.records.chunk_by(|a, b| a.batch == b.batch) {
             let batch = outcomes.get(&run[0].batch);
-            offsets.extend(run.iter().map(|place| Some(batch?.locate(*place).ok()?.1)));
+            offsets.extend(run.iter().map(|location| Some(batch?.locate(*location).ok()?.1)));
         }
         offsets
     }
@@ -79,7 +79,9 @@ impl Deliveries {
         &self,
         outcomes: &BTreeMap<u64, Outcomes>,
     ) -> impl Iterator<Item = Result<RecordMetadata, ProduceError>> {
-        let of = |place: &Place| outcomes.get(&place.batch).ok_or(ProduceError::Closed)?.of(*place);
+        let of = |location: &RecordLocation| {
+            outcomes.get(&location.batch).ok_or(ProduceError::Closed)?.of(*location)
+        };
         self.records.iter().map(of)
     }
 
@@ -92,16 +94,16 @@ impl Deliveries {
     #[inline]
     pub(super) fn push(
         &mut self,
-        place: Place,
+        location: RecordLocation,
         known: &mut Option<u64>,
         done: impl FnOnce() -> Result<BatchDone, ProduceError>,
     ) -> Result<(), ProduceError> {
-        if known.replace(place.batch) != Some(place.batch)
-            && let Entry::Vacant(entry) = self.batches.entry(place.batch)
+        if known.replace(location.batch) != Some(location.batch)
+            && let Entry::Vacant(entry) = self.batches.entry(location.batch)
         {
             entry.insert(done()?);
         }
-        self.records.push(place);
+        self.records.push(location);
         Ok(())
     }
 }

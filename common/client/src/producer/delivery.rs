@@ -10,7 +10,7 @@ use futures_util::future::Shared;
 use protocol::ErrorCode;
 use tokio::sync::oneshot;
 
-use super::pieces::Piece;
+use super::split::Part;
 use crate::{ApiError, ClientError, TopicPartition};
 
 /// Metadata of a written record.
@@ -91,14 +91,14 @@ impl ProduceError {
     pub fn is_about_record(&self) -> bool {
         match self {
             Self::RecordTooLarge { .. } | Self::Records(_) => true,
-            Self::Refused { error, .. } => is_about_records(error.code),
+            Self::Refused { error, .. } => is_record_error(error.code),
             _ => false,
         }
     }
 }
 
 /// Returns whether `code` rejects a batch for one of its records or their total size.
-pub(super) fn is_about_records(code: ErrorCode) -> bool {
+pub(super) fn is_record_error(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::MESSAGE_TOO_LARGE
@@ -124,30 +124,33 @@ pub(super) type Outcome = Result<Written, ProduceError>;
 pub(super) enum Outcomes {
     Same(Outcome),
     /// The batch was sent in pieces; these are in order.
-    Pieces(Arc<[Piece]>),
+    Parts(Arc<[Part]>),
 }
 
 impl Outcomes {
     /// Returns the result of one record.
-    pub(super) fn of(&self, place: Place) -> Result<RecordMetadata, ProduceError> {
-        let (written, offset) = self.locate(place).map_err(ProduceError::clone)?;
+    pub(super) fn of(&self, location: RecordLocation) -> Result<RecordMetadata, ProduceError> {
+        let (written, offset) = self.locate(location).map_err(ProduceError::clone)?;
         Ok(RecordMetadata {
             topic: written.partition.topic.clone(),
             partition: written.partition.partition,
             offset,
-            timestamp_ms: written.append_time_ms.unwrap_or(place.timestamp_ms),
+            timestamp_ms: written.append_time_ms.unwrap_or(location.timestamp_ms),
         })
     }
 
     /// Returns a record's acknowledgement and offset.
     #[inline]
-    pub(super) fn locate(&self, place: Place) -> Result<(&Written, i64), &ProduceError> {
+    pub(super) fn locate(
+        &self,
+        location: RecordLocation,
+    ) -> Result<(&Written, i64), &ProduceError> {
         let (outcome, index) = match self {
-            Self::Same(outcome) => (outcome, place.index),
-            Self::Pieces(pieces) => {
-                let piece = pieces.iter().rfind(|piece| piece.first <= place.index);
-                let piece = piece.ok_or(&ProduceError::Closed)?;
-                (&piece.outcome, place.index - piece.first)
+            Self::Same(outcome) => (outcome, location.index),
+            Self::Parts(parts) => {
+                let part = parts.iter().rfind(|part| part.first <= location.index);
+                let part = part.ok_or(&ProduceError::Closed)?;
+                (&part.outcome, location.index - part.first)
             }
         };
         let written = outcome.as_ref()?;
@@ -162,8 +165,8 @@ impl Outcomes {
     pub(super) fn check(self) -> Result<(), ProduceError> {
         match self {
             Self::Same(outcome) => outcome.map(|_| ()),
-            Self::Pieces(pieces) => {
-                pieces.iter().try_for_each(|piece| piece.outcome.clone().map(|_| ()))
+            Self::Parts(parts) => {
+                parts.iter().try_for_each(|part| part.outcome.clone().map(|_| ()))
             }
         }
     }
@@ -196,7 +199,7 @@ pub(super) async fn outcomes(done: BatchDone) -> Outcomes {
 
 /// Location of a record among a producer's batches.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct RecordLocation {
     /// The batch's number.
     pub(super) batch: u64,
     pub(super) index: i32,
@@ -207,13 +210,13 @@ pub(super) struct Place {
 #[derive(Debug, Clone)]
 pub struct Delivery {
     pub(super) done: BatchDone,
-    pub(super) place: Place,
+    pub(super) location: RecordLocation,
 }
 
 impl Future for Delivery {
     type Output = Result<RecordMetadata, ProduceError>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        self.done.poll_unpin(cx).map(|outcomes| outcomes.of(self.place))
+        self.done.poll_unpin(cx).map(|outcomes| outcomes.of(self.location))
     }
 }

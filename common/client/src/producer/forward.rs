@@ -6,9 +6,9 @@ use protocol::Uuid;
 use protocol::records::{EncodedRecord, EncodedRecords};
 
 use super::accumulator::Appended;
-use super::delivery::Place;
-use super::many::fitting;
-use super::{Deliveries, ProduceError, Producer, Reserved, Shared};
+use super::bulk::prefix_within;
+use super::delivery::RecordLocation;
+use super::{Deliveries, ProduceError, Producer, Reservation, Shared};
 use crate::TopicPartition;
 
 impl Producer {
@@ -26,17 +26,18 @@ impl Producer {
         deliveries: &mut Deliveries,
     ) -> Result<(), ProduceError> {
         let shared = &*self.shared;
-        let mut forwarder = shared.blocking(Forwarder::new(shared, target, deliveries)).await?;
+        let mut forwarder =
+            shared.with_max_block(Forwarder::new(shared, target, deliveries)).await?;
         forwarder.deliveries.reserve(batches.iter().map(EncodedRecords::len).sum());
         for records in batches {
             let mut next = 0;
             while next < records.len() {
                 let (count, bytes) = forwarder.measure(records, next)?;
-                let room = match shared.try_reserve(bytes) {
-                    Some(room) => room,
-                    None => shared.blocking(shared.reserve(bytes)).await?,
+                let buffer_space = match shared.try_reserve(bytes) {
+                    Some(buffer_space) => buffer_space,
+                    None => shared.with_max_block(shared.reserve(bytes)).await?,
                 };
-                forwarder.append(records, next..next + count, room)?;
+                forwarder.append(records, next..next + count, buffer_space)?;
                 next += count;
             }
         }
@@ -81,14 +82,14 @@ impl<'a> Forwarder<'a> {
         let sizes = records.iter().skip(first).map(EncodedRecord::size_bound);
         let sizes = sizes.map(|size| self.shared.check_size(size));
         sizes.clone().next().transpose()?;
-        Ok(fitting(sizes.map_while(Result::ok), self.shared.config.buffer_bytes))
+        Ok(prefix_within(sizes.map_while(Result::ok), self.shared.config.buffer_bytes))
     }
 
     fn append(
         &mut self,
         records: &EncodedRecords,
         range: Range<usize>,
-        mut room: Reserved<'_>,
+        mut buffer_space: Reservation<'_>,
     ) -> Result<(), ProduceError> {
         let Self { shared, queue, topic_id, .. } = *self;
         let mut accumulator = shared.accumulator.lock();
@@ -96,7 +97,7 @@ impl<'a> Forwarder<'a> {
             return Err(ProduceError::Closed);
         }
         let whole = if range.len() == records.len() {
-            accumulator.append_whole(queue, topic_id, records, room.bytes)?
+            accumulator.append_batch(queue, topic_id, records, buffer_space.bytes)?
         } else {
             None
         };
@@ -104,13 +105,15 @@ impl<'a> Forwarder<'a> {
         let mut records = (0..).zip(records.iter().take(range.end).skip(range.start));
         let appended = records.try_for_each(|(index, record)| {
             let (size, timestamp_ms) = (record.size_bound(), record.timestamp());
-            let Appended { place, wake } = match whole {
-                Some(batch) => Appended { place: Place { batch, index, timestamp_ms }, wake: true },
+            let Appended { location, wake } = match whole {
+                Some(batch) => {
+                    Appended { location: RecordLocation { batch, index, timestamp_ms }, wake: true }
+                }
                 None => accumulator.append(queue, topic_id, record, size)?,
             };
-            room.spend(size);
+            buffer_space.transfer(size);
             must_wake |= wake;
-            self.deliveries.push(place, &mut self.batch, || accumulator.done(place.batch))
+            self.deliveries.push(location, &mut self.batch, || accumulator.done(location.batch))
         });
         drop(accumulator);
         if must_wake {

@@ -1,22 +1,22 @@
 //! The producer: records are gathered into a batch per partition, batches are written by one task.
 //!
 //! `partitioner` chooses the partition. `accumulator` holds the batches and manages order and
-//! sequence numbers, without I/O. `sender` is the task that sends them. `many` implements bulk
+//! sequence numbers, without I/O. `sender` is the task that sends them. `bulk` implements bulk
 //! sends, and `forward` sends records that are already encoded.
 
 mod accumulator;
 mod batch;
+mod bulk;
 mod config;
 mod deliveries;
 mod delivery;
 mod forward;
-mod identity;
-mod many;
 mod partitioner;
-mod pieces;
+mod producer_id;
 mod queue;
 mod request;
 mod sender;
+mod split;
 mod transaction;
 
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use protocol::Str;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use tokio_util::sync::CancellationToken;
 
-use crate::consumer::Leave;
+use crate::consumer::LeaseState;
 use crate::types::now_ms;
 use crate::{Client, Lease, TopicMetadata, TopicPartition};
 use accumulator::Accumulator;
@@ -98,7 +98,7 @@ struct Shared {
     accumulator: Mutex<Accumulator>,
     partitioner: Mutex<Partitioner>,
     /// Free bytes of the buffer.
-    room: Semaphore,
+    buffer_space: Semaphore,
     /// Wakes the sender task.
     wake: Notify,
     closed: CancellationToken,
@@ -117,7 +117,7 @@ impl Shared {
     }
 
     /// Limits `work` to `max_block_ms`. An `async fn` would store `work` twice.
-    fn blocking<T>(
+    fn with_max_block<T>(
         &self,
         work: impl Future<Output = Result<T, ProduceError>>,
     ) -> impl Future<Output = Result<T, ProduceError>> {
@@ -126,19 +126,19 @@ impl Shared {
             .map(move |result| result.unwrap_or(Err(ProduceError::Blocked { waited_ms })))
     }
 
-    fn try_reserve(&self, bytes: usize) -> Option<Reserved<'_>> {
-        let permit = self.room.try_acquire_many(u32::try_from(bytes).ok()?).ok()?;
-        Some(Reserved::new(&self.room, permit))
+    fn try_reserve(&self, bytes: usize) -> Option<Reservation<'_>> {
+        let permit = self.buffer_space.try_acquire_many(u32::try_from(bytes).ok()?).ok()?;
+        Some(Reservation::new(&self.buffer_space, permit))
     }
 
     /// Waits for buffer space.
-    async fn reserve(&self, bytes: usize) -> Result<Reserved<'_>, ProduceError> {
+    async fn reserve(&self, bytes: usize) -> Result<Reservation<'_>, ProduceError> {
         if let Some(reserved) = self.try_reserve(bytes) {
             return Ok(reserved);
         }
-        let _short = ShortOfRoom::begin(self);
-        let permit = self.room.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX)).await;
-        Ok(Reserved::new(&self.room, permit.map_err(|_| ProduceError::Closed)?))
+        let _exhausted = BufferExhaustedGuard::begin(self);
+        let permit = self.buffer_space.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX)).await;
+        Ok(Reservation::new(&self.buffer_space, permit.map_err(|_| ProduceError::Closed)?))
     }
 
     /// Returns a topic's metadata, refreshing it if it lacks `partition`.
@@ -163,8 +163,8 @@ impl Shared {
     }
 
     /// Returns the state of the lease.
-    fn leave(&self) -> Leave {
-        self.lease.as_ref().map_or(Leave::Granted, Lease::leave)
+    fn lease_state(&self) -> LeaseState {
+        self.lease.as_ref().map_or(LeaseState::Valid, Lease::state)
     }
 }
 
@@ -178,14 +178,14 @@ impl Producer {
     /// After a record fails, all pending and later records for its partition fail. Only invalid
     /// records, such as oversized ones, are skipped.
     pub fn without_gaps(client: &Client, config: ProducerConfig) -> Self {
-        Self::start(client, config, Gaps::OfRefused, None, None)
+        Self::start(client, config, Gaps::AfterInvalidRecords, None, None)
     }
 
     /// Like [`Producer::without_gaps`], tied to a consumer's assignment. It pauses while the lease
     /// is uncertain and closes when it ends, failing unwritten records. In-flight requests may
     /// still be written.
     pub fn leased(client: &Client, config: ProducerConfig, lease: Lease) -> Self {
-        Self::start(client, config, Gaps::OfRefused, Some(lease), None)
+        Self::start(client, config, Gaps::AfterInvalidRecords, Some(lease), None)
     }
 
     /// Like [`Producer::without_gaps`], but also stops at an invalid record. A written record thus
@@ -206,7 +206,7 @@ impl Producer {
         lease: Option<Lease>,
         transaction: Option<Arc<Context>>,
     ) -> Self {
-        let config = config.in_bounds();
+        let config = config.normalized();
         let mut accumulator = Accumulator::new(&config, gaps);
         accumulator.transaction =
             transaction.as_ref().map(|context| Transaction::new(&context.transactional_id));
@@ -215,7 +215,7 @@ impl Producer {
             client: client.clone(),
             accumulator: Mutex::new(accumulator),
             partitioner: Mutex::new(Partitioner::default()),
-            room: Semaphore::new(config.buffer_bytes),
+            buffer_space: Semaphore::new(config.buffer_bytes),
             wake: Notify::new(),
             closed: CancellationToken::new(),
             lease,
@@ -237,7 +237,7 @@ impl Producer {
 
     async fn send_one(&self, record: &ProducerRecord) -> Result<Delivery, ProduceError> {
         let size = self.shared.check_size(record.size())?;
-        self.shared.blocking(self.send_unlimited(record, size)).await
+        self.shared.with_max_block(self.send_unlimited(record, size)).await
     }
 
     async fn send_unlimited(
@@ -249,7 +249,7 @@ impl Producer {
         if shared.closed.is_cancelled() {
             return Err(ProduceError::Closed);
         }
-        let mut room = shared.reserve(size).await?;
+        let mut buffer_space = shared.reserve(size).await?;
         let topic = shared.topic(&record.topic, record.partition).await?;
         let partition = {
             let mut partitioner = shared.partitioner.lock();
@@ -267,14 +267,14 @@ impl Producer {
             }
             let queue = accumulator.queue_of(target);
             let appended = accumulator.append(queue, topic.id, (record, now_ms()), size)?;
-            let done = accumulator.done(appended.place.batch)?;
+            let done = accumulator.done(appended.location.batch)?;
             (appended, done)
         };
-        room.spend(size);
+        buffer_space.transfer(size);
         if appended.wake {
             shared.wake.notify_one();
         }
-        Ok(Delivery { done, place: appended.place })
+        Ok(Delivery { done, location: appended.location })
     }
 
     /// Sends all buffered records and waits until each is written or has failed.
@@ -301,49 +301,49 @@ impl Producer {
     pub async fn close(&self) -> Result<(), ProduceError> {
         self.shared.closed.cancel();
         let flushed = self.flush().await;
-        self.shared.room.close();
+        self.shared.buffer_space.close();
         flushed
     }
 }
 
 /// Buffer space for records that are about to be appended. The unspent part is released on drop.
-struct Reserved<'a> {
-    room: &'a Semaphore,
+struct Reservation<'a> {
+    buffer_space: &'a Semaphore,
     bytes: usize,
 }
 
-impl<'a> Reserved<'a> {
-    fn new(room: &'a Semaphore, permit: SemaphorePermit<'a>) -> Self {
+impl<'a> Reservation<'a> {
+    fn new(buffer_space: &'a Semaphore, permit: SemaphorePermit<'a>) -> Self {
         let bytes = permit.num_permits();
         permit.forget();
-        Self { room, bytes }
+        Self { buffer_space, bytes }
     }
 
     /// Transfers space to a batch, which releases it on completion.
-    fn spend(&mut self, bytes: usize) {
+    fn transfer(&mut self, bytes: usize) {
         self.bytes = self.bytes.saturating_sub(bytes);
     }
 }
 
-impl Drop for Reserved<'_> {
+impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.room.add_permits(self.bytes);
+        self.buffer_space.add_permits(self.bytes);
     }
 }
 
 /// Guard that disables lingering while a sender waits for buffer space.
-struct ShortOfRoom<'a>(&'a Shared);
+struct BufferExhaustedGuard<'a>(&'a Shared);
 
-impl<'a> ShortOfRoom<'a> {
+impl<'a> BufferExhaustedGuard<'a> {
     fn begin(shared: &'a Shared) -> Self {
-        shared.accumulator.lock().set_short_of_space(true);
+        shared.accumulator.lock().set_buffer_exhausted(true);
         shared.wake.notify_one();
         Self(shared)
     }
 }
 
-impl Drop for ShortOfRoom<'_> {
+impl Drop for BufferExhaustedGuard<'_> {
     fn drop(&mut self) {
-        self.0.accumulator.lock().set_short_of_space(false);
+        self.0.accumulator.lock().set_buffer_exhausted(false);
     }
 }

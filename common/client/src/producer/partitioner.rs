@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn records_without_a_key_stay_until_a_batch_is_full() {
+    fn keyless_records_stick_to_partition_until_batch_is_full() {
         let partition = |id| crate::PartitionMetadata {
             id,
             leader: 1,

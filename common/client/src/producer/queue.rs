@@ -10,7 +10,7 @@
 //! queue restarts at 0 with a new identity. Batches known to be unwritten are renumbered. The
 //! others fail, because resending could duplicate them.
 //!
-//! A multi-record batch rejected for its contents is split and resent ([`super::pieces`]).
+//! A multi-record batch rejected for its contents is split and resent ([`super::split`]).
 //!
 //! A queue that allows no gaps ([`Gaps`]) fails all batches after a failure.
 
@@ -20,8 +20,8 @@ use std::time::{Duration, Instant};
 use protocol::{ErrorCode, Uuid};
 
 use super::batch::Batch;
-use super::delivery::{Outcome, ProduceError, Written, is_about_records};
-use super::identity::{Identity, sequence_after};
+use super::delivery::{Outcome, ProduceError, Written, is_record_error};
+use super::producer_id::{ProducerIdAndEpoch, sequence_after};
 use crate::{ApiError, TopicPartition};
 
 /// Brokers deduplicate only the last five batches. The limit includes those still in flight to a
@@ -30,17 +30,17 @@ const MAX_IN_FLIGHT: usize = 5;
 
 /// Time for which a broker may still report a recreated topic's predecessor, which may have fewer
 /// partitions.
-const BROKERS_LAG: Duration = Duration::from_secs(5);
+const MAX_METADATA_LAG: Duration = Duration::from_secs(5);
 
 /// Result of sending a batch.
 #[derive(Debug)]
-pub(super) enum Answer {
+pub(super) enum SendResult {
     Written {
         base_offset: i64,
         append_time_ms: Option<i64>,
     },
     /// The broker returned an error.
-    Refused(ApiError),
+    Rejected(ApiError),
     /// No response. With `maybe_written`, the outcome is unknown.
     Failed {
         error: String,
@@ -57,7 +57,7 @@ pub(super) enum Gaps {
     /// Continue after any failure.
     Allowed,
     /// Continue only after invalid records, which a retry cannot fix.
-    OfRefused,
+    AfterInvalidRecords,
     /// Stop after any failure.
     Forbidden,
 }
@@ -66,7 +66,7 @@ impl Gaps {
     fn allow(self, error: &ProduceError) -> bool {
         match self {
             Self::Allowed => true,
-            Self::OfRefused => error.is_about_record(),
+            Self::AfterInvalidRecords => error.is_about_record(),
             Self::Forbidden => false,
         }
     }
@@ -80,7 +80,7 @@ pub(super) struct PartitionQueue {
     /// Limit on the uncompressed size of new batches, learned from those rejected as too large.
     pub(super) max_batch_bytes: usize,
     /// Time since which metadata has consistently shown another topic without this partition.
-    lacking_since: Option<Instant>,
+    missing_since: Option<Instant>,
     /// The batch still accepting records.
     open: Option<Batch>,
     /// Complete, oldest first.
@@ -92,13 +92,13 @@ pub(super) struct PartitionQueue {
     /// Whether to send one batch at a time, after a failure or before an identity's first write.
     recovering: bool,
     not_before: Option<Instant>,
-    identity: Option<Identity>,
+    identity: Option<ProducerIdAndEpoch>,
     next_sequence: i32,
     /// Reason that the identity is no longer usable.
-    spoiled: Option<String>,
+    invalidated: Option<String>,
     gaps: Gaps,
     /// The failure that stopped the queue.
-    broken: Option<String>,
+    stop_cause: Option<String>,
 }
 
 impl PartitionQueue {
@@ -107,7 +107,7 @@ impl PartitionQueue {
             partition,
             topic_id: Uuid::ZERO,
             max_batch_bytes: usize::MAX,
-            lacking_since: None,
+            missing_since: None,
             open: None,
             waiting: VecDeque::new(),
             in_flight: Vec::new(),
@@ -116,9 +116,9 @@ impl PartitionQueue {
             not_before: None,
             identity: None,
             next_sequence: 0,
-            spoiled: None,
+            invalidated: None,
             gaps,
-            broken: None,
+            stop_cause: None,
         }
     }
 
@@ -146,7 +146,7 @@ impl PartitionQueue {
 
     /// Returns when the next batch is ready, or `None` if that needs a response or a new record.
     pub(super) fn ready_at(&self, linger: Duration, now: Instant) -> Option<Instant> {
-        if !self.in_flight.is_empty() && (self.recovering || self.spoiled.is_some()) {
+        if !self.in_flight.is_empty() && (self.recovering || self.invalidated.is_some()) {
             return None;
         }
         if self.in_flight.len() >= MAX_IN_FLIGHT {
@@ -158,25 +158,25 @@ impl PartitionQueue {
     }
 
     /// Returns whether the queue needs an identity before it can send.
-    pub(super) fn needs_identity(&self) -> bool {
-        self.identity.is_none() || self.spoiled.is_some()
+    pub(super) fn needs_producer_id(&self) -> bool {
+        self.identity.is_none() || self.invalidated.is_some()
     }
 
     /// Returns the invalidated identity, which new partitions must not use either.
-    pub(super) fn spoiled_identity(&self) -> Option<Identity> {
-        self.spoiled.as_ref().and(self.identity)
+    pub(super) fn invalidated_producer_id(&self) -> Option<ProducerIdAndEpoch> {
+        self.invalidated.as_ref().and(self.identity)
     }
 
     /// Starts at sequence 0 under a new identity. Only while nothing is in flight.
-    pub(super) fn set_identity(&mut self, identity: Identity) -> Vec<Finished> {
-        let earlier = self.spoiled.take().unwrap_or_default();
+    pub(super) fn set_producer_id(&mut self, identity: ProducerIdAndEpoch) -> Vec<Finished> {
+        let earlier = self.invalidated.take().unwrap_or_default();
         self.identity = Some(identity);
         self.next_sequence = 0;
         self.recovering = true;
         let mut failed = Vec::new();
         for mut batch in std::mem::take(&mut self.waiting) {
             if batch.maybe_written {
-                failed.push(self.fail_behind(batch, earlier.clone()));
+                failed.push(self.fail_after(batch, earlier.clone()));
             } else {
                 batch.stamp = None;
                 self.waiting.push_back(batch);
@@ -187,19 +187,19 @@ impl PartitionQueue {
 
     /// Adopts the transaction's identity, which changes only while the queue is empty. Returns
     /// `false` if its sequences are rejected, so the transaction must abort.
-    pub(super) fn follow_transaction(&mut self, identity: Option<Identity>) -> bool {
+    pub(super) fn follow_transaction(&mut self, identity: Option<ProducerIdAndEpoch>) -> bool {
         if let Some(identity) = identity.filter(|_| identity != self.identity) {
-            self.set_identity(identity);
+            self.set_producer_id(identity);
         }
-        self.identity.is_some() && self.spoiled.is_none()
+        self.identity.is_some() && self.invalidated.is_none()
     }
 
     /// Fails the batches waiting on an invalidated identity.
-    pub(super) fn fail_spoiled(&mut self) -> Vec<Finished> {
-        let earlier = self.spoiled.clone().unwrap_or_default();
+    pub(super) fn fail_invalidated(&mut self) -> Vec<Finished> {
+        let earlier = self.invalidated.clone().unwrap_or_default();
         self.close_open();
         let waiting = std::mem::take(&mut self.waiting);
-        waiting.into_iter().map(|batch| self.fail_behind(batch, earlier.clone())).collect()
+        waiting.into_iter().map(|batch| self.fail_after(batch, earlier.clone())).collect()
     }
 
     /// Fails an aborting transaction's batches that are not in flight.
@@ -208,49 +208,50 @@ impl PartitionQueue {
     }
 
     /// Fails all batches if the initial producer id request was rejected.
-    pub(super) fn reject_without_identity(&mut self, error: &ApiError) -> Vec<Finished> {
+    pub(super) fn fail_without_producer_id(&mut self, error: &ApiError) -> Vec<Finished> {
         if self.identity.is_none() { self.reject_waiting(error.clone()) } else { Vec::new() }
     }
 
     fn reject_waiting(&mut self, error: ApiError) -> Vec<Finished> {
         self.close_open();
-        let refused = ProduceError::Refused { partition: self.partition.clone(), error };
+        let rejected = ProduceError::Refused { partition: self.partition.clone(), error };
         let waiting = std::mem::take(&mut self.waiting);
-        waiting.into_iter().map(|batch| self.fail(batch, refused.clone())).collect()
+        waiting.into_iter().map(|batch| self.fail(batch, rejected.clone())).collect()
     }
 
-    fn fail_behind(&mut self, batch: Batch, earlier: String) -> Finished {
+    fn fail_after(&mut self, batch: Batch, earlier: String) -> Finished {
         let partition = self.partition.clone();
         let error = ProduceError::Unknown { partition, earlier: earlier.clone() };
-        self.break_off(&error, earlier);
+        self.stop(&error, earlier);
         (batch, Err(error))
     }
 
-    fn break_off(&mut self, error: &ProduceError, why: String) {
+    fn stop(&mut self, error: &ProduceError, reason: String) {
         if !self.gaps.allow(error) {
-            self.broken.get_or_insert(why);
+            self.stop_cause.get_or_insert(reason);
         }
     }
 
     /// Fails the batches that would follow a forbidden gap.
-    pub(super) fn give_up(&mut self) -> Vec<Finished> {
-        let Some(earlier) = self.broken.clone() else { return Vec::new() };
+    pub(super) fn fail_after_gap(&mut self) -> Vec<Finished> {
+        let Some(earlier) = self.stop_cause.clone() else { return Vec::new() };
         self.close_open();
         let waiting = std::mem::take(&mut self.waiting);
-        waiting.into_iter().map(|batch| self.fail_behind(batch, earlier.clone())).collect()
+        waiting.into_iter().map(|batch| self.fail_after(batch, earlier.clone())).collect()
     }
 
-    /// Returns whether the topic was recreated without this partition. `lacking` is the time of the
+    /// Returns whether the topic was recreated without this partition. `missing` is the time of the
     /// latest metadata, if it shows that.
-    pub(super) fn is_gone(&mut self, lacking: Option<Instant>) -> bool {
-        self.lacking_since = lacking.map(|said| self.lacking_since.unwrap_or(said));
-        let lasted = lacking.zip(self.lacking_since).map(|(said, since)| said - since);
-        lasted.is_some_and(|lasted| lasted >= BROKERS_LAG)
+    pub(super) fn is_partition_deleted(&mut self, missing: Option<Instant>) -> bool {
+        self.missing_since = missing.map(|fetched_at| self.missing_since.unwrap_or(fetched_at));
+        let duration =
+            missing.zip(self.missing_since).map(|(fetched_at, since)| fetched_at - since);
+        duration.is_some_and(|duration| duration >= MAX_METADATA_LAG)
     }
 
     /// Fails the batches of a partition that no longer exists.
     pub(super) fn fail_unknown(&mut self) -> Vec<Finished> {
-        self.lacking_since = None;
+        self.missing_since = None;
         self.close_open();
         let waiting = std::mem::take(&mut self.waiting);
         let error = ProduceError::UnknownPartition(self.partition.clone());
@@ -277,50 +278,50 @@ impl PartitionQueue {
             batch.set_stamp(identity, self.next_sequence);
             self.next_sequence = sequence_after(self.next_sequence, batch.count);
         }
-        self.in_flight.push(batch.place());
+        self.in_flight.push(batch.sort_key());
         Some(batch)
     }
 
     /// Handles a batch's response. `retry_at` is the earliest time for a retry.
-    pub(super) fn take_answer(
+    pub(super) fn handle_response(
         &mut self,
         mut batch: Batch,
-        answer: Answer,
+        result: SendResult,
         retry_at: Instant,
     ) -> Option<Finished> {
-        self.in_flight.retain(|place| *place != batch.place());
+        self.in_flight.retain(|key| *key != batch.sort_key());
         batch.attempts += 1;
-        match answer {
-            Answer::Written { base_offset, append_time_ms } => {
-                self.note_written(&batch);
+        match result {
+            SendResult::Written { base_offset, append_time_ms } => {
+                self.on_written(&batch);
                 let partition = self.partition.clone();
                 Some((batch, Ok(Written { partition, base_offset, append_time_ms })))
             }
             // An earlier attempt was written, but its offset is no longer known.
-            Answer::Refused(e) if e.code == ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
-                self.note_written(&batch);
+            SendResult::Rejected(e) if e.code == ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
+                self.on_written(&batch);
                 let partition = self.partition.clone();
                 Some((batch, Ok(Written { partition, base_offset: -1, append_time_ms: None })))
             }
-            Answer::Refused(e) if is_about_sequence(e.code) => {
+            SendResult::Rejected(e) if is_sequence_error(e.code) => {
                 self.reject_sequence(&batch, &e);
                 self.retry(batch, e.to_string(), retry_at);
                 None
             }
             // The leader may have written it and lost touch with the followers.
-            Answer::Refused(e) if e.code.is_retriable() => {
-                batch.maybe_written |= leaves_doubt(e.code);
+            SendResult::Rejected(e) if e.code.is_retriable() => {
+                batch.maybe_written |= may_have_written(e.code);
                 self.retry(batch, e.to_string(), retry_at);
                 None
             }
-            Answer::Refused(error) if batch.count > 1 && is_about_records(error.code) => {
+            SendResult::Rejected(error) if batch.count > 1 && is_record_error(error.code) => {
                 self.split(batch, error)
             }
-            Answer::Refused(error) => {
+            SendResult::Rejected(error) => {
                 let partition = self.partition.clone();
                 Some(self.fail(batch, ProduceError::Refused { partition, error }))
             }
-            Answer::Failed { error, maybe_written } => {
+            SendResult::Failed { error, maybe_written } => {
                 batch.maybe_written |= maybe_written;
                 self.retry(batch, error, retry_at);
                 None
@@ -330,22 +331,22 @@ impl PartitionQueue {
 
     /// Resumes pipelining, unless an outstanding batch is older than a written one. It may need a
     /// retry, and brokers deduplicate only the last five.
-    fn note_written(&mut self, batch: &Batch) {
-        self.newest_written = self.newest_written.max(batch.place());
-        let is_older = |place: (u64, i32)| place < self.newest_written;
-        self.recovering = self.in_flight.iter().any(|place| is_older(*place))
-            || self.waiting.front().is_some_and(|first| is_older(first.place()));
+    fn on_written(&mut self, batch: &Batch) {
+        self.newest_written = self.newest_written.max(batch.sort_key());
+        let is_older = |key: (u64, i32)| key < self.newest_written;
+        self.recovering = self.in_flight.iter().any(|key| is_older(*key))
+            || self.waiting.front().is_some_and(|first| is_older(first.sort_key()));
     }
 
     /// Handles an out-of-order sequence, which is expected while older batches are outstanding.
     fn reject_sequence(&mut self, batch: &Batch, error: &ApiError) {
-        let older = |place: (u64, i32)| place < batch.place();
+        let older = |key: (u64, i32)| key < batch.sort_key();
         let explained = error.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
             && (self.in_flight.iter().any(|n| older(*n))
-                || self.waiting.iter().any(|b| older(b.place()) && b.stamp.is_some()));
-        if !explained && self.spoiled.is_none() {
+                || self.waiting.iter().any(|b| older(b.sort_key()) && b.stamp.is_some()));
+        if !explained && self.invalidated.is_none() {
             tracing::warn!(partition = %self.partition, %error, "taking a new producer id");
-            self.spoiled = Some(error.to_string());
+            self.invalidated = Some(error.to_string());
         }
     }
 
@@ -353,27 +354,27 @@ impl PartitionQueue {
         batch.last_error = Some(error);
         self.recovering = true;
         self.not_before = Some(retry_at);
-        self.put_back(batch);
+        self.requeue(batch);
     }
 
-    fn put_back(&mut self, batch: Batch) {
-        let at = self.waiting.partition_point(|b| b.place() < batch.place());
+    fn requeue(&mut self, batch: Batch) {
+        let at = self.waiting.partition_point(|b| b.sort_key() < batch.sort_key());
         self.waiting.insert(at, batch);
     }
 
     /// Requeues a batch as two halves, or fails it if it cannot be split.
     fn split(&mut self, batch: Batch, error: ApiError) -> Option<Finished> {
         match batch.split() {
-            Ok(pieces) => {
+            Ok(parts) => {
                 if matches!(
                     error.code,
                     ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
                 ) {
-                    let larger_half = pieces[0].len().max(pieces[1].len());
+                    let larger_half = parts[0].len().max(parts[1].len());
                     self.max_batch_bytes = self.max_batch_bytes.min(larger_half);
                 }
                 self.recovering = true;
-                pieces.into_iter().for_each(|piece| self.put_back(piece));
+                parts.into_iter().for_each(|part| self.requeue(part));
                 None
             }
             Err(batch) => {
@@ -384,14 +385,14 @@ impl PartitionQueue {
     }
 
     fn fail(&mut self, batch: Batch, error: ProduceError) -> Finished {
-        self.break_off(&error, error.to_string());
+        self.stop(&error, error.to_string());
         if let Some((_, sequence)) = batch.stamp {
             let last = sequence_after(sequence, batch.count) == self.next_sequence;
-            if last && !batch.maybe_written && self.spoiled.is_none() {
+            if last && !batch.maybe_written && self.invalidated.is_none() {
                 // No later batch has a sequence yet, so these numbers can be reused.
                 self.next_sequence = sequence;
             } else {
-                self.spoiled.get_or_insert_with(|| error.to_string());
+                self.invalidated.get_or_insert_with(|| error.to_string());
             }
         }
         (batch, Err(error))
@@ -419,7 +420,7 @@ impl PartitionQueue {
     }
 }
 
-fn is_about_sequence(code: ErrorCode) -> bool {
+fn is_sequence_error(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -430,7 +431,7 @@ fn is_about_sequence(code: ErrorCode) -> bool {
 }
 
 /// Returns whether the leader may have written the batch despite `code`.
-fn leaves_doubt(code: ErrorCode) -> bool {
+fn may_have_written(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::REQUEST_TIMED_OUT

@@ -8,22 +8,22 @@ use protocol::{ErrorCode, Uuid};
 use super::Shared;
 use super::batch::Batch;
 use super::config::Acks;
-use super::queue::Answer;
+use super::queue::SendResult;
 use crate::cluster::{Lane, Snapshot};
-use crate::consumer::Leave;
+use crate::consumer::LeaseState;
 use crate::types::by_topic;
 use crate::{ApiError, ClientError, Connection, TopicPartition};
 
 /// The last version that names topics; later ones need ids.
 const LAST_VERSION_BY_NAME: i16 = 12;
 /// Margin by which the broker's replication timeout precedes the client's request timeout.
-const ANSWER_GRACE: std::time::Duration = std::time::Duration::from_secs(1);
+const RESPONSE_GRACE: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// Reason for holding back batches while the lease is not valid.
-const NO_LEAVE: &str = "its input partitions may have been reassigned to other consumers";
+const LEASE_NOT_VALID: &str = "its input partitions may have been reassigned to other consumers";
 
 /// Sent batches and their results.
-pub(super) type Sent = Vec<(TopicPartition, Batch, Answer)>;
+pub(super) type Sent = Vec<(TopicPartition, Batch, SendResult)>;
 
 /// Sends batches to their leader and waits for the response.
 pub(super) async fn send(
@@ -42,18 +42,18 @@ pub(super) async fn send(
             Ok(bytes) => sendable.push((partition, batch, bytes)),
             Err(error) => {
                 let message = Some(error.to_string());
-                let refused = ApiError { code: ErrorCode::INVALID_RECORD, message };
-                unsendable.push((partition, batch, Answer::Refused(refused)));
+                let rejected = ApiError { code: ErrorCode::INVALID_RECORD, message };
+                unsendable.push((partition, batch, SendResult::Rejected(rejected)));
             }
         }
     }
-    let named = sendable.iter().map(|(p, _, bytes)| {
+    let entries = sendable.iter().map(|(p, _, bytes)| {
         let data = PartitionProduceData { index: p.partition, records: Some(bytes.clone()) };
         (p.topic.clone(), data)
     });
-    let topics = by_topic(named);
+    let topics = by_topic(entries);
     let id = |name: &protocol::Str| snapshot.topics.get(name).map_or(Uuid::ZERO, |t| t.id);
-    let every_id = topics.iter().all(|(name, _)| !id(name).is_zero());
+    let has_all_ids = topics.iter().all(|(name, _)| !id(name).is_zero());
     let request = ProduceRequest {
         transactional_id: shared.transaction.as_ref().map(|t| t.transactional_id.clone()),
         acks: config.acks.code(),
@@ -67,10 +67,10 @@ pub(super) async fn send(
             })
             .collect(),
     };
-    let max_version = if every_id { max_version } else { max_version.min(LAST_VERSION_BY_NAME) };
+    let max_version = if has_all_ids { max_version } else { max_version.min(LAST_VERSION_BY_NAME) };
     let connection = client.connection(node, lane).await;
     // Building the batches and connecting take time, in which the lease may have ended.
-    let may_write = shared.leave() == Leave::Granted;
+    let may_write = shared.lease_state() == LeaseState::Valid;
     let result = match connection {
         Ok(connection) if may_write => exchange(shared, &connection, &request, max_version).await,
         Ok(_) => Ok(None),
@@ -78,11 +78,11 @@ pub(super) async fn send(
     };
     let mut sent = unsendable;
     sent.extend(sendable.into_iter().map(|(partition, batch, _)| {
-        let answer = match may_write {
-            true => answer(&partition, &result, &snapshot),
-            false => Answer::Failed { error: NO_LEAVE.to_owned(), maybe_written: false },
+        let outcome = match may_write {
+            true => send_result(&partition, &result, &snapshot),
+            false => SendResult::Failed { error: LEASE_NOT_VALID.to_owned(), maybe_written: false },
         };
-        (partition, batch, answer)
+        (partition, batch, outcome)
     }));
     sent
 }
@@ -101,43 +101,43 @@ async fn exchange(
         connection.send_only(request, max_version).await?;
         return Ok(None);
     }
-    let timeout = client.config().request_timeout() + ANSWER_GRACE;
+    let timeout = client.config().request_timeout() + RESPONSE_GRACE;
     Ok(Some(connection.call_up_to(request, max_version, timeout).await?))
 }
 
-fn answer(
+fn send_result(
     partition: &TopicPartition,
     result: &Result<Option<ProduceResponse>, ClientError>,
     snapshot: &Snapshot,
-) -> Answer {
+) -> SendResult {
     match result {
-        Ok(None) => Answer::Written { base_offset: -1, append_time_ms: None },
+        Ok(None) => SendResult::Written { base_offset: -1, append_time_ms: None },
         Ok(Some(response)) => match find(response, partition, snapshot) {
             Some(part) => {
                 match ApiError::check_with(part.error_code, part.error_message.as_ref()) {
-                    Ok(()) => Answer::Written {
+                    Ok(()) => SendResult::Written {
                         base_offset: part.base_offset,
                         append_time_ms: (part.log_append_time_ms >= 0)
                             .then_some(part.log_append_time_ms),
                     },
-                    Err(error) => Answer::Refused(error),
+                    Err(error) => SendResult::Rejected(error),
                 }
             }
-            None => Answer::Failed {
+            None => SendResult::Failed {
                 error: "the broker's response lacks the partition".to_owned(),
                 maybe_written: true,
             },
         },
         Err(ClientError::Call(e)) if !e.is_retriable() && !e.may_have_happened() => {
             let message = Some(e.to_string());
-            Answer::Refused(ApiError { code: ErrorCode::UNSUPPORTED_VERSION, message })
+            SendResult::Rejected(ApiError { code: ErrorCode::UNSUPPORTED_VERSION, message })
         }
         Err(error) => {
             let maybe_written = match error {
                 ClientError::Call(e) => e.may_have_happened(),
                 _ => false,
             };
-            Answer::Failed { error: error.to_string(), maybe_written }
+            SendResult::Failed { error: error.to_string(), maybe_written }
         }
     }
 }

@@ -11,16 +11,16 @@ use protocol::{ErrorCode, Str};
 use tokio_util::sync::CancellationToken;
 
 use super::accumulator::Drained;
-use super::identity::{self, Identity};
-use super::queue::{Answer, Finished};
+use super::producer_id::{self, ProducerIdAndEpoch};
+use super::queue::{Finished, SendResult};
 use super::{Shared, request};
 use crate::cluster::Lane;
-use crate::consumer::{ASK_AGAIN, Leave};
+use crate::consumer::{LEASE_POLL_INTERVAL, LeaseState};
 use crate::{ApiError, ClientError};
 
 enum Event {
     Sent { node: i32, sent: request::Sent },
-    Identity(Result<Identity, ClientError>),
+    ProducerId(Result<ProducerIdAndEpoch, ClientError>),
     MetadataRefreshed,
 }
 
@@ -33,9 +33,9 @@ struct Sender {
     /// Topics that need a metadata refresh.
     stale: HashSet<Str>,
     refreshing: bool,
-    refreshes_in_vain: u32,
-    asking_identity: bool,
-    identity_failures: u32,
+    failed_refreshes: u32,
+    is_requesting_producer_id: bool,
+    producer_id_failures: u32,
 }
 
 /// Runs until the last handle of the producer is dropped.
@@ -48,24 +48,24 @@ pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
         in_flight: HashMap::new(),
         stale: HashSet::new(),
         refreshing: false,
-        refreshes_in_vain: 0,
-        asking_identity: false,
-        identity_failures: 0,
+        failed_refreshes: 0,
+        is_requesting_producer_id: false,
+        producer_id_failures: 0,
     };
     loop {
         let next = sender.send_ready();
-        let timer = tokio::time::sleep_until(next.unwrap_or_else(far_away).into());
+        let timer = tokio::time::sleep_until(next.unwrap_or_else(far_future).into());
         tokio::select! {
             () = stop.cancelled() => break,
             () = shared.wake.notified() => {}
-            Some(event) = sender.events.next(), if !sender.events.is_empty() => sender.take(event),
+            Some(event) = sender.events.next(), if !sender.events.is_empty() => sender.handle_event(event),
             () = timer, if next.is_some() => {}
         }
     }
     shared.client.close_lane(lane);
 }
 
-fn far_away() -> Instant {
+fn far_future() -> Instant {
     Instant::now() + Duration::from_secs(3600)
 }
 
@@ -73,23 +73,25 @@ impl Sender {
     /// Sends all ready requests and returns the next wakeup time.
     fn send_ready(&mut self) -> Option<Instant> {
         let snapshot = self.shared.client.snapshot();
-        let most = self.shared.config.max_in_flight;
+        let max_in_flight = self.shared.config.max_in_flight;
         let in_flight = &self.in_flight;
-        let leave = self.shared.leave();
-        let is_free =
-            |node| leave == Leave::Granted && in_flight.get(&node).is_none_or(|n| *n < most);
+        let lease_state = self.shared.lease_state();
+        let is_free = |node| {
+            lease_state == LeaseState::Valid
+                && in_flight.get(&node).is_none_or(|n| *n < max_in_flight)
+        };
         let now = Instant::now();
-        let Drained { requests, finished, leaderless, needs_identity, has_more, mut next } =
-            match leave {
-                Leave::Ended => {
+        let Drained { requests, finished, leaderless, needs_producer_id, has_more, mut next } =
+            match lease_state {
+                LeaseState::Ended => {
                     self.shared.closed.cancel();
                     self.shared.accumulator.lock().close()
                 }
                 _ => self.shared.accumulator.lock().drain(&snapshot, now, is_free),
             };
         self.finish(finished);
-        if leave == Leave::Doubtful {
-            next = next.map(|next| next.min(now + ASK_AGAIN));
+        if lease_state == LeaseState::Uncertain {
+            next = next.map(|next| next.min(now + LEASE_POLL_INTERVAL));
         }
         for (node, batches) in requests {
             if batches.is_empty() {
@@ -106,8 +108,8 @@ impl Sender {
         if has_more {
             self.shared.wake.notify_one();
         }
-        if needs_identity {
-            self.ask_identity();
+        if needs_producer_id {
+            self.request_producer_id();
         }
         self.stale.extend(leaderless);
         self.refresh();
@@ -121,26 +123,26 @@ impl Sender {
             {
                 transaction.record_failed(error);
             }
-            self.shared.room.add_permits(batch.room);
+            self.shared.buffer_space.add_permits(batch.reserved_bytes);
             let number = batch.number;
             if batch.finish(outcome) {
-                self.shared.accumulator.lock().forget(number);
+                self.shared.accumulator.lock().remove_if_complete(number);
             }
         }
     }
 
-    fn ask_identity(&mut self) {
-        if std::mem::replace(&mut self.asking_identity, true) {
+    fn request_producer_id(&mut self) {
+        if std::mem::replace(&mut self.is_requesting_producer_id, true) {
             return;
         }
         let (shared, lane) = (Arc::clone(&self.shared), self.lane);
-        let pause = match self.identity_failures {
+        let backoff = match self.producer_id_failures {
             0 => Duration::ZERO,
             n => shared.client.config().backoff(n - 1),
         };
         self.events.push(Box::pin(async move {
-            tokio::time::sleep(pause).await;
-            Event::Identity(identity::obtain(&shared.client, lane).await)
+            tokio::time::sleep(backoff).await;
+            Event::ProducerId(producer_id::init_producer_id(&shared.client, lane).await)
         }));
     }
 
@@ -152,68 +154,71 @@ impl Sender {
         self.refreshing = true;
         let topics: Vec<Str> = self.stale.drain().collect();
         let shared = Arc::clone(&self.shared);
-        let pause = match self.refreshes_in_vain {
+        let backoff = match self.failed_refreshes {
             0 => Duration::ZERO,
             n => shared.client.config().backoff(n - 1),
         };
-        self.refreshes_in_vain += 1;
+        self.failed_refreshes += 1;
         self.events.push(Box::pin(async move {
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(backoff).await;
             shared.client.refresh_topics(&topics).await;
             Event::MetadataRefreshed
         }));
     }
 
-    fn take(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::MetadataRefreshed => self.refreshing = false,
-            Event::Identity(Ok(identity)) => {
-                self.asking_identity = false;
-                self.identity_failures = 0;
-                self.shared.accumulator.lock().set_identity(identity);
+            Event::ProducerId(Ok(identity)) => {
+                self.is_requesting_producer_id = false;
+                self.producer_id_failures = 0;
+                self.shared.accumulator.lock().set_producer_id(identity);
             }
-            Event::Identity(Err(error)) => {
+            Event::ProducerId(Err(error)) => {
                 tracing::warn!(%error, "no producer id");
-                self.asking_identity = false;
-                self.identity_failures += 1;
+                self.is_requesting_producer_id = false;
+                self.producer_id_failures += 1;
                 if let Some(code @ ErrorCode::CLUSTER_AUTHORIZATION_FAILED) = error.code() {
                     let message = Some("a producer needs Write permission on a topic".to_owned());
-                    let refused =
-                        self.shared.accumulator.lock().reject_identity(&ApiError { code, message });
-                    self.finish(refused);
+                    let rejected = self
+                        .shared
+                        .accumulator
+                        .lock()
+                        .fail_without_producer_id(&ApiError { code, message });
+                    self.finish(rejected);
                 }
             }
-            Event::Sent { node, sent } => self.take_answers(node, sent),
+            Event::Sent { node, sent } => self.handle_responses(node, sent),
         }
     }
 
-    fn take_answers(&mut self, node: i32, sent: request::Sent) {
+    fn handle_responses(&mut self, node: i32, sent: request::Sent) {
         if let Some(count) = self.in_flight.get_mut(&node) {
             *count = count.saturating_sub(1);
         }
         let mut finished = Vec::new();
         let now = Instant::now();
-        for (partition, batch, answer) in sent {
-            match &answer {
-                Answer::Written { .. } => self.refreshes_in_vain = 0,
-                Answer::Refused(e) if is_about_leader(e.code) => {
+        for (partition, batch, result) in sent {
+            match &result {
+                SendResult::Written { .. } => self.failed_refreshes = 0,
+                SendResult::Rejected(e) if is_leadership_error(e.code) => {
                     self.stale.insert(partition.topic.clone());
                 }
-                Answer::Failed { error, .. } => {
+                SendResult::Failed { error, .. } => {
                     tracing::debug!(%partition, error, "batch will be sent again");
                     self.stale.insert(partition.topic.clone());
                 }
-                Answer::Refused(_) => {}
+                SendResult::Rejected(_) => {}
             }
             let retry_at = now + self.shared.client.config().backoff(batch.attempts);
             let mut accumulator = self.shared.accumulator.lock();
-            finished.extend(accumulator.take_answer(&partition, batch, answer, retry_at));
+            finished.extend(accumulator.handle_response(&partition, batch, result, retry_at));
         }
         self.finish(finished);
     }
 }
 
-fn is_about_leader(code: ErrorCode) -> bool {
+fn is_leadership_error(code: ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::NOT_LEADER_OR_FOLLOWER

@@ -68,9 +68,9 @@ async fn configs_are_set_and_reset() {
     };
     assert!(tokio::time::timeout(TIMEOUT, changed).await.is_ok());
     assert_eq!(values().await["cleanup.policy"], (Some("compact".to_owned()), true));
-    let wrong = vec![("cleanup.policy".to_owned(), ConfigOp::Set("burn".to_owned()))];
-    let refused = admin.alter_topic_configs(&name, wrong).await.unwrap_err();
-    assert_eq!(refused.code(), Some(ErrorCode::INVALID_CONFIG));
+    let invalid = vec![("cleanup.policy".to_owned(), ConfigOp::Set("burn".to_owned()))];
+    let rejected = admin.alter_topic_configs(&name, invalid).await.unwrap_err();
+    assert_eq!(rejected.code(), Some(ErrorCode::INVALID_CONFIG));
 }
 
 #[tokio::test]
@@ -115,14 +115,15 @@ async fn offsets_are_listed() {
     assert_eq!(offset(OffsetSpec::Timestamp(0)).await, 0);
     assert_eq!(offset(OffsetSpec::Timestamp(i64::MAX / 2)).await, -1);
     let missing = (TopicPartition::new("nowhere", 0), OffsetSpec::Latest);
-    let impatient = ClientConfig { retry_timeout_ms: 300, ..ClientConfig::new(&cluster.bootstrap) };
-    let listed = Client::new(impatient).admin().list_offsets(&[missing]).await;
+    let short_timeout =
+        ClientConfig { retry_timeout_ms: 300, ..ClientConfig::new(&cluster.bootstrap) };
+    let listed = Client::new(short_timeout).admin().list_offsets(&[missing]).await;
     let code = listed[0].1.as_ref().unwrap_err().code();
     assert_eq!(code, Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
 }
 
 #[tokio::test]
-async fn a_group_without_members_is_changed_and_deleted() {
+async fn alters_and_deletes_empty_group() {
     let cluster = Cluster::start().await;
     let admin = cluster.client().admin();
     let (topic, group) = (cluster.topic(2).await, crate::cluster::group_name());
@@ -137,7 +138,7 @@ async fn a_group_without_members_is_changed_and_deleted() {
 }
 
 #[tokio::test]
-async fn the_cluster_is_described() {
+async fn describes_cluster() {
     let cluster = Cluster::start().await;
     let described = cluster.client().admin().describe_cluster().await.unwrap();
     assert!(described.cluster_id.is_some_and(|id| !id.is_empty()));

@@ -27,7 +27,7 @@ async fn request(socket: &mut TcpStream) -> (i16, i32) {
 }
 
 /// Answers ApiVersions, then a Metadata request with the given bytes.
-async fn broker(answer: impl Fn(i32) -> Vec<u8> + Send + 'static) -> String {
+async fn broker(respond: impl Fn(i32) -> Vec<u8> + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     tokio::spawn(async move {
@@ -35,7 +35,7 @@ async fn broker(answer: impl Fn(i32) -> Vec<u8> + Send + 'static) -> String {
         let (version, id) = request(&mut socket).await;
         socket.write_all(&versions(version, id, 0, &[(3, 0, 12), (18, 0, 4)])).await.unwrap();
         let (_, id) = request(&mut socket).await;
-        socket.write_all(&answer(id)).await.unwrap();
+        socket.write_all(&respond(id)).await.unwrap();
         // Wait for the client to disconnect.
         let _ = socket.read(&mut [0]).await;
     });
@@ -58,7 +58,7 @@ fn versions(version: i16, id: i32, error_code: i16, apis: &[(i16, i16, i16)]) ->
     bytes.to_vec()
 }
 
-async fn ask(address: &str, config: ConnectionConfig) -> CallError {
+async fn send(address: &str, config: ConnectionConfig) -> CallError {
     let connection = Connection::open(address, config).await.unwrap();
     let error = connection.call(&MetadataRequest::default()).await.unwrap_err();
     let closed = |e: &CallError| matches!(e, CallError::Decode { .. });
@@ -69,14 +69,14 @@ async fn ask(address: &str, config: ConnectionConfig) -> CallError {
 #[tokio::test]
 async fn oversized_response_closes_connection() {
     let address = broker(|_| vec![0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0]).await;
-    let error = ask(&address, config()).await;
+    let error = send(&address, config()).await;
     assert!(error.to_string().contains("more than the allowed 10000"), "{error}");
 }
 
 #[tokio::test]
-async fn a_negative_length_ends_the_connection() {
+async fn negative_frame_length_closes_connection() {
     let address = broker(|_| vec![0xff; 8]).await;
-    let error = ask(&address, config()).await;
+    let error = send(&address, config()).await;
     assert!(error.to_string().contains("negative length"), "{error}");
 }
 
@@ -88,7 +88,7 @@ async fn unexpected_response_closes_connection() {
         bytes
     })
     .await;
-    let error = ask(&address, config()).await;
+    let error = send(&address, config()).await;
     assert!(error.to_string().contains("unknown correlation id"), "{error}");
 }
 
@@ -101,15 +101,15 @@ async fn malformed_response_is_an_error() {
         bytes
     })
     .await;
-    let error = ask(&address, config()).await;
+    let error = send(&address, config()).await;
     assert!(matches!(error, CallError::Decode { .. }), "{error}");
 }
 
 #[tokio::test]
 async fn missing_response_times_out() {
     let address = broker(|_| Vec::new()).await;
-    let patience = ConnectionConfig { request_timeout: Duration::from_millis(100), ..config() };
-    let error = ask(&address, patience).await;
+    let timeout = ConnectionConfig { request_timeout: Duration::from_millis(100), ..config() };
+    let error = send(&address, timeout).await;
     assert!(matches!(error, CallError::Timeout { timeout_ms: 100, .. }), "{error}");
 }
 

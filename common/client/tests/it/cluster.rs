@@ -37,7 +37,7 @@ impl Cluster {
     }
 
     /// Like [`Cluster::start`], with the pre-KIP-890 transaction protocol.
-    pub(crate) async fn of_first_protocol() -> Self {
+    pub(crate) async fn with_transaction_v1() -> Self {
         let cluster = Self::start().await;
         // Do not change the features of an external broker.
         if cluster._broker.is_some() {

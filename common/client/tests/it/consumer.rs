@@ -119,7 +119,7 @@ async fn handles_offset_out_of_range() {
 }
 
 #[tokio::test]
-async fn a_limited_buffer_holds_one_large_batch_at_a_time_and_starves_no_partition() {
+async fn limited_buffer_fetches_large_batches_without_starving_partitions() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(3).await);
     for partition in [0, 1, 2].repeat(6) {

@@ -44,18 +44,18 @@ async fn state(client: &Client, group: &str) -> String {
     client.admin().describe_group(group).await.unwrap().state
 }
 
-async fn until_state(client: &Client, group: &str, wanted: &str) {
-    let there = async {
-        while state(client, group).await != wanted {
+async fn until_state(client: &Client, group: &str, expected: &str) {
+    let reached = async {
+        while state(client, group).await != expected {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(TIMEOUT, there).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, reached).await.is_ok());
 }
 
 /// Returns three members in a rebalance started by the third. The first keeps its two partitions.
 /// The second is eager and blocks the rebalance until it polls.
-async fn in_a_rebalance(client: &Client, config: &ConsumerConfig, topic: &str) -> [Consumer; 3] {
+async fn start_rebalance(client: &Client, config: &ConsumerConfig, topic: &str) -> [Consumer; 3] {
     let group = config.group_id.clone().unwrap();
     let first = member(client, config.clone(), topic);
     until(&[(&first, 4)]).await;
@@ -73,22 +73,22 @@ async fn cooperative_member_consumes_and_commits_during_rebalance() {
     let cluster = Cluster::with(&[("group.min.session.timeout.ms", "500")]).await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let config = ConsumerConfig { session_timeout_ms: 1_000, ..config(&group) };
-    let [first, slow, third] = in_a_rebalance(&client, &config, &topic).await;
+    let [first, slow, third] = start_rebalance(&client, &config, &topic).await;
     // The rebalance outlasts the session, so heartbeats must continue.
     tokio::time::sleep(Duration::from_millis(2_000)).await;
     assert!(first.is_member());
-    let kept = first.assignment();
-    for partition in &kept {
+    let retained = first.assignment();
+    for partition in &retained {
         write(&client, &topic, partition.partition, &numbered(10)).await;
     }
     assert_eq!(poll_until(&first, 20).await.len(), 20);
-    first.commit(&kept.iter().map(|p| (p.clone(), 10)).collect::<Vec<_>>()).await.unwrap();
+    first.commit(&retained.iter().map(|p| (p.clone(), 10)).collect::<Vec<_>>()).await.unwrap();
     assert_eq!(state(&client, &group).await, "PreparingRebalance", "the slow one has not polled");
     assert_eq!(first.take_rebalance_events(), []);
 
     until(&[(&first, 2), (&slow, 1), (&third, 1)]).await;
-    assert_eq!(first.assignment(), kept);
-    assert!(kept.iter().all(|partition| first.position(partition) == Some(10)));
+    assert_eq!(first.assignment(), retained);
+    assert!(retained.iter().all(|partition| first.position(partition) == Some(10)));
     assert_eq!(first.take_rebalance_events(), [], "nothing has changed for it");
 }
 
@@ -96,7 +96,7 @@ async fn cooperative_member_consumes_and_commits_during_rebalance() {
 async fn close_during_join_leaves_group_immediately() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
-    let [_first, _slow, third] = in_a_rebalance(&client, &config(&group), &topic).await;
+    let [_first, _slow, third] = start_rebalance(&client, &config(&group), &topic).await;
     third.close().await;
     let members = client.admin().describe_group(&group).await.unwrap().members;
     assert_eq!(members.len(), 2, "{members:?}");
@@ -106,7 +106,7 @@ async fn close_during_join_leaves_group_immediately() {
 async fn dropped_cooperative_member_leaves_group() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
-    let [first, _slow, _third] = in_a_rebalance(&client, &config(&group), &topic).await;
+    let [first, _slow, _third] = start_rebalance(&client, &config(&group), &topic).await;
     // Its next heartbeats make it join.
     tokio::time::sleep(Duration::from_millis(500)).await;
     drop(first);
@@ -122,8 +122,8 @@ async fn dropped_cooperative_member_leaves_group() {
 async fn retained_partitions_can_be_lost_during_join() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
-    let [first, slow, third] = in_a_rebalance(&client, &config(&group), &topic).await;
-    let kept = first.assignment();
+    let [first, slow, third] = start_rebalance(&client, &config(&group), &topic).await;
+    let retained = first.assignment();
     remove(&cluster, &group, &first).await;
     let lost = async {
         while first.is_member() {
@@ -132,8 +132,8 @@ async fn retained_partitions_can_be_lost_during_join() {
         first.poll(POLL).await.unwrap();
     };
     assert!(tokio::time::timeout(TIMEOUT, lost).await.is_ok());
-    assert_eq!(first.take_rebalance_events(), [RebalanceEvent::Lost(kept.clone())]);
-    let late = first.commit(&[(kept[0].clone(), 1)]).await;
+    assert_eq!(first.take_rebalance_events(), [RebalanceEvent::Lost(retained.clone())]);
+    let late = first.commit(&[(retained[0].clone(), 1)]).await;
     assert!(matches!(late, Err(CommitError::Rebalanced(_))), "{late:?}");
     // No member retained partitions, so any of them may get two.
     let shared = async {
@@ -184,22 +184,25 @@ async fn revokes_only_moving_partitions() {
             }
         };
         assert!(tokio::time::timeout(TIMEOUT, assigned).await.is_ok());
-        let (kept, gone) = (first.assignment(), second.assignment());
-        assert_eq!(events, [RebalanceEvent::Revoked(gone), RebalanceEvent::Assigned(kept.clone())]);
+        let (retained, moved) = (first.assignment(), second.assignment());
+        assert_eq!(
+            events,
+            [RebalanceEvent::Revoked(moved), RebalanceEvent::Assigned(retained.clone())]
+        );
         let described = client.admin().describe_group(&group).await.unwrap();
         assert_eq!(described.protocol, protocol);
         second.close().await;
         let again = poll_until(&first, 20).await;
-        assert!(again.iter().all(|record| !kept.contains(&record.topic_partition())));
+        assert!(again.iter().all(|record| !retained.contains(&record.topic_partition())));
         assert_eq!((first.assignment().len(), again.len()), (4, 20));
     }
 }
 
 /// A listener that records incremental changes.
 #[derive(Debug, Default)]
-pub(crate) struct Keeper(pub(crate) Mutex<Vec<(&'static str, usize)>>);
+pub(crate) struct RecordingListener(pub(crate) Mutex<Vec<(&'static str, usize)>>);
 
-impl RebalanceListener for Keeper {
+impl RebalanceListener for RecordingListener {
     fn keeps_partitions(&self) -> bool {
         true
     }
@@ -224,17 +227,18 @@ impl RebalanceListener for Keeper {
 async fn notifies_listener_of_moved_and_lost_partitions() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
-    let (first, keeper) = (Consumer::classic(&client, config(&group)), Arc::<Keeper>::default());
+    let (first, listener) =
+        (Consumer::classic(&client, config(&group)), Arc::<RecordingListener>::default());
     let first = first.with_strategy(AssignmentStrategy::CooperativeSticky);
-    first.subscribe_with(vec![topic.clone()], Arc::clone(&keeper) as _).unwrap();
+    first.subscribe_with(vec![topic.clone()], Arc::clone(&listener) as _).unwrap();
     until(&[(&first, 4)]).await;
     let second = member(&client, config(&group), &topic);
     until(&[(&first, 2), (&second, 2)]).await;
-    let told = keeper.0.lock().clone();
-    assert_eq!(told[..3], [("new", 4), ("gone", 2), ("new", 0)]);
+    let events = listener.0.lock().clone();
+    assert_eq!(events[..3], [("new", 4), ("gone", 2), ("new", 0)]);
     remove(&cluster, &group, &first).await;
     let lost = async {
-        while !keeper.0.lock().contains(&("lost", 2)) {
+        while !listener.0.lock().contains(&("lost", 2)) {
             first.poll(POLL).await.unwrap();
             second.poll(POLL).await.unwrap();
         }
@@ -255,13 +259,16 @@ async fn reassigns_only_partitions_of_killed_member() {
         member(&cluster.client(), quick, &topic)
     };
     until(&[(&survivors[0], 2), (&survivors[1], 2), (&victim, 2)]).await;
-    let kept = [survivors[0].assignment(), survivors[1].assignment()];
+    let retained = [survivors[0].assignment(), survivors[1].assignment()];
     // The member sends no LeaveGroup.
     process.shutdown_background();
     until(&[(&survivors[0], 3), (&survivors[1], 3)]).await;
-    for (survivor, kept) in survivors.iter().zip(kept) {
+    for (survivor, retained) in survivors.iter().zip(retained) {
         let has = survivor.assignment();
-        assert!(kept.iter().all(|partition| has.contains(partition)), "{kept:?} of {has:?}");
+        assert!(
+            retained.iter().all(|partition| has.contains(partition)),
+            "{retained:?} of {has:?}"
+        );
         let events = survivor.take_rebalance_events();
         assert!(matches!(events.last(), Some(RebalanceEvent::Assigned(all)) if *all == has));
     }

@@ -137,7 +137,7 @@ async fn commit_on_revocation_avoids_duplicates() {
 }
 
 #[tokio::test]
-async fn a_slow_caller_stays_a_member_and_a_stuck_one_does_not() {
+async fn member_leaves_only_after_max_poll_interval() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(2).await, group_name());
     write(&client, &topic, 0, &numbered(1)).await;
@@ -155,8 +155,8 @@ async fn a_slow_caller_stays_a_member_and_a_stuck_one_does_not() {
     let other = member(&client, &group, &topic);
     poll_while(&[&other], || other.assignment().len() < 2).await;
     let at_0 = [(TopicPartition::new(topic.clone(), 0), 1)];
-    let refused = slow.commit(&at_0).await;
-    assert!(matches!(refused, Err(CommitError::Rebalanced(_)) | Ok(())), "{refused:?}");
+    let rejected = slow.commit(&at_0).await;
+    assert!(matches!(rejected, Err(CommitError::Rebalanced(_)) | Ok(())), "{rejected:?}");
     // The next poll reports the loss and rejoins.
     let lost = std::cell::Cell::new(false);
     poll_while(&[&slow, &other], || {
@@ -169,7 +169,7 @@ async fn a_slow_caller_stays_a_member_and_a_stuck_one_does_not() {
 }
 
 #[tokio::test]
-async fn a_subscription_can_change() {
+async fn changes_subscription() {
     let cluster = Cluster::start().await;
     let (client, group) = (cluster.client(), group_name());
     let (one, two) = (cluster.topic(1).await, cluster.topic(1).await);

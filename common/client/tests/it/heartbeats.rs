@@ -9,7 +9,7 @@ use client::{Client, ConsumeError, Consumer, ConsumerConfig, RebalanceEvent, Top
 use crate::cluster::{
     Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, texts, write,
 };
-use crate::cooperative::Keeper;
+use crate::cooperative::RecordingListener;
 use crate::lost_member::remove;
 
 pub(crate) const POLL: Duration = Duration::from_millis(20);
@@ -37,7 +37,7 @@ pub(crate) async fn until(consumers: &[(&Consumer, usize)]) {
 }
 
 #[tokio::test]
-async fn the_coordinator_assigns_and_members_are_described() {
+async fn assigns_on_coordinator_and_describes_members() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(4).await, group_name());
     let (first, second) =
@@ -79,7 +79,7 @@ async fn members_of_both_protocols_share_a_group() {
 }
 
 #[tokio::test]
-async fn a_member_that_was_removed_reports_its_loss_and_joins_again() {
+async fn removed_member_reports_lost_partitions_and_rejoins() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(2).await, group_name());
     let consumer = join(&client, &config(&group), &topic);
@@ -118,18 +118,18 @@ async fn static_member_regains_its_partitions() {
     assert_eq!(second.take_rebalance_events(), [], "nothing has changed for it");
 
     // Unlike in the classic protocol, a new member cannot fence a live one.
-    let impatient = ConsumerConfig { session_timeout_ms: 200, ..named("1") };
-    let third = join(&client, &impatient, &topic);
-    let refused = tokio::time::timeout(TIMEOUT, third.poll(TIMEOUT)).await.unwrap();
-    assert!(matches!(refused, Err(ConsumeError::Group(_))), "{refused:?}");
+    let short_timeout = ConsumerConfig { session_timeout_ms: 200, ..named("1") };
+    let third = join(&client, &short_timeout, &topic);
+    let rejected = tokio::time::timeout(TIMEOUT, third.poll(TIMEOUT)).await.unwrap();
+    assert!(matches!(rejected, Err(ConsumeError::Group(_))), "{rejected:?}");
     until(&[(&again, 2)]).await;
     again.close().await;
-    let taken = async {
+    let reassigned = async {
         while third.assignment().len() != 2 {
             let _ = third.poll(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(TIMEOUT, taken).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, reassigned).await.is_ok());
 }
 
 #[tokio::test]
@@ -169,14 +169,15 @@ async fn retained_partitions_keep_their_positions() {
     for partition in 0..4 {
         write(&client, &topic, partition, &numbered(10)).await;
     }
-    let (consumer, keeper) = (Consumer::new(&client, config(&group)), Arc::<Keeper>::default());
-    consumer.subscribe_with(vec![topic.clone()], Arc::clone(&keeper) as _).unwrap();
+    let (consumer, listener) =
+        (Consumer::new(&client, config(&group)), Arc::<RecordingListener>::default());
+    consumer.subscribe_with(vec![topic.clone()], Arc::clone(&listener) as _).unwrap();
     // Nothing is committed, so a duplicate would reveal a revoked partition.
     assert_eq!(poll_until(&consumer, 40).await.len(), 40);
     let other = join(&client, &config(&group), &topic);
     let mut again = 0;
     let shared = async {
-        while other.assignment().len() != 2 || keeper.0.lock().len() < 3 {
+        while other.assignment().len() != 2 || listener.0.lock().len() < 3 {
             again += consumer.poll(POLL).await.unwrap().len();
             other.poll(POLL).await.unwrap();
         }
@@ -188,7 +189,7 @@ async fn retained_partitions_keep_their_positions() {
     let records = poll_until(&consumer, 20).await;
     assert_eq!(records.len(), 20);
     assert_eq!(BTreeSet::from_iter(records.iter().map(|record| record.topic_partition())), moved);
-    assert_eq!(*keeper.0.lock(), [("new", 4), ("gone", 2), ("new", 0), ("new", 2)]);
+    assert_eq!(*listener.0.lock(), [("new", 4), ("gone", 2), ("new", 0), ("new", 2)]);
 }
 
 #[tokio::test]
@@ -196,8 +197,8 @@ async fn stalled_static_member_does_not_fence_its_replacement() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
     let named = ConsumerConfig { group_instance_id: Some("1".to_owned()), ..config(&group) };
-    let impatient = ConsumerConfig { max_poll_interval_ms: 500, ..named.clone() };
-    let old = join(&client, &impatient, &topic);
+    let short_timeout = ConsumerConfig { max_poll_interval_ms: 500, ..named.clone() };
+    let old = join(&client, &short_timeout, &topic);
     until(&[(&old, 1)]).await;
     let out = async {
         while !old.member_id().is_empty() {
@@ -207,14 +208,14 @@ async fn stalled_static_member_does_not_fence_its_replacement() {
     assert!(tokio::time::timeout(TIMEOUT, out).await.is_ok());
     let new = join(&client, &named, &topic);
     until(&[(&new, 1)]).await;
-    let refused = async {
+    let rejected = async {
         loop {
             if let Err(error) = old.poll(POLL).await {
                 return error;
             }
         }
     };
-    let error = tokio::time::timeout(TIMEOUT, refused).await.unwrap();
+    let error = tokio::time::timeout(TIMEOUT, rejected).await.unwrap();
     assert!(matches!(&error, ConsumeError::Group(e) if e.is_replaced()), "{error}");
     old.poll(POLL).await.unwrap();
     until(&[(&new, 1)]).await;

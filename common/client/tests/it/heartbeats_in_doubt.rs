@@ -41,8 +41,8 @@ async fn unauthorized_topic_is_reported_without_losing_partitions() {
     consumer.take_rebalance_events();
     proxy.fail_next(ApiKey::ConsumerGroupHeartbeat, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     consumer.subscribe(vec![topic, "secret".to_owned()]).unwrap();
-    let refused = async { while consumer.poll(POLL).await.is_ok() {} };
-    assert!(tokio::time::timeout(TIMEOUT, refused).await.is_ok());
+    let rejected = async { while consumer.poll(POLL).await.is_ok() {} };
+    assert!(tokio::time::timeout(TIMEOUT, rejected).await.is_ok());
     for _ in 0..10 {
         consumer.poll(POLL).await.unwrap();
     }
@@ -67,12 +67,12 @@ async fn member_learns_group_session_timeout() {
     let consumer = join(&client, &config, &topic);
     until(&[(&consumer, 1)]).await;
     proxy.hang_next(ApiKey::ConsumerGroupHeartbeat);
-    let doubtful = async {
+    let ambiguous = async {
         while consumer.is_member() {
             tokio::time::sleep(POLL).await;
         }
     };
-    assert!(tokio::time::timeout(TIMEOUT, doubtful).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, ambiguous).await.is_ok());
 }
 
 /// The coordinator rejects a stale epoch for revoked partitions. A retry with the current epoch
@@ -90,6 +90,6 @@ async fn retries_rejected_commit_only_for_owned_partitions() {
         consumers.0.commit(&[(partitions[0].clone(), 5)]).await
     };
     rejected_once(consumers.0.assignment()).await.unwrap();
-    let refused = rejected_once(consumers.1.assignment()).await;
-    assert!(matches!(refused, Err(CommitError::Rebalanced(_))), "{refused:?}");
+    let rejected = rejected_once(consumers.1.assignment()).await;
+    assert!(matches!(rejected, Err(CommitError::Rebalanced(_))), "{rejected:?}");
 }

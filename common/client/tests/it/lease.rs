@@ -50,7 +50,7 @@ async fn buffered_records_are_not_written_after_partition_loss() {
 }
 
 #[tokio::test]
-async fn nothing_is_written_while_the_membership_is_in_doubt() {
+async fn producer_pauses_while_lease_is_uncertain() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
     let slow = Proxy::with_late_assignments(&cluster.bootstrap, Duration::from_millis(500));

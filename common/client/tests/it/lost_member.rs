@@ -17,13 +17,13 @@ async fn lost_member_does_not_overwrite_successors_commit() {
     write(&client, &topic, 0, &numbered(10)).await;
     let partition = TopicPartition::new(topic.clone(), 0);
     let config = ConsumerConfig { group_id: Some(group.clone()), ..from_start() };
-    let impatient = ConsumerConfig {
+    let short_timeout = ConsumerConfig {
         max_poll_interval_ms: 200,
         heartbeat_interval_ms: 50,
         max_poll_records: 1,
         ..config.clone()
     };
-    let stalled = Consumer::new(&client, impatient);
+    let stalled = Consumer::new(&client, short_timeout);
     stalled.subscribe(vec![topic.clone()]).unwrap();
     poll_until(&stalled, 1).await;
     let out = async {
@@ -80,7 +80,7 @@ impl Superseded {
         let successor =
             Consumer::new(&client, ConsumerConfig { group_instance_id: instance, ..config });
         successor.subscribe(vec![topic]).unwrap();
-        let taken = async {
+        let reassigned = async {
             loop {
                 successor.poll(Duration::from_millis(20)).await.unwrap();
                 let described = client.admin().describe_group(&group).await.unwrap();
@@ -90,7 +90,7 @@ impl Superseded {
                 }
             }
         };
-        assert!(tokio::time::timeout(TIMEOUT, taken).await.is_ok());
+        assert!(tokio::time::timeout(TIMEOUT, reassigned).await.is_ok());
         successor.commit(&[(partition.clone(), 10)]).await.unwrap();
         Self { stalled, client, group, partition, _successor: successor, _cluster: cluster }
     }
@@ -115,13 +115,13 @@ pub(crate) async fn remove(cluster: &Cluster, group: &str, member: &Consumer) {
     let codes = removed.members.iter().map(|m| m.error_code).chain([removed.error_code]);
     if codes.into_iter().any(|code| code != 0) {
         // With server-side assignment, a member leaves with a heartbeat.
-        let farewell = ConsumerGroupHeartbeatRequest {
+        let close_config = ConsumerGroupHeartbeatRequest {
             group_id: protocol::Str::copy(group),
             member_id,
             member_epoch: -1,
             ..Default::default()
         };
-        assert_eq!(coordinator.call(&farewell).await.unwrap().error_code, 0);
+        assert_eq!(coordinator.call(&close_config).await.unwrap().error_code, 0);
     }
 }
 

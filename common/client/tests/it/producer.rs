@@ -25,7 +25,7 @@ async fn records_keep_their_order_and_get_offsets() {
 }
 
 #[tokio::test]
-async fn every_part_of_a_record_survives_every_compression() {
+async fn records_round_trip_with_every_compression() {
     let cluster = Cluster::start().await;
     let client = cluster.client();
     for compression in [
@@ -126,13 +126,13 @@ async fn producing_auto_creates_topic() {
     producer.close().await.unwrap();
     let mut values = texts(&read(&client, &topic, 500).await);
     values.sort();
-    let mut wanted = numbered(500);
-    wanted.sort();
-    assert_eq!(values, wanted);
+    let mut expected = numbered(500);
+    expected.sort();
+    assert_eq!(values, expected);
 }
 
 #[tokio::test]
-async fn keys_decide_the_partition() {
+async fn partitions_by_key() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(5).await);
     let producer = Producer::new(&client, ProducerConfig::default());
@@ -191,7 +191,7 @@ async fn supports_acks_0_and_1() {
 }
 
 #[tokio::test]
-async fn a_small_buffer_makes_senders_wait_and_loses_nothing() {
+async fn full_buffer_blocks_senders_without_losing_records() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(3).await);
     let config = ProducerConfig { buffer_bytes: 4000, linger_ms: 1000, ..Default::default() };
@@ -245,8 +245,8 @@ async fn idempotence_survives_disconnects() {
     let read = read(&direct, &topic, count).await;
     for partition in 0..2 {
         let here: Vec<_> = read.iter().filter(|r| r.partition == partition).cloned().collect();
-        let wanted = numbered(count).into_iter().skip(partition as usize).step_by(2);
-        assert_eq!(texts(&here), wanted.collect::<Vec<_>>(), "in order");
+        let expected = numbered(count).into_iter().skip(partition as usize).step_by(2);
+        assert_eq!(texts(&here), expected.collect::<Vec<_>>(), "in order");
     }
     write(&direct, &topic, 0, &numbered(1)).await;
 }

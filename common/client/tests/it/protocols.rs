@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, group_name};
 use crate::heartbeats::{POLL, config, join, until};
 
 #[tokio::test]
-async fn consumers_join_where_the_brokers_serve_classic_groups_only() {
+async fn falls_back_to_classic_protocol() {
     let cluster = Cluster::with(&[("group.coordinator.rebalance.protocols", "classic")]).await;
     let (client, topic, group) = (cluster.client(), cluster.topic(2).await, group_name());
     let config = config(&group);
@@ -16,7 +16,7 @@ async fn consumers_join_where_the_brokers_serve_classic_groups_only() {
 
 /// As is done before a broker downgrade.
 #[tokio::test]
-async fn members_stay_when_the_feature_is_lowered() {
+async fn members_survive_feature_downgrade() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(2).await);
     let consumer = join(&client, &config(&group_name()), &topic);

@@ -11,8 +11,8 @@ use client::{
 use crate::cluster::{TIMEOUT, from_start, group_name, numbered, read, texts};
 
 async fn end(client: &Client) -> usize {
-    let wanted = [(TopicPartition::new("t", 0), OffsetSpec::Latest)];
-    let listed = client.admin().list_offsets(&wanted).await;
+    let specs = [(TopicPartition::new("t", 0), OffsetSpec::Latest)];
+    let listed = client.admin().list_offsets(&specs).await;
     listed[0].1.as_ref().unwrap().offset as usize
 }
 
@@ -51,25 +51,25 @@ async fn producer_and_group_resume_after_restart() {
             broker.start_again().await;
         }
     }
-    let _each_delivery_tells = producer.close().await;
+    let _reported_by_deliveries = producer.close().await;
     // Acknowledged records must be present. Those with an unknown outcome may be.
     let log = texts(&read(&client, "t", end(&client).await).await);
-    let mut wanted = Vec::new();
+    let mut specs = Vec::new();
     for (delivery, value) in deliveries.into_iter().zip(numbered(600)) {
         match delivery.await {
-            Ok(_) => wanted.push(value),
-            Err(ProduceError::Unknown { .. }) if log.contains(&value) => wanted.push(value),
+            Ok(_) => specs.push(value),
+            Err(ProduceError::Unknown { .. }) if log.contains(&value) => specs.push(value),
             Err(error) => assert!(matches!(error, ProduceError::Unknown { .. }), "{error}"),
         }
     }
-    assert_eq!(log, wanted, "each once, in order");
+    assert_eq!(log, specs, "each once, in order");
     let rest = async {
-        while seen.len() < wanted.len() {
+        while seen.len() < specs.len() {
             seen.extend(consumer.poll(Duration::from_millis(100)).await.unwrap());
         }
     };
     assert!(tokio::time::timeout(TIMEOUT, rest).await.is_ok(), "{} arrived", seen.len());
-    assert_eq!(texts(&seen), wanted, "the group saw each once, in order");
+    assert_eq!(texts(&seen), specs, "the group saw each once, in order");
     consumer.close().await;
     broker.stop().await;
 }
@@ -96,7 +96,7 @@ async fn first_record_waits_for_brokers_beyond_retry_timeout() {
     broker.start_again().await;
     sending.await.unwrap().unwrap().await.unwrap();
     producer.close().await.unwrap();
-    let patient = Client::new(ClientConfig::new(&address.to_string()));
-    assert_eq!(texts(&read(&patient, "t", 1).await), ["first"]);
+    let long_timeout = Client::new(ClientConfig::new(&address.to_string()));
+    assert_eq!(texts(&read(&long_timeout, "t", 1).await), ["first"]);
     broker.stop().await;
 }

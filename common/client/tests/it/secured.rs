@@ -47,14 +47,14 @@ async fn start(configs: &[(&str, &str)]) -> ProtectedBroker {
     let cluster = ProtectedBroker::start(configs).await;
     let topics = ["t", "other"].map(|name| NewTopic::new(name).with_partitions(1));
     admin(&cluster).create_topics(topics.into()).await.unwrap();
-    let rights = [
+    let operations = [
         ("ann", Operation::Write, ResourceType::Topic, "t"),
         ("ann", Operation::Read, ResourceType::Topic, "t"),
         ("ann", Operation::Read, ResourceType::Group, "g"),
         ("pat", Operation::Describe, ResourceType::Topic, "t"),
     ];
-    let acls =
-        rights.map(|(user, may, kind, name)| Acl::allow(&Principal::user(user), may, kind, name));
+    let acls = operations
+        .map(|(user, may, kind, name)| Acl::allow(&Principal::user(user), may, kind, name));
     admin(&cluster).create_acls(&acls).await.unwrap();
     set_password(&cluster, "first").await;
     cluster
@@ -67,7 +67,7 @@ fn member(client: &Client, group: &str) -> Consumer {
     consumer
 }
 
-async fn refusal(client: Client) -> String {
+async fn connect_error(client: Client) -> String {
     let error = timeout(TIMEOUT, client.admin().describe_cluster()).await.unwrap().unwrap_err();
     assert!(error.is_authentication() && !error.is_retriable(), "{error}");
     error.to_string()
@@ -84,8 +84,8 @@ async fn authentication_failure_is_reported_immediately_with_cause() {
         (client(&cluster.broker.bootstrap(), &anonymous), "requires a client certificate"),
         (client(&cluster.broker.bootstrap(), &expired), "has expired"),
     ] {
-        let refusal = refusal(client).await;
-        assert!(refusal.contains(cause), "{refusal}");
+        let error = connect_error(client).await;
+        assert!(error.contains(cause), "{error}");
     }
 }
 
@@ -106,13 +106,13 @@ async fn topic_and_group_acls_suffice_and_missing_one_is_named() {
     assert!(failure(&ann, "other").await.ends_with("access the topic other"));
     let unwritten = failure(&login(&cluster, "PLAIN", "pat", r#"p\"a:t"#), "t").await;
     assert!(unwritten.starts_with("t-0: CLUSTER_AUTHORIZATION_FAILED"), "{unwritten}");
-    let curious =
+    let unauthorized =
         Consumer::classic(&ann, ConsumerConfig { group_id: Some("g".to_owned()), ..from_start() });
     consumer.close().await;
-    curious.subscribe(vec!["other".to_owned()]).unwrap();
+    unauthorized.subscribe(vec!["other".to_owned()]).unwrap();
     let unseen = async {
         loop {
-            if let Err(error) = curious.poll(TIMEOUT).await {
+            if let Err(error) = unauthorized.poll(TIMEOUT).await {
                 break error.to_string();
             }
         }
@@ -148,7 +148,7 @@ async fn throttled_request_is_not_written_after_lease_ends() {
 }
 
 #[tokio::test]
-async fn a_connection_outlives_its_sessions() {
+async fn connection_reauthenticates_before_session_expires() {
     let cluster = start(&[("connections.max.reauth.ms", "1500")]).await;
     let security =
         ClientSecurity::from_properties(&cluster.login_keys("SCRAM-SHA-512", "ann", "first"));

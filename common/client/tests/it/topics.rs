@@ -12,7 +12,7 @@ use protocol::ApiKey;
 use crate::cluster::{Cluster, TIMEOUT, from_start, group_name, numbered, poll_until, write};
 use crate::proxy::Proxy;
 
-async fn create_again(cluster: &Cluster, topic: &str) {
+async fn recreate(cluster: &Cluster, topic: &str) {
     let deleted = cluster.client().admin().delete_topics(&[topic.to_owned()]).await.unwrap();
     assert_eq!(deleted, [(topic.to_owned(), Ok(()))]);
     cluster.create(NewTopic::new(topic)).await;
@@ -23,7 +23,7 @@ async fn committed(consumer: &Consumer, partition: &TopicPartition) -> Option<i6
     committed.first().map(|(_, offset)| *offset)
 }
 
-async fn offsets_count_for_the_topic_that_was_read(cluster: &Cluster, client: &Client) {
+async fn commits_offsets_to_topic_id_that_was_read(cluster: &Cluster, client: &Client) {
     let topic = cluster.topic(1).await;
     write(client, &topic, 0, &numbered(10)).await;
     let partition = TopicPartition::new(topic.clone(), 0);
@@ -34,7 +34,7 @@ async fn offsets_count_for_the_topic_that_was_read(cluster: &Cluster, client: &C
     let old = consumer.topic_id(&partition);
     assert!(old.is_some());
 
-    create_again(cluster, &topic).await;
+    recreate(cluster, &topic).await;
     consumer.commit(&[(partition.clone(), 10)]).await.unwrap();
     assert_eq!(committed(&consumer, &partition).await, None, "before the consumer knows of it");
     let noticed = async {
@@ -58,26 +58,26 @@ async fn offsets_count_for_the_topic_that_was_read(cluster: &Cluster, client: &C
 }
 
 #[tokio::test]
-async fn offsets_of_a_deleted_topic_are_not_committed_for_the_next_one() {
+async fn deleted_topic_offsets_are_not_committed_to_recreated_topic() {
     let cluster = Cluster::start().await;
-    offsets_count_for_the_topic_that_was_read(&cluster, &cluster.client()).await;
+    commits_offsets_to_topic_id_that_was_read(&cluster, &cluster.client()).await;
 }
 
 #[tokio::test]
 async fn deleted_topic_offsets_are_skipped_when_committing_by_name() {
     let cluster = Cluster::start().await;
     let older = Proxy::with_versions(&cluster.bootstrap, &[(ApiKey::OffsetCommit, 9)]);
-    offsets_count_for_the_topic_that_was_read(&cluster, &older.client()).await;
+    commits_offsets_to_topic_id_that_was_read(&cluster, &older.client()).await;
 }
 
 #[tokio::test]
-async fn a_record_for_a_partition_that_the_new_topic_lacks_fails() {
+async fn record_fails_when_recreated_topic_lacks_its_partition() {
     let cluster = Cluster::start().await;
     let (client, topic) = (cluster.client(), cluster.topic(3).await);
     let producer = Producer::new(&client, ProducerConfig::default());
     let record = ProducerRecord { partition: Some(2), ..ProducerRecord::new(topic.clone(), "v") };
     producer.send(record.clone()).await.unwrap().await.unwrap();
-    create_again(&cluster, &topic).await;
+    recreate(&cluster, &topic).await;
     // The producer does not know of it yet.
     let delivery = producer.send(record).await.unwrap();
     let failed = tokio::time::timeout(TIMEOUT, delivery).await;
@@ -92,16 +92,16 @@ async fn topic_created_after_subscription_is_read_from_beginning() {
     let config = ConsumerConfig { group_id: Some(group_name()), ..Default::default() };
     let consumer = Consumer::new(&client, config);
     consumer.subscribe(vec![topic.clone()]).unwrap();
-    let made = async {
+    let created = async {
         while client.admin().describe_topics(from_ref(&topic)).await.unwrap()[0].error.is_some() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    assert!(tokio::time::timeout(TIMEOUT, made).await.is_ok(), "by the subscription");
+    assert!(tokio::time::timeout(TIMEOUT, created).await.is_ok(), "by the subscription");
     write(&client, &topic, 0, &numbered(3)).await;
     assert_eq!(poll_until(&consumer, 3).await[0].offset, 0);
 
-    create_again(&cluster, &topic).await;
+    recreate(&cluster, &topic).await;
     write(&client, &topic, 0, &numbered(2)).await;
     assert_eq!(poll_until(&consumer, 2).await[0].offset, 0);
 }

@@ -32,19 +32,19 @@ pub(crate) fn committed_only() -> ConsumerConfig {
 }
 
 #[tokio::test]
-async fn committed_records_are_seen_and_aborted_ones_are_not() {
+async fn read_committed_hides_aborted_records() {
     let cluster = Cluster::start().await;
-    see_committed_only(&cluster, &cluster.client()).await;
+    check_read_committed(&cluster, &cluster.client()).await;
 }
 
 #[tokio::test]
-async fn aborted_records_are_hidden_in_first_protocol() {
+async fn read_committed_hides_aborted_records_in_transaction_v1() {
     let cluster = Cluster::start().await;
     let proxy = Proxy::without_features(&cluster.bootstrap);
-    see_committed_only(&cluster, &proxy.client()).await;
+    check_read_committed(&cluster, &proxy.client()).await;
 }
 
-async fn see_committed_only(cluster: &Cluster, client: &Client) {
+async fn check_read_committed(cluster: &Cluster, client: &Client) {
     let topic = cluster.topic(3).await;
     let producer = ready(client, &topic).await;
     for round in 0..6 {
@@ -137,7 +137,7 @@ async fn new_producer_with_same_id_fences_old_one() {
 
 /// The program in the crate's documentation.
 #[tokio::test]
-async fn a_program_that_is_stopped_and_started_again_copies_each_record_once() {
+async fn copies_each_record_once_across_restarts() {
     let cluster = Cluster::start().await;
     let (client, from, to) = (cluster.client(), cluster.topic(1).await, cluster.topic(1).await);
     let consumer = Consumer::new(&client, committed_only());
@@ -153,7 +153,7 @@ async fn a_program_that_is_stopped_and_started_again_copies_each_record_once() {
 
 /// The coordinator aborts it to unblock readers, although this producer is still alive.
 #[tokio::test]
-async fn a_transaction_that_takes_too_long_is_not_committed() {
+async fn timed_out_transaction_is_not_committed() {
     let often = "transaction.abort.timed.out.transaction.cleanup.interval.ms";
     let cluster = Cluster::with(&[(often, "50")]).await;
     let (client, topic) = (cluster.client(), cluster.topic(1).await);
@@ -194,7 +194,7 @@ async fn rejected_record_is_abortable_not_fatal() {
 
 /// A consumer must not resume from an offset that a pending transaction will replace.
 #[tokio::test]
-async fn a_consumer_waits_for_offsets_that_are_being_committed() {
+async fn consumer_waits_for_pending_transactional_offsets() {
     let cluster = Cluster::start().await;
     let (client, input) = (cluster.client(), cluster.topic(1).await);
     write(&client, &input, 0, &numbered(20)).await;
@@ -208,8 +208,9 @@ async fn a_consumer_waits_for_offsets_that_are_being_committed() {
 
     let config = ConsumerConfig { group_id: Some(group), ..from_start() };
     // A long-running transaction must not cause a timeout.
-    let impatient = ClientConfig { retry_timeout_ms: 1, ..ClientConfig::new(&cluster.bootstrap) };
-    let consumer = Consumer::new(&Client::new(impatient), config);
+    let short_timeout =
+        ClientConfig { retry_timeout_ms: 1, ..ClientConfig::new(&cluster.bootstrap) };
+    let consumer = Consumer::new(&Client::new(short_timeout), config);
     consumer.assign(vec![partition]);
     for _ in 0..5 {
         let early = consumer.poll(std::time::Duration::from_millis(50)).await.unwrap();
@@ -220,7 +221,7 @@ async fn a_consumer_waits_for_offsets_that_are_being_committed() {
 }
 
 #[tokio::test]
-async fn committed_offsets_of_a_coordinator_that_does_not_know_transactions_are_read() {
+async fn fetches_offsets_from_coordinator_without_require_stable() {
     let cluster = Cluster::start().await;
     let topic = cluster.topic(1).await;
     write(&cluster.client(), &topic, 0, &numbered(5)).await;

@@ -11,7 +11,7 @@ use crate::proxy::Proxy;
 use crate::transactions::{committed_only, ready, send};
 
 /// Retries every call with an unknown outcome and checks that records are committed once.
-async fn survive_a_broken_network(cluster: &Cluster, proxy: Proxy) {
+async fn survive_disconnects(cluster: &Cluster, proxy: Proxy) {
     let topic = cluster.topic(2).await;
     let client = proxy.client();
     let config = ProducerConfig { batch_size_bytes: 300, linger_ms: 0, ..Default::default() };
@@ -43,18 +43,18 @@ async fn survive_a_broken_network(cluster: &Cluster, proxy: Proxy) {
 async fn transactions_survive_disconnects() {
     let cluster = Cluster::start().await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    survive_a_broken_network(&cluster, proxy).await;
+    survive_disconnects(&cluster, proxy).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn first_protocol_survives_disconnects() {
-    let cluster = Cluster::of_first_protocol().await;
+async fn transaction_v1_survives_disconnects() {
+    let cluster = Cluster::with_transaction_v1().await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    survive_a_broken_network(&cluster, proxy).await;
+    survive_disconnects(&cluster, proxy).await;
 }
 
 /// The coordinator applies each request, but the response is lost or an error.
-async fn survive_doubtful_answers(cluster: &Cluster, proxy: Proxy) {
+async fn survive_ambiguous_responses(cluster: &Cluster, proxy: Proxy) {
     let (topic, group) = (cluster.topic(1).await, group_name());
     let partition = TopicPartition::new(topic.clone(), 0);
     let client = proxy.client();
@@ -100,12 +100,12 @@ async fn survive_doubtful_answers(cluster: &Cluster, proxy: Proxy) {
 async fn tolerates_lost_or_failed_responses() {
     let cluster = Cluster::start().await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    survive_doubtful_answers(&cluster, proxy).await;
+    survive_ambiguous_responses(&cluster, proxy).await;
 }
 
 #[tokio::test]
-async fn first_protocol_tolerates_lost_or_failed_responses() {
-    let cluster = Cluster::of_first_protocol().await;
+async fn transaction_v1_tolerates_lost_or_failed_responses() {
+    let cluster = Cluster::with_transaction_v1().await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    survive_doubtful_answers(&cluster, proxy).await;
+    survive_ambiguous_responses(&cluster, proxy).await;
 }

@@ -13,7 +13,7 @@ use crate::proxy::Proxy;
 use crate::transactions::{committed_only, ready, send};
 
 /// Returns a producer with a short coordinator timeout.
-async fn impatient(client: &Client, id: &str) -> TransactionalProducer {
+async fn short_timeout_producer(client: &Client, id: &str) -> TransactionalProducer {
     // The first lookup waits for the coordinators to become available.
     ready(client, id).await;
     let config = ProducerConfig { max_block_ms: 2_000, ..ProducerConfig::default() };
@@ -45,13 +45,13 @@ async fn caller_retries_timed_out_commit() {
     let proxy = Proxy::start(&cluster.bootstrap);
     // Only the call's own timeout applies.
     let client = Client::new(ClientConfig { request_timeout_ms: u32::MAX, ..proxy.config() });
-    let producer = impatient(&client, &topic).await;
+    let producer = short_timeout_producer(&client, &topic).await;
     producer.begin_transaction().await.unwrap();
     send(&producer, &topic, &["once".to_owned()]).await;
     proxy.hang_next(ApiKey::EndTxn);
     let committed = tokio::time::timeout(TIMEOUT, producer.commit_transaction()).await;
-    let doubtful = committed.unwrap().unwrap_err();
-    assert!(doubtful.is_retriable(), "{doubtful}");
+    let ambiguous = committed.unwrap().unwrap_err();
+    assert!(ambiguous.is_retriable(), "{ambiguous}");
     let early = producer.abort_transaction().await;
     assert!(matches!(early, Err(TransactionError::OutOfOrder { .. })), "{early:?}");
     producer.commit_transaction().await.unwrap();
@@ -98,10 +98,10 @@ async fn cancelled_send_offsets_prevents_commit() {
 /// knowing.
 #[tokio::test]
 async fn add_partition_timeout_is_abortable() {
-    let cluster = Cluster::of_first_protocol().await;
+    let cluster = Cluster::with_transaction_v1().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    let producer = impatient(&proxy.client(), &topic).await;
+    let producer = short_timeout_producer(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     proxy.lose(ApiKey::AddPartitionsToTxn, u32::MAX);
     let sent = producer.send(ProducerRecord::new(topic.clone(), "lost")).await;
@@ -114,10 +114,10 @@ async fn add_partition_timeout_is_abortable() {
 
 #[tokio::test]
 async fn add_offsets_timeout_is_abortable() {
-    let cluster = Cluster::of_first_protocol().await;
+    let cluster = Cluster::with_transaction_v1().await;
     let topic = cluster.topic(1).await;
     let proxy = Proxy::start(&cluster.bootstrap);
-    let producer = impatient(&proxy.client(), &topic).await;
+    let producer = short_timeout_producer(&proxy.client(), &topic).await;
     producer.begin_transaction().await.unwrap();
     proxy.lose(ApiKey::AddOffsetsToTxn, u32::MAX);
     let metadata = GroupMetadata::of_group(group_name());

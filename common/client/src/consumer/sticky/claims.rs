@@ -19,18 +19,18 @@ pub(super) struct Claim {
     generation: i32,
     last_claimant: Option<usize>,
     /// Whether there are claimants other than `last_claimant`.
-    is_disputed: bool,
+    is_contested: bool,
 }
 
 impl Claim {
     const NONE: Self =
-        Self { owner: None, generation: i32::MIN, last_claimant: None, is_disputed: false };
+        Self { owner: None, generation: i32::MIN, last_claimant: None, is_contested: false };
 
     fn add(&mut self, rank: usize, generation: i32, subscribes: bool) {
         if self.last_claimant == Some(rank) {
             return;
         }
-        self.is_disputed |= self.last_claimant.is_some();
+        self.is_contested |= self.last_claimant.is_some();
         self.last_claimant = Some(rank);
         if !subscribes {
             return;
@@ -44,7 +44,7 @@ impl Claim {
 
     /// Returns whether the member can take the partition without another revoking it first.
     pub(super) fn allows(&self, rank: usize) -> bool {
-        let has_no_other = !self.is_disputed && self.last_claimant.is_none_or(|one| one == rank);
+        let has_no_other = !self.is_contested && self.last_claimant.is_none_or(|one| one == rank);
         has_no_other || self.owner == Some(rank)
     }
 }
@@ -59,19 +59,19 @@ pub(super) struct Group {
 
 impl Group {
     pub(super) fn new(members: &[&Member], counts: &BTreeMap<Str, i32>) -> Self {
-        let mut places = HashMap::with_capacity(counts.len());
+        let mut indexes = HashMap::with_capacity(counts.len());
         let mut partitions = Vec::new();
         let mut topics = Vec::with_capacity(counts.len());
         for (topic, count) in counts {
             let begin = partitions.len();
             partitions.extend((0..*count).map(|p| TopicPartition::new(topic.clone(), p)));
-            places.insert(topic, topics.len());
+            indexes.insert(topic, topics.len());
             topics.push((begin..partitions.len(), Vec::new()));
         }
         for (rank, member) in members.iter().enumerate() {
             for topic in &member.subscription.topics {
-                let Some(place) = places.get(topic) else { continue };
-                let subscribers: &mut Vec<usize> = &mut topics[*place].1;
+                let Some(index) = indexes.get(topic) else { continue };
+                let subscribers: &mut Vec<usize> = &mut topics[*index].1;
                 // A subscription may list a topic twice.
                 if subscribers.last() != Some(&rank) {
                     subscribers.push(rank);
@@ -82,7 +82,7 @@ impl Group {
         for (rank, member) in members.iter().enumerate() {
             let subscription = &member.subscription;
             for owned in &subscription.owned {
-                let Some((range, subscribers)) = places.get(&owned.topic).map(|p| &topics[*p])
+                let Some((range, subscribers)) = indexes.get(&owned.topic).map(|p| &topics[*p])
                 else {
                     continue;
                 };
@@ -113,8 +113,8 @@ impl Group {
             for partition in range.clone() {
                 let owner = self.claims[partition].owner;
                 match owner.and_then(|rank| pool.members.binary_search(&rank).ok()) {
-                    Some(place) => pool.owned[place].push(partition),
-                    None => pool.free.push(partition),
+                    Some(index) => pool.owned[index].push(partition),
+                    None => pool.unowned.push(partition),
                 }
             }
         }

@@ -29,16 +29,16 @@ pub(super) fn assign(members: &[Member], counts: &BTreeMap<Str, i32>) -> Vec<Vec
     // Sort by member id, like the Java assignor, so that join order does not matter.
     let mut order: Vec<usize> = (0..members.len()).collect();
     order.sort_by(|a, b| members[*a].id.cmp(&members[*b].id));
-    let ranked: Vec<&Member> = order.iter().map(|place| &members[*place]).collect();
+    let ranked: Vec<&Member> = order.iter().map(|index| &members[*index]).collect();
     let group = Group::new(&ranked, counts);
     let mut pools = group.pools();
-    let mut loads = Loads { of: vec![0; members.len()], steps: 0 };
+    let mut loads = Loads { counts: vec![0; members.len()], steps: 0 };
     balance(&mut pools, &mut loads);
     let (pool_count, steps) = (pools.len(), loads.steps);
     tracing::debug!(members = members.len(), pools = pool_count, steps, "partitions are balanced");
     let mut assigned = vec![Vec::new(); members.len()];
     for pool in pools {
-        pool.hand_out(|rank, partition| {
+        pool.for_each_assignment(|rank, partition| {
             if group.claims[partition].allows(rank) {
                 assigned[order[rank]].push(group.partitions[partition].clone());
             }
@@ -53,12 +53,12 @@ fn balance(pools: &mut [Pool], loads: &mut Loads) {
         pool.keep_owned(loads);
     }
     for pool in pools.iter_mut() {
-        pool.share_free(loads);
+        pool.assign_unowned(loads);
     }
     // First try to balance by moving only unowned partitions.
     for keeps_owned in [true, false] {
         for _ in 0..MAX_ROUNDS {
-            let moved = pools.iter_mut().filter_map(|pool| pool.even_out(loads, keeps_owned));
+            let moved = pools.iter_mut().filter_map(|pool| pool.rebalance(loads, keeps_owned));
             if moved.count() == 0 {
                 break;
             }

@@ -5,7 +5,7 @@ use std::collections::{BinaryHeap, VecDeque};
 
 /// Partition count of each member, by rank.
 pub(super) struct Loads {
-    pub(super) of: Vec<usize>,
+    pub(super) counts: Vec<usize>,
     /// Work counter: members visited plus partitions moved.
     pub(super) steps: usize,
 }
@@ -17,7 +17,7 @@ pub(super) struct Pool {
     /// Previously owned partitions of each member.
     pub(super) owned: Vec<Vec<usize>>,
     /// Unowned partitions.
-    pub(super) free: Vec<usize>,
+    pub(super) unowned: Vec<usize>,
     /// Current partition count of each member.
     shares: Vec<usize>,
 }
@@ -27,88 +27,88 @@ impl Pool {
         Self {
             members: members.to_vec(),
             owned: vec![Vec::new(); members.len()],
-            free: Vec::new(),
+            unowned: Vec::new(),
             shares: vec![0; members.len()],
         }
     }
 
     pub(super) fn keep_owned(&mut self, loads: &mut Loads) {
-        for (place, owned) in self.owned.iter().enumerate() {
-            self.shares[place] = owned.len();
-            loads.of[self.members[place]] += owned.len();
+        for (index, owned) in self.owned.iter().enumerate() {
+            self.shares[index] = owned.len();
+            loads.counts[self.members[index]] += owned.len();
         }
     }
 
     /// Returns the members, least loaded first.
-    fn takers(&self, loads: &mut Loads) -> BinaryHeap<Reverse<(usize, usize)>> {
+    fn by_load(&self, loads: &mut Loads) -> BinaryHeap<Reverse<(usize, usize)>> {
         loads.steps += self.members.len();
         let ranks = self.members.iter().enumerate();
-        ranks.map(|(place, rank)| Reverse((loads.of[*rank], place))).collect()
+        ranks.map(|(index, rank)| Reverse((loads.counts[*rank], index))).collect()
     }
 
     /// Gives each unowned partition to the least loaded member.
-    pub(super) fn share_free(&mut self, loads: &mut Loads) {
-        if self.free.is_empty() {
+    pub(super) fn assign_unowned(&mut self, loads: &mut Loads) {
+        if self.unowned.is_empty() {
             return;
         }
-        let mut takers = self.takers(loads);
-        for _ in 0..self.free.len() {
-            let Some(mut least) = takers.peek_mut() else { return };
-            let Reverse((load, place)) = &mut *least;
+        let mut underloaded = self.by_load(loads);
+        for _ in 0..self.unowned.len() {
+            let Some(mut least_loaded) = underloaded.peek_mut() else { return };
+            let Reverse((load, index)) = &mut *least_loaded;
             *load += 1;
-            self.shares[*place] += 1;
-            loads.of[self.members[*place]] = *load;
+            self.shares[*index] += 1;
+            loads.counts[self.members[*index]] = *load;
             loads.steps += 1;
         }
     }
 
     /// Moves partitions until loads differ by at most one. Returns `None` if nothing moved.
-    pub(super) fn even_out(&mut self, loads: &mut Loads, keeps_owned: bool) -> Option<()> {
-        let fixed = |place: usize| if keeps_owned { self.owned[place].len() } else { 0 };
+    pub(super) fn rebalance(&mut self, loads: &mut Loads, keeps_owned: bool) -> Option<()> {
+        let fixed = |index: usize| if keeps_owned { self.owned[index].len() } else { 0 };
         let ranks = self.members.iter().enumerate();
         // On a tie, the last member gives first.
-        let mut givers: BinaryHeap<(usize, usize)> = ranks
-            .filter(|(place, _)| self.shares[*place] > fixed(*place))
-            .map(|(place, rank)| (loads.of[*rank], place))
+        let mut overloaded: BinaryHeap<(usize, usize)> = ranks
+            .filter(|(index, _)| self.shares[*index] > fixed(*index))
+            .map(|(index, rank)| (loads.counts[*rank], index))
             .collect();
-        let mut takers = self.takers(loads);
+        let mut underloaded = self.by_load(loads);
         let mut moved = None;
         // Givers and takers approach the same level from opposite sides and never swap roles, so
         // stale loads in the other heap are harmless.
-        while let (Some((most, giver)), Some(Reverse((fewest, taker)))) =
-            (givers.pop(), takers.pop())
-            && most >= fewest + 2
+        while let (Some((max_load, source)), Some(Reverse((min_load, target)))) =
+            (overloaded.pop(), underloaded.pop())
+            && max_load >= min_load + 2
         {
-            self.shares[giver] -= 1;
-            self.shares[taker] += 1;
-            loads.of[self.members[giver]] = most - 1;
-            loads.of[self.members[taker]] = fewest + 1;
-            if self.shares[giver] > fixed(giver) {
-                givers.push((most - 1, giver));
+            self.shares[source] -= 1;
+            self.shares[target] += 1;
+            loads.counts[self.members[source]] = max_load - 1;
+            loads.counts[self.members[target]] = min_load + 1;
+            if self.shares[source] > fixed(source) {
+                overloaded.push((max_load - 1, source));
             }
-            takers.push(Reverse((fewest + 1, taker)));
+            underloaded.push(Reverse((min_load + 1, target)));
             loads.steps += 1;
             moved = Some(());
         }
         moved
     }
 
-    /// Calls `give` for each partition with its new owner's rank.
-    pub(super) fn hand_out(mut self, mut give: impl FnMut(usize, usize)) {
+    /// Calls `assign` for each partition with its new owner's rank.
+    pub(super) fn for_each_assignment(mut self, mut assign: impl FnMut(usize, usize)) {
         let mut missing = VecDeque::new();
-        for (place, owned) in self.owned.iter_mut().enumerate() {
-            let (rank, share) = (self.members[place], self.shares[place]);
-            self.free.extend(owned.drain(share.min(owned.len())..));
-            owned.iter().for_each(|partition| give(rank, *partition));
+        for (index, owned) in self.owned.iter_mut().enumerate() {
+            let (rank, share) = (self.members[index], self.shares[index]);
+            self.unowned.extend(owned.drain(share.min(owned.len())..));
+            owned.iter().for_each(|partition| assign(rank, *partition));
             if share > owned.len() {
                 missing.push_back((rank, share - owned.len()));
             }
         }
-        self.free.sort_unstable();
+        self.unowned.sort_unstable();
         // Round-robin, so that each member gets partitions of all topics.
-        for partition in self.free {
+        for partition in self.unowned {
             let Some((rank, count)) = missing.pop_front() else { return };
-            give(rank, partition);
+            assign(rank, partition);
             if count > 1 {
                 missing.push_back((rank, count - 1));
             }

@@ -22,23 +22,23 @@ pub(super) enum Step {
     /// Wait for the coordinator.
     Wait,
     /// Ask the caller to revoke partitions.
-    GiveUp,
+    Revoke,
     /// Send a heartbeat now: others wait for partitions, or the subscription is new.
-    Report,
+    SendHeartbeat,
     /// Deliver the assignment to the caller.
-    Show,
+    Deliver,
 }
 
 /// Optional fields of the next heartbeat. `None` means unchanged.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Report<K = Uuid> {
+pub(super) struct HeartbeatFields<K = Uuid> {
     pub(super) topics: Option<Vec<Str>>,
-    pub(super) held: Option<Assignment<K>>,
+    pub(super) owned: Option<Assignment<K>>,
     /// Whether to send all fields, because the coordinator may not know the member.
     pub(super) is_full: bool,
 }
 
-fn common<K: Ord + Clone>(one: &Assignment<K>, other: &Assignment<K>) -> Assignment<K> {
+fn intersection<K: Ord + Clone>(one: &Assignment<K>, other: &Assignment<K>) -> Assignment<K> {
     let both = one.iter().filter_map(|(topic, partitions)| {
         let common: BTreeSet<i32> = partitions & other.get(topic)?;
         (!common.is_empty()).then_some((topic.clone(), common))
@@ -51,13 +51,13 @@ fn common<K: Ord + Clone>(one: &Assignment<K>, other: &Assignment<K>) -> Assignm
 pub(super) struct Member<K = Uuid> {
     /// Partitions reported as owned, including those retained until the next assignment is
     /// delivered.
-    held: Assignment<K>,
+    owned: Assignment<K>,
     /// The coordinator's target assignment.
     target: Assignment<K>,
     /// Assignment delivered to the caller and not yet revoked.
-    shown: Option<Assignment<K>>,
+    delivered: Option<Assignment<K>>,
     /// Partitions that the caller keeps during a revocation.
-    staying: Assignment<K>,
+    retained: Assignment<K>,
     /// State in the last acknowledged heartbeat.
     reported: Option<(Vec<Str>, Assignment<K>)>,
     /// Consecutive responses without a change.
@@ -67,47 +67,51 @@ pub(super) struct Member<K = Uuid> {
 }
 
 impl<K: Ord + Clone> Member<K> {
-    /// Returns the next step. `keeps` is whether the caller rebalances incrementally.
-    pub(super) fn step(&self, topics: &[Str], keeps: bool, now: Instant) -> Step {
-        let Some((known_topics, known_held)) = &self.reported else { return Step::Report };
-        if known_topics != topics || *known_held != self.held {
-            return Step::Report;
+    /// Returns the next step. `is_incremental` is whether the caller rebalances incrementally.
+    pub(super) fn step(&self, topics: &[Str], is_incremental: bool, now: Instant) -> Step {
+        let Some((known_topics, known_owned)) = &self.reported else { return Step::SendHeartbeat };
+        if known_topics != topics || *known_owned != self.owned {
+            return Step::SendHeartbeat;
         }
-        match &self.shown {
-            Some(shown) if *shown == self.target => Step::Wait,
-            Some(shown) if keeps && common(shown, &self.target) == *shown => Step::Show,
-            Some(_) => Step::GiveUp,
+        match &self.delivered {
+            Some(delivered) if *delivered == self.target => Step::Wait,
+            Some(delivered)
+                if is_incremental && intersection(delivered, &self.target) == *delivered =>
+            {
+                Step::Deliver
+            }
+            Some(_) => Step::Revoke,
             // Others may have to give up partitions first, or the coordinator has not assigned yet.
             None if self.target.is_empty()
                 && self.changed.is_some_and(|changed| now < changed + IDLE_AFTER) =>
             {
                 Step::Wait
             }
-            None => Step::Show,
+            None => Step::Deliver,
         }
     }
 
     /// Returns the fields of the next heartbeat.
-    pub(super) fn report(&self, topics: &[Str]) -> Report<K> {
-        let (known_topics, known_held) = match &self.reported {
-            Some((topics, held)) => (Some(topics.as_slice()), Some(held)),
+    pub(super) fn report(&self, topics: &[Str]) -> HeartbeatFields<K> {
+        let (known_topics, known_owned) = match &self.reported {
+            Some((topics, owned)) => (Some(topics.as_slice()), Some(owned)),
             None => (None, None),
         };
-        Report {
+        HeartbeatFields {
             topics: (known_topics != Some(topics)).then(|| topics.to_vec()),
-            held: (known_held != Some(&self.held)).then(|| self.held.clone()),
+            owned: (known_owned != Some(&self.owned)).then(|| self.owned.clone()),
             is_full: self.reported.is_none(),
         }
     }
 
     /// Handles a heartbeat response, which may carry a new `target` assignment.
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
-        (topics, held): (Vec<Str>, Assignment<K>),
+        (topics, owned): (Vec<Str>, Assignment<K>),
         target: Option<Assignment<K>>,
         now: Instant,
     ) {
-        let reported = Some((topics, held));
+        let reported = Some((topics, owned));
         let target = target.unwrap_or_else(|| self.target.clone());
         let is_changed = reported != self.reported || target != self.target;
         self.unchanged = if is_changed { 0 } else { self.unchanged.saturating_add(1) };
@@ -116,37 +120,37 @@ impl<K: Ord + Clone> Member<K> {
     }
 
     /// Forces a full heartbeat after a failed one, which may be lost or mean a new coordinator.
-    pub(super) fn unanswered(&mut self) {
+    pub(super) fn on_failure(&mut self) {
         self.reported = None;
     }
 
     /// Starts a revocation and returns the partitions that the caller keeps.
-    pub(super) fn give_up(&mut self, keeps: bool) -> &Assignment<K> {
-        self.staying = match &self.shown {
-            Some(shown) if keeps => common(shown, &self.target),
+    pub(super) fn revoke_except(&mut self, is_incremental: bool) -> &Assignment<K> {
+        self.retained = match &self.delivered {
+            Some(delivered) if is_incremental => intersection(delivered, &self.target),
             _ => Assignment::new(),
         };
-        &self.staying
+        &self.retained
     }
 
     /// Completes a revocation. Releases partitions outside the target, except those that the caller
     /// kept, which need another revocation.
-    pub(super) fn given_up(&mut self) {
-        let kept = std::mem::take(&mut self.staying);
-        self.held = common(&self.held, &self.target);
-        self.shown = None;
-        if common(&kept, &self.target) != kept {
-            for (topic, partitions) in &kept {
-                self.held.entry(topic.clone()).or_default().extend(partitions);
+    pub(super) fn complete_revocation(&mut self) {
+        let retained = std::mem::take(&mut self.retained);
+        self.owned = intersection(&self.owned, &self.target);
+        self.delivered = None;
+        if intersection(&retained, &self.target) != retained {
+            for (topic, partitions) in &retained {
+                self.owned.entry(topic.clone()).or_default().extend(partitions);
             }
-            self.shown = Some(kept);
+            self.delivered = Some(retained);
         }
     }
 
     /// Marks the target assignment as delivered and returns it.
-    pub(super) fn show(&mut self) -> &Assignment<K> {
-        self.held.clone_from(&self.target);
-        self.shown.insert(self.target.clone())
+    pub(super) fn deliver(&mut self) -> &Assignment<K> {
+        self.owned.clone_from(&self.target);
+        self.delivered.insert(self.target.clone())
     }
 
     /// Returns the number of consecutive responses without a change.
@@ -154,8 +158,8 @@ impl<K: Ord + Clone> Member<K> {
         self.unchanged
     }
 
-    pub(super) fn held(&self) -> &Assignment<K> {
-        &self.held
+    pub(super) fn owned(&self) -> &Assignment<K> {
+        &self.owned
     }
 
     pub(super) fn target(&self) -> &Assignment<K> {

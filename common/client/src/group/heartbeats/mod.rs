@@ -1,10 +1,10 @@
 //! Group membership with server-side assignment (KIP-848, `group.protocol=consumer`).
 //!
-//! The heartbeat is the only request. `assignment` is the state machine, `beat` sends heartbeats,
-//! and this file is the member task. `streams` is the equivalent for streams groups.
+//! The heartbeat is the only request. `assignment` is the state machine, `heartbeater` sends
+//! heartbeats, and this file is the member task. `streams` is the equivalent for streams groups.
 
 mod assignment;
-mod beat;
+mod heartbeater;
 mod session;
 pub(crate) mod streams;
 
@@ -16,15 +16,15 @@ use futures_util::future::{BoxFuture, OptionFuture};
 use protocol::{ApiKey, ErrorCode, Str, Uuid};
 use tokio::time::Instant;
 
-use super::{GroupProtocol, Identity, LostReason, Shared, lost, member};
+use super::{GroupProtocol, LostReason, MemberGeneration, Shared, lost, member};
 use crate::{ClientError, TopicPartition};
 use assignment::{Assignment, Member, Step};
-use beat::Beat;
+use heartbeater::Heartbeater;
 
 /// Backoff before retrying the lookup of an unknown topic.
-const NAME_PAUSE: Duration = Duration::from_millis(200);
+const NAME_LOOKUP_BACKOFF: Duration = Duration::from_millis(200);
 /// Timeout for resolving topic names.
-const NAME_LIMIT: Duration = Duration::from_secs(2);
+const NAME_LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 const SESSION_TIMEOUT: &str = "consumer.session.timeout.ms";
 /// Refresh interval of the group's session timeout, which is a dynamic config.
@@ -38,13 +38,13 @@ pub(crate) trait AssignedConsumer: GroupProtocol {
     fn assignor(&self) -> Str;
 
     /// Returns whether the consumer rebalances incrementally.
-    fn keeps(&self) -> bool;
+    fn is_incremental(&self) -> bool;
 
-    /// Revokes all partitions except `staying`. Heartbeats continue meanwhile.
-    fn give_up(&self, staying: Vec<TopicPartition>) -> BoxFuture<'_, ()>;
+    /// Revokes all partitions except `retained`. Heartbeats continue meanwhile.
+    fn revoke_except(&self, retained: Vec<TopicPartition>) -> BoxFuture<'_, ()>;
 
     /// Delivers the complete new assignment.
-    fn take(&self, partitions: Vec<TopicPartition>);
+    fn assign_partitions(&self, partitions: Vec<TopicPartition>);
 }
 
 /// Reason that a membership ended.
@@ -54,7 +54,7 @@ enum End {
     /// The group or the consumer's settings require the classic protocol.
     Classic,
     /// The coordinator rejected the member with a fatal error.
-    Refused(ClientError),
+    Rejected(ClientError),
 }
 
 /// Runs the member until it leaves, using a protocol that the cluster and group support.
@@ -64,14 +64,14 @@ pub(super) async fn run(shared: Arc<Shared>, consumer: Arc<dyn AssignedConsumer>
     let stop = shared.stop.clone();
     let mut was_member = false;
     while !stop.is_cancelled() {
-        let is_offered = tokio::select! {
+        let is_enabled = tokio::select! {
             () = stop.cancelled() => break,
-            is_offered = is_offered(&shared) => is_offered,
+            is_enabled = is_enabled(&shared) => is_enabled,
         };
-        let end = if is_offered {
+        let end = if is_enabled {
             // A leave request is needed only from this point.
             shared.set_identity(member_id.clone(), -1);
-            live(&shared, &*consumer, &member_id, was_member).await
+            run_membership(&shared, &*consumer, &member_id, was_member).await
         } else {
             End::Classic
         };
@@ -81,22 +81,24 @@ pub(super) async fn run(shared: Arc<Shared>, consumer: Arc<dyn AssignedConsumer>
             End::Classic => {
                 *shared.session.lock() =
                     Duration::from_millis(shared.config.session_timeout_ms.into());
-                *shared.identity.lock() = Identity::NOBODY;
+                *shared.identity.lock() = MemberGeneration::NON_MEMBER;
                 return member::run(shared).await;
             }
             End::Lost(reason) => tokio::select! {
                 () = stop.cancelled() => {}
-                () = lose(&shared, reason, beat::leave(&shared)) => {}
+                () = lose(&shared, reason, heartbeater::leave(&shared)) => {}
             },
-            End::Refused(error) => refuse(&shared, error, beat::leave(&shared)).await,
+            End::Rejected(error) => {
+                report_rejection(&shared, error, heartbeater::leave(&shared)).await;
+            }
         }
     }
-    beat::leave(&shared).await;
+    heartbeater::leave(&shared).await;
     shared.ended.cancel();
 }
 
 /// Returns whether the cluster has enabled server-side assignment.
-async fn is_offered(shared: &Shared) -> bool {
+async fn is_enabled(shared: &Shared) -> bool {
     let coordinator = &shared.coordinator;
     let mut attempt = 0;
     loop {
@@ -117,59 +119,61 @@ async fn is_offered(shared: &Shared) -> bool {
 }
 
 /// Runs one membership from join to end.
-async fn live(
+async fn run_membership(
     shared: &Arc<Shared>,
     consumer: &dyn AssignedConsumer,
     member_id: &Str,
-    comes_back: bool,
+    is_returning: bool,
 ) -> End {
     let mut member = Member::default();
-    let mut beat = Beat::new(shared, member_id, comes_back);
+    let mut heartbeater = Heartbeater::new(shared, member_id, is_returning);
     let mut next = Instant::now();
-    let mut giving_up: Option<BoxFuture<'_, ()>> = None;
+    let mut revocation: Option<BoxFuture<'_, ()>> = None;
     let mut names = Names::new();
-    let mut asked: Option<Instant> = None;
+    let mut requested_at: Option<Instant> = None;
     // Some of the topics have no known name yet.
     let mut unnamed = false;
     loop {
         let topics = consumer.topics();
         let is_due = next <= Instant::now();
-        match member.step(&topics, consumer.keeps(), std::time::Instant::now()) {
-            step if is_due || step == Step::Report && !beat.has_failed() => {
-                let answer = tokio::select! {
+        match member.step(&topics, consumer.is_incremental(), std::time::Instant::now()) {
+            step if is_due || step == Step::SendHeartbeat && !heartbeater.has_failed() => {
+                let result = tokio::select! {
                     () = shared.stop.cancelled() => return End::Stopped,
-                    answer = beat.send(&mut member, topics, consumer) => answer,
+                    result = heartbeater.send(&mut member, topics, consumer) => result,
                 };
-                if let Some(end) = answer {
+                if let Some(end) = result {
                     return end;
                 }
-                if !beat.has_failed() && asked.is_none_or(|at| at.elapsed() > SESSION_MAX_AGE) {
-                    asked = Some(Instant::now());
-                    tokio::spawn(session::learn(Arc::clone(shared), SESSION_TIMEOUT));
+                if !heartbeater.has_failed()
+                    && requested_at.is_none_or(|at| at.elapsed() > SESSION_MAX_AGE)
+                {
+                    requested_at = Some(Instant::now());
+                    tokio::spawn(session::discover(Arc::clone(shared), SESSION_TIMEOUT));
                 }
-                next = Instant::now() + beat.pause(&member);
+                next = Instant::now() + heartbeater.next_delay(&member);
                 unnamed = false;
                 continue;
             }
-            Step::GiveUp if giving_up.is_none() => {
-                let staying = with_names(member.give_up(consumer.keeps()), &names);
-                giving_up = Some(consumer.give_up(staying));
+            Step::Revoke if revocation.is_none() => {
+                let retained = with_names(member.revoke_except(consumer.is_incremental()), &names);
+                revocation = Some(consumer.revoke_except(retained));
             }
-            Step::Show if !unnamed => {
+            Step::Deliver if !unnamed => {
                 let names_of = names_of(shared, member.target(), &topics);
                 let found = tokio::select! {
                     () = shared.stop.cancelled() => return End::Stopped,
                     // The lookup must not block heartbeats.
-                    found = tokio::time::timeout(NAME_LIMIT, names_of) => found.ok().flatten(),
+                    found = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, names_of) => found.ok().flatten(),
                 };
                 match found {
                     Some(found) => {
                         names = found;
-                        consumer.take(with_names(member.show(), &names));
+                        consumer.assign_partitions(with_names(member.deliver(), &names));
                     }
                     None => {
                         unnamed = true;
-                        next = next.min(Instant::now() + NAME_PAUSE);
+                        next = next.min(Instant::now() + NAME_LOOKUP_BACKOFF);
                     }
                 }
                 continue;
@@ -179,9 +183,9 @@ async fn live(
         tokio::select! {
             () = shared.stop.cancelled() => return End::Stopped,
             () = shared.rejoin.notified() => {}
-            Some(()) = OptionFuture::from(giving_up.as_mut()) => {
-                giving_up = None;
-                member.given_up();
+            Some(()) = OptionFuture::from(revocation.as_mut()) => {
+                revocation = None;
+                member.complete_revocation();
             }
             () = tokio::time::sleep_until(next) => {}
         }
@@ -216,7 +220,7 @@ fn with_names(assignment: &Assignment, names: &Names) -> Vec<TopicPartition> {
 }
 
 /// Reports a rejection and waits for the retry. `leave` sends the leave heartbeat.
-async fn refuse(shared: &Shared, error: ClientError, leave: impl Future<Output = ()>) {
+async fn report_rejection(shared: &Shared, error: ClientError, leave: impl Future<Output = ()>) {
     let was_member = shared.identity.lock().generation >= 0;
     if was_member {
         leave.await;
@@ -239,11 +243,13 @@ async fn lose(shared: &Shared, reason: LostReason, leave: impl Future<Output = (
         }
         _ => {}
     }
-    *shared.identity.lock() = Identity::NOBODY;
+    *shared.identity.lock() = MemberGeneration::NON_MEMBER;
     shared.protocol.lost(reason.clone());
     match reason {
-        LostReason::NotAlive => lost::wait_for_life(shared).await,
-        LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID) => lost::wait_as_replaced(shared).await,
+        LostReason::NotAlive => lost::wait_until_alive(shared).await,
+        LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID) => {
+            lost::wait_while_fenced(shared).await;
+        }
         _ => {}
     }
 }

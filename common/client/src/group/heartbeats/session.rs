@@ -12,35 +12,35 @@ use crate::cluster::Retry;
 use crate::{ApiError, Client, ClientError, ConfigResourceType, DescribeConfigsOptions};
 
 /// Reads the session timeout from the group config `key`. Keeps the local setting if unauthorized.
-pub(super) async fn learn(shared: Arc<Shared>, key: &'static str) {
+pub(super) async fn discover(shared: Arc<Shared>, key: &'static str) {
     let options = DescribeConfigsOptions::default().keys(&[key]);
     let request = describe_request(ConfigResourceType::Group, &[&shared.config.group_id], &options);
-    let answer = tokio::select! {
+    let result = tokio::select! {
         () = shared.stop.cancelled() => return,
-        answer = ask(&shared.coordinator.client, &request, key) => answer,
+        result = fetch(&shared.coordinator.client, &request, key) => result,
     };
-    match answer {
+    match result {
         Ok(Some(timeout)) => *shared.session.lock() = timeout,
         Ok(None) => tracing::debug!(group = shared.config.group_id, "no session timeout is known"),
         Err(error) => tracing::debug!(group = shared.config.group_id, %error, "session timeout"),
     }
 }
 
-async fn ask(
+async fn fetch(
     client: &Client,
     request: &DescribeConfigsRequest,
     key: &str,
 ) -> Result<Option<Duration>, ClientError> {
     let mut retry = Retry::new(client);
     loop {
-        let answer = client.call_any(request).await.and_then(|response| {
+        let result = client.call_any(request).await.and_then(|response| {
             let Some(group) = response.results.first() else { return Ok(None) };
             ApiError::check(group.error_code)?;
             Ok(timeout(group, key))
         });
-        match answer {
+        match result {
             Ok(timeout) => return Ok(timeout),
-            Err(error) => retry.again(error).await?,
+            Err(error) => retry.backoff(error).await?,
         }
     }
 }

@@ -6,26 +6,26 @@
 
 use std::collections::HashSet;
 
+use super::classify::{self, ErrorAction};
 use super::error::{TransactionCause, TransactionError};
-use super::verdict::{self, Verdict};
-use crate::producer::identity::Identity;
+use crate::producer::producer_id::ProducerIdAndEpoch;
 use crate::{ProduceError, TopicPartition};
 
 /// Transaction protocol, determined by the finalized `transaction.version`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::producer) enum Protocol {
-    First,
-    Second,
+    V1,
+    V2,
 }
 
 impl Protocol {
-    pub(in crate::producer) fn of_level(level: i16) -> Self {
-        if level >= 2 { Self::Second } else { Self::First }
+    pub(in crate::producer) fn from_level(level: i16) -> Self {
+        if level >= 2 { Self::V2 } else { Self::V1 }
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum State {
     /// Not initialized.
     New,
     Ready,
@@ -38,17 +38,17 @@ enum Stage {
 
 /// Whether the coordinator knows of the transaction, which then needs EndTxn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Known {
+enum Registration {
     No,
     /// An add request got no response. First protocol only.
-    Perhaps,
+    Maybe,
     Yes,
 }
 
 /// The transaction that the coordinator has to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct ToEnd {
-    pub(super) identity: Identity,
+pub(super) struct PendingEnd {
+    pub(super) identity: ProducerIdAndEpoch,
     /// Whether the coordinator may be unaware of the transaction.
     pub(super) in_doubt: bool,
 }
@@ -57,13 +57,13 @@ pub(super) struct ToEnd {
 pub(in crate::producer) struct Transaction {
     transactional_id: String,
     protocol: Protocol,
-    identity: Option<Identity>,
-    stage: Stage,
+    identity: Option<ProducerIdAndEpoch>,
+    state: State,
     /// The abortable or fatal error.
     failure: Option<TransactionError>,
     /// Partitions that the coordinator knows to be in the transaction.
     added: HashSet<TopicPartition>,
-    known: Known,
+    known: Registration,
     /// Whether the epoch must be bumped because earlier requests may still be in flight.
     stale: bool,
 }
@@ -72,17 +72,17 @@ impl Transaction {
     pub(in crate::producer) fn new(transactional_id: &str) -> Self {
         Self {
             transactional_id: transactional_id.to_owned(),
-            protocol: Protocol::First,
+            protocol: Protocol::V1,
             identity: None,
-            stage: Stage::New,
+            state: State::New,
             failure: None,
             added: HashSet::new(),
-            known: Known::No,
+            known: Registration::No,
             stale: false,
         }
     }
 
-    pub(in crate::producer) fn identity(&self) -> Option<Identity> {
+    pub(in crate::producer) fn identity(&self) -> Option<ProducerIdAndEpoch> {
         self.identity
     }
 
@@ -93,13 +93,13 @@ impl Transaction {
     /// Checks that the producer can be initialized now.
     pub(super) fn start_init(&self, call: &'static str) -> Result<(), TransactionError> {
         self.check_fatal()?;
-        if self.stage == Stage::New { Ok(()) } else { Err(self.out_of_order(call)) }
+        if self.state == State::New { Ok(()) } else { Err(self.out_of_order(call)) }
     }
 
     /// Sets the initial identity or a bumped epoch.
-    pub(super) fn set_identity(&mut self, identity: Identity, protocol: Protocol) {
+    pub(super) fn set_producer_id(&mut self, identity: ProducerIdAndEpoch, protocol: Protocol) {
         (self.identity, self.protocol) = (Some(identity), protocol);
-        (self.stage, self.stale) = (Stage::Ready, false);
+        (self.state, self.stale) = (State::Ready, false);
     }
 
     /// Begins a transaction with the cluster's current protocol.
@@ -111,15 +111,15 @@ impl Transaction {
         &mut self,
         call: &'static str,
         protocol: Protocol,
-    ) -> Result<Option<Identity>, TransactionError> {
+    ) -> Result<Option<ProducerIdAndEpoch>, TransactionError> {
         self.check_fatal()?;
-        if self.stage != Stage::Ready {
+        if self.state != State::Ready {
             return Err(self.out_of_order(call));
         }
         if self.stale || protocol != self.protocol {
             return Ok(self.identity);
         }
-        self.stage = Stage::Open;
+        self.state = State::Open;
         Ok(None)
     }
 
@@ -130,19 +130,19 @@ impl Transaction {
     ) -> Result<(), TransactionError> {
         match &self.failure {
             Some(failure) => Err(failure.clone()),
-            None if self.stage == Stage::Open => Ok(()),
+            None if self.state == State::Open => Ok(()),
             None => Err(self.out_of_order(call)),
         }
     }
 
     /// Returns whether `partition` must be added before producing to it.
     pub(in crate::producer) fn must_add(&self, partition: &TopicPartition) -> bool {
-        self.protocol == Protocol::First && !self.added.contains(partition)
+        self.protocol == Protocol::V1 && !self.added.contains(partition)
     }
 
     /// Records that an add request is being sent.
-    pub(super) fn asked_to_add(&mut self) {
-        self.known = self.known.max(Known::Perhaps);
+    pub(super) fn on_add_sent(&mut self) {
+        self.known = self.known.max(Registration::Maybe);
     }
 
     pub(super) fn added(&mut self, partition: TopicPartition) {
@@ -152,27 +152,27 @@ impl Transaction {
 
     /// Records that the coordinator knows of the transaction, or will through a request.
     pub(in crate::producer) fn set_begun(&mut self) {
-        self.known = Known::Yes;
+        self.known = Registration::Yes;
     }
 
     /// Returns whether the transaction has stopped sending records.
     pub(in crate::producer) fn has_stopped(&self) -> bool {
-        self.failure.is_some() || self.stage == (Stage::Ending { commit: false })
+        self.failure.is_some() || self.state == (State::Ending { commit: false })
     }
 
     /// Handles a failed record.
     pub(in crate::producer) fn record_failed(&mut self, error: &ProduceError) {
         let cause = TransactionCause::from(error.clone());
-        self.fail(match verdict::of_record(error) {
-            Verdict::Fenced => TransactionError::Fenced(self.transactional_id.clone()),
-            Verdict::Fatal => TransactionError::Fatal(cause),
-            Verdict::Abort | Verdict::Again => TransactionError::Abortable(cause),
+        self.fail(match classify::record_error(error) {
+            ErrorAction::Fenced => TransactionError::Fenced(self.transactional_id.clone()),
+            ErrorAction::Fatal => TransactionError::Fatal(cause),
+            ErrorAction::Abort | ErrorAction::Retry => TransactionError::Abortable(cause),
         });
     }
 
     /// Records a failure. Only a fatal error replaces an earlier one.
     pub(in crate::producer) fn fail(&mut self, error: TransactionError) {
-        let is_open = matches!(self.stage, Stage::Open | Stage::Ending { commit: true });
+        let is_open = matches!(self.state, State::Open | State::Ending { commit: true });
         let counts = match &self.failure {
             Some(earlier) => error.is_fatal() && !earlier.is_fatal(),
             None => error.is_fatal() || (error.is_abortable() && is_open),
@@ -190,14 +190,14 @@ impl Transaction {
         commit: bool,
     ) -> Result<(), TransactionError> {
         self.check_fatal()?;
-        match (self.stage, &self.failure) {
-            (Stage::Open | Stage::Ending { commit: true }, Some(failure)) if commit => {
+        match (self.state, &self.failure) {
+            (State::Open | State::Ending { commit: true }, Some(failure)) if commit => {
                 return Err(failure.clone());
             }
-            (Stage::Open, _) | (Stage::Ending { commit: true }, Some(_)) => {
-                self.stage = Stage::Ending { commit };
+            (State::Open, _) | (State::Ending { commit: true }, Some(_)) => {
+                self.state = State::Ending { commit };
             }
-            (Stage::Ending { commit: earlier }, _) if earlier == commit => {}
+            (State::Ending { commit: earlier }, _) if earlier == commit => {}
             _ => return Err(self.out_of_order(call)),
         }
         Ok(())
@@ -205,37 +205,37 @@ impl Transaction {
 
     /// Returns the transaction to end, or `None` if EndTxn is unnecessary. All records must be
     /// complete.
-    pub(super) fn to_end(&self) -> Result<Option<ToEnd>, TransactionError> {
+    pub(super) fn pending_end(&self) -> Result<Option<PendingEnd>, TransactionError> {
         self.check_fatal()?;
         match &self.failure {
-            Some(failure) if self.stage == (Stage::Ending { commit: true }) => Err(failure.clone()),
+            Some(failure) if self.state == (State::Ending { commit: true }) => Err(failure.clone()),
             _ => {
-                let in_doubt = self.known == Known::Perhaps;
-                let known = self.identity.filter(|_| self.known != Known::No);
-                Ok(known.map(|identity| ToEnd { identity, in_doubt }))
+                let in_doubt = self.known == Registration::Maybe;
+                let known = self.identity.filter(|_| self.known != Registration::No);
+                Ok(known.map(|identity| PendingEnd { identity, in_doubt }))
             }
         }
     }
 
     /// Completes the transaction. `identity` is the next one's, if the coordinator returned it.
-    pub(super) fn ended(&mut self, identity: Option<Identity>) {
-        let aborted = self.stage == (Stage::Ending { commit: false });
-        self.stale = aborted && self.protocol == Protocol::First;
+    pub(super) fn ended(&mut self, identity: Option<ProducerIdAndEpoch>) {
+        let aborted = self.state == (State::Ending { commit: false });
+        self.stale = aborted && self.protocol == Protocol::V1;
         self.identity = identity.or(self.identity);
-        self.stage = Stage::Ready;
+        self.state = State::Ready;
         self.failure = None;
-        self.known = Known::No;
+        self.known = Registration::No;
         self.added.clear();
     }
 
     /// Returns whether to commit the unfinished transaction, if any. True only if a commit was
     /// requested.
-    pub(super) fn left_open(&self) -> Option<bool> {
+    pub(super) fn unfinished_outcome(&self) -> Option<bool> {
         self.check_fatal().ok()?;
-        match self.stage {
-            Stage::New | Stage::Ready => None,
-            Stage::Open => Some(false),
-            Stage::Ending { commit } => Some(commit && self.failure.is_none()),
+        match self.state {
+            State::New | State::Ready => None,
+            State::Open => Some(false),
+            State::Ending { commit } => Some(commit && self.failure.is_none()),
         }
     }
 
@@ -247,12 +247,12 @@ impl Transaction {
     }
 
     fn out_of_order(&self, call: &'static str) -> TransactionError {
-        let when = match self.stage {
-            Stage::New => "before init_transactions has succeeded",
-            Stage::Ready => "while no transaction is open",
-            Stage::Open => "while a transaction is open",
-            Stage::Ending { commit: true } => "before commit_transaction has been called again",
-            Stage::Ending { commit: false } => "before abort_transaction has been called again",
+        let when = match self.state {
+            State::New => "before init_transactions has succeeded",
+            State::Ready => "while no transaction is open",
+            State::Open => "while a transaction is open",
+            State::Ending { commit: true } => "before commit_transaction has been called again",
+            State::Ending { commit: false } => "before abort_transaction has been called again",
         };
         TransactionError::OutOfOrder { call, when }
     }

@@ -3,15 +3,15 @@ use protocol::ErrorCode;
 use super::*;
 use crate::ApiError;
 
-const FIRST: Identity = Identity { id: 7, epoch: 0 };
-const RAISED: Identity = Identity { id: 7, epoch: 1 };
+const FIRST: ProducerIdAndEpoch = ProducerIdAndEpoch { id: 7, epoch: 0 };
+const RAISED: ProducerIdAndEpoch = ProducerIdAndEpoch { id: 7, epoch: 1 };
 /// The transaction of [`FIRST`], which the coordinator knows.
-const KNOWN: Option<ToEnd> = Some(ToEnd { identity: FIRST, in_doubt: false });
+const KNOWN: Option<PendingEnd> = Some(PendingEnd { identity: FIRST, in_doubt: false });
 
 fn ready(protocol: Protocol) -> Transaction {
     let mut transaction = Transaction::new("t");
     transaction.start_init("init").unwrap();
-    transaction.set_identity(FIRST, protocol);
+    transaction.set_producer_id(FIRST, protocol);
     transaction
 }
 
@@ -21,7 +21,7 @@ fn open(protocol: Protocol) -> Transaction {
     transaction
 }
 
-fn refused(code: ErrorCode) -> ProduceError {
+fn rejected(code: ErrorCode) -> ProduceError {
     let partition = TopicPartition::new("t", 0);
     ProduceError::Refused { partition, error: ApiError::new(code) }
 }
@@ -32,14 +32,14 @@ fn rejects_out_of_order_calls() {
         matches!(result, Err(TransactionError::OutOfOrder { .. }))
     };
     let mut transaction = Transaction::new("t");
-    assert!(is_early(transaction.begin("begin", Protocol::Second).map(|_| ())));
+    assert!(is_early(transaction.begin("begin", Protocol::V2).map(|_| ())));
     assert!(is_early(transaction.check_open("send")));
-    transaction = ready(Protocol::Second);
+    transaction = ready(Protocol::V2);
     assert!(is_early(transaction.start_init("init")));
     assert!(is_early(transaction.check_open("send")));
     assert!(is_early(transaction.start_end("commit", true)));
-    transaction = open(Protocol::Second);
-    assert!(is_early(transaction.begin("begin", Protocol::Second).map(|_| ())));
+    transaction = open(Protocol::V2);
+    assert!(is_early(transaction.begin("begin", Protocol::V2).map(|_| ())));
     assert!(transaction.check_open("send").is_ok());
     transaction.start_end("commit", true).unwrap();
     assert!(is_early(transaction.check_open("send")));
@@ -48,118 +48,118 @@ fn rejects_out_of_order_calls() {
 #[test]
 fn unconfirmed_end_can_only_be_retried() {
     for commit in [true, false] {
-        let mut transaction = open(Protocol::Second);
+        let mut transaction = open(Protocol::V2);
         transaction.set_begun();
         transaction.start_end("end", commit).unwrap();
         assert!(transaction.start_end("other", !commit).is_err());
         transaction.start_end("end", commit).unwrap();
-        assert_eq!(transaction.to_end().unwrap(), KNOWN);
+        assert_eq!(transaction.pending_end().unwrap(), KNOWN);
         transaction.ended(Some(RAISED));
-        assert!(transaction.begin("begin", Protocol::Second).unwrap().is_none());
+        assert!(transaction.begin("begin", Protocol::V2).unwrap().is_none());
         assert_eq!(transaction.identity(), Some(RAISED));
     }
 }
 
 #[test]
 fn empty_transaction_needs_no_end_txn() {
-    let mut transaction = open(Protocol::Second);
+    let mut transaction = open(Protocol::V2);
     transaction.start_end("commit", true).unwrap();
-    assert_eq!(transaction.to_end().unwrap(), None);
+    assert_eq!(transaction.pending_end().unwrap(), None);
 }
 
 #[test]
 fn unconfirmed_add_requires_end_txn() {
-    let mut transaction = open(Protocol::First);
-    transaction.asked_to_add();
+    let mut transaction = open(Protocol::V1);
+    transaction.on_add_sent();
     transaction.start_end("commit", true).unwrap();
-    let perhaps = Some(ToEnd { identity: FIRST, in_doubt: true });
-    assert_eq!(transaction.to_end().unwrap(), perhaps);
-    transaction = open(Protocol::First);
+    let maybe = Some(PendingEnd { identity: FIRST, in_doubt: true });
+    assert_eq!(transaction.pending_end().unwrap(), maybe);
+    transaction = open(Protocol::V1);
     transaction.added(TopicPartition::new("t", 0));
-    transaction.asked_to_add();
+    transaction.on_add_sent();
     transaction.start_end("commit", true).unwrap();
-    assert_eq!(transaction.to_end().unwrap(), KNOWN);
+    assert_eq!(transaction.pending_end().unwrap(), KNOWN);
 }
 
 #[test]
 fn unfinished_transaction_commits_only_if_requested() {
-    assert_eq!(ready(Protocol::Second).left_open(), None);
-    let mut transaction = open(Protocol::Second);
-    assert_eq!(transaction.left_open(), Some(false));
+    assert_eq!(ready(Protocol::V2).unfinished_outcome(), None);
+    let mut transaction = open(Protocol::V2);
+    assert_eq!(transaction.unfinished_outcome(), Some(false));
     transaction.start_end("commit", true).unwrap();
-    assert_eq!(transaction.left_open(), Some(true));
-    transaction.record_failed(&refused(ErrorCode::INVALID_TIMESTAMP));
-    assert_eq!(transaction.left_open(), Some(false));
+    assert_eq!(transaction.unfinished_outcome(), Some(true));
+    transaction.record_failed(&rejected(ErrorCode::INVALID_TIMESTAMP));
+    assert_eq!(transaction.unfinished_outcome(), Some(false));
     transaction.fail(TransactionError::Fenced("t".to_owned()));
-    assert_eq!(transaction.left_open(), None);
+    assert_eq!(transaction.unfinished_outcome(), None);
 }
 
 #[test]
 fn failed_record_requires_abort() {
-    let mut transaction = open(Protocol::Second);
+    let mut transaction = open(Protocol::V2);
     transaction.set_begun();
-    transaction.record_failed(&refused(ErrorCode::MESSAGE_TOO_LARGE));
+    transaction.record_failed(&rejected(ErrorCode::MESSAGE_TOO_LARGE));
     assert!(transaction.has_stopped());
     assert!(transaction.check_open("send").unwrap_err().is_abortable());
     assert!(transaction.start_end("commit", true).unwrap_err().is_abortable());
     transaction.start_end("abort", false).unwrap();
-    assert_eq!(transaction.to_end().unwrap(), KNOWN);
+    assert_eq!(transaction.pending_end().unwrap(), KNOWN);
     transaction.ended(Some(RAISED));
-    assert!(transaction.begin("begin", Protocol::Second).unwrap().is_none());
+    assert!(transaction.begin("begin", Protocol::V2).unwrap().is_none());
     assert!(transaction.check_open("send").is_ok());
 }
 
 #[test]
 fn record_failure_during_commit_prevents_commit() {
-    let mut transaction = open(Protocol::Second);
+    let mut transaction = open(Protocol::V2);
     transaction.set_begun();
     transaction.start_end("commit", true).unwrap();
-    transaction.record_failed(&refused(ErrorCode::INVALID_TIMESTAMP));
-    assert!(transaction.to_end().unwrap_err().is_abortable());
+    transaction.record_failed(&rejected(ErrorCode::INVALID_TIMESTAMP));
+    assert!(transaction.pending_end().unwrap_err().is_abortable());
     assert!(transaction.start_end("commit", true).unwrap_err().is_abortable());
     transaction.start_end("abort", false).unwrap();
-    assert!(transaction.to_end().is_ok());
+    assert!(transaction.pending_end().is_ok());
 }
 
 #[test]
 fn fenced_producer_rejects_all_calls() {
-    let mut transaction = open(Protocol::Second);
-    transaction.record_failed(&refused(ErrorCode::MESSAGE_TOO_LARGE));
+    let mut transaction = open(Protocol::V2);
+    transaction.record_failed(&rejected(ErrorCode::MESSAGE_TOO_LARGE));
     transaction.fail(TransactionError::Fenced("t".to_owned()));
     for result in [
         transaction.start_end("abort", false),
         transaction.start_end("commit", true),
         transaction.check_open("send"),
         transaction.start_init("init"),
-        transaction.begin("begin", Protocol::Second).map(|_| ()),
+        transaction.begin("begin", Protocol::V2).map(|_| ()),
     ] {
         assert!(matches!(result, Err(TransactionError::Fenced(_))));
     }
 }
 
 #[test]
-fn the_first_protocol_adds_partitions_and_raises_the_epoch_after_an_abort() {
+fn v1_adds_partitions_and_bumps_epoch_after_abort() {
     let partition = TopicPartition::new("t", 0);
-    let mut transaction = open(Protocol::First);
+    let mut transaction = open(Protocol::V1);
     assert!(transaction.must_add(&partition));
     transaction.added(partition.clone());
     assert!(!transaction.must_add(&partition));
     transaction.start_end("commit", true).unwrap();
     transaction.ended(None);
-    assert!(transaction.begin("begin", Protocol::First).unwrap().is_none());
+    assert!(transaction.begin("begin", Protocol::V1).unwrap().is_none());
     assert!(transaction.must_add(&partition), "in each transaction");
     transaction.start_end("abort", false).unwrap();
     transaction.ended(None);
-    assert_eq!(transaction.begin("begin", Protocol::First).unwrap(), Some(FIRST));
-    transaction.set_identity(RAISED, Protocol::First);
-    assert!(transaction.begin("begin", Protocol::First).unwrap().is_none());
+    assert_eq!(transaction.begin("begin", Protocol::V1).unwrap(), Some(FIRST));
+    transaction.set_producer_id(RAISED, Protocol::V1);
+    assert!(transaction.begin("begin", Protocol::V1).unwrap().is_none());
 }
 
 #[test]
-fn upgrade_to_second_protocol_bumps_epoch() {
-    let mut transaction = ready(Protocol::First);
-    assert_eq!(transaction.begin("begin", Protocol::Second).unwrap(), Some(FIRST));
-    transaction.set_identity(RAISED, Protocol::Second);
-    assert!(transaction.begin("begin", Protocol::Second).unwrap().is_none());
+fn upgrade_to_v2_bumps_epoch() {
+    let mut transaction = ready(Protocol::V1);
+    assert_eq!(transaction.begin("begin", Protocol::V2).unwrap(), Some(FIRST));
+    transaction.set_producer_id(RAISED, Protocol::V2);
+    assert!(transaction.begin("begin", Protocol::V2).unwrap().is_none());
     assert!(!transaction.must_add(&TopicPartition::new("t", 0)));
 }

@@ -1,31 +1,31 @@
 //! The transactional producer, which writes records atomically.
 //!
-//! `machine` is the state machine and `verdict` classifies errors. `ask` calls the
+//! `machine` is the state machine and `classify` classifies errors. `request` calls the
 //! coordinators, and `offsets` adds a group's offsets. The machine is under the accumulator's lock,
 //! so an append cannot race with the end of a transaction.
 
-mod ask;
+mod classify;
 mod error;
 mod machine;
 mod offsets;
-mod verdict;
+mod request;
 
 use std::sync::Arc;
 
+use classify::RequestKind;
 use parking_lot::Mutex;
 use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use protocol::messages::{AddPartitionsToTxnRequest, EndTxnRequest, InitProducerIdRequest};
 use protocol::records::EncodedRecords;
 use protocol::{ErrorCode, Str};
-use verdict::Call;
 
-use self::ask::{Question, abortable};
-use self::machine::ToEnd;
-use super::identity::Identity;
+use self::machine::PendingEnd;
+use self::request::{CoordinatorRequest, abortable};
+use super::producer_id::ProducerIdAndEpoch;
 use super::{
     Deliveries, Delivery, Gaps, ProduceError, Producer, ProducerConfig, ProducerRecord, Shared,
 };
-use crate::cluster::Coordinated;
+use crate::cluster::CoordinatorType;
 use crate::group::coordinator::Coordinator;
 use crate::{Client, TopicPartition};
 
@@ -79,7 +79,7 @@ pub(super) struct Context {
     /// Coordinator of the group whose offsets were last sent.
     group: Mutex<Option<Arc<Coordinator>>>,
     /// Serializes requests, so that none slips into the next transaction.
-    turn: tokio::sync::Mutex<()>,
+    request_lock: tokio::sync::Mutex<()>,
 }
 
 impl TransactionalProducer {
@@ -88,14 +88,14 @@ impl TransactionalProducer {
     pub fn new(client: &Client, config: ProducerConfig, transactions: TransactionConfig) -> Self {
         let context = Arc::new(Context {
             transactional_id: Str::copy(&transactions.transactional_id),
-            coordinator: Coordinator::of(
+            coordinator: Coordinator::with_type(
                 client,
-                Coordinated::Transactions,
+                CoordinatorType::Transactions,
                 &transactions.transactional_id,
             ),
             config: transactions,
             group: Mutex::new(None),
-            turn: tokio::sync::Mutex::new(()),
+            request_lock: tokio::sync::Mutex::new(()),
         });
         let config = ProducerConfig { acks: super::Acks::All, idempotent: true, ..config };
         let transaction = Some(Arc::clone(&context));
@@ -107,11 +107,11 @@ impl TransactionalProducer {
     /// end.
     pub async fn init_transactions(&self) -> Result<(), TransactionError> {
         let call = "init_transactions";
-        let _turn = self.context.turn.lock().await;
+        let _guard = self.context.request_lock.lock().await;
         self.with(|transaction| transaction.start_init(call))?;
         let protocol = self.context.protocol(self.shared(), call).await?;
-        let identity = self.context.obtain_identity(self.shared(), call, None).await?;
-        self.with(|transaction| transaction.set_identity(identity, protocol));
+        let identity = self.context.init_producer_id(self.shared(), call, None).await?;
+        self.with(|transaction| transaction.set_producer_id(identity, protocol));
         Ok(())
     }
 
@@ -119,21 +119,22 @@ impl TransactionalProducer {
     /// after `transaction.version` switches protocol.
     pub async fn begin_transaction(&self) -> Result<(), TransactionError> {
         let call = "begin_transaction";
-        let _turn = self.context.turn.lock().await;
+        let _guard = self.context.request_lock.lock().await;
         loop {
             let protocol = self.context.protocol(self.shared(), call).await?;
             let Some(earlier) = self.with(|transaction| transaction.begin(call, protocol))? else {
                 return Ok(());
             };
-            let identity = self.context.obtain_identity(self.shared(), call, Some(earlier)).await?;
-            self.with(|transaction| transaction.set_identity(identity, protocol));
+            let identity =
+                self.context.init_producer_id(self.shared(), call, Some(earlier)).await?;
+            self.with(|transaction| transaction.set_producer_id(identity, protocol));
         }
     }
 
     /// As [`Producer::send`], as a part of the transaction. A record that fails makes the
     /// transaction fail.
     pub async fn send(&self, record: ProducerRecord) -> Result<Delivery, TransactionError> {
-        self.as_part(self.producer.send(record)).await
+        self.within_transaction(self.producer.send(record)).await
     }
 
     /// As [`Producer::send_all`], as a part of the transaction. A record that fails makes the
@@ -143,7 +144,7 @@ impl TransactionalProducer {
         records: &[ProducerRecord],
         deliveries: &mut Deliveries,
     ) -> Result<(), TransactionError> {
-        self.as_part(self.producer.send_all(records, deliveries)).await
+        self.within_transaction(self.producer.send_all(records, deliveries)).await
     }
 
     /// As [`Producer::forward`], as a part of the transaction. A record that fails makes the
@@ -154,10 +155,10 @@ impl TransactionalProducer {
         batches: &[EncodedRecords],
         deliveries: &mut Deliveries,
     ) -> Result<(), TransactionError> {
-        self.as_part(self.producer.forward(target, batches, deliveries)).await
+        self.within_transaction(self.producer.forward(target, batches, deliveries)).await
     }
 
-    async fn as_part<T>(
+    async fn within_transaction<T>(
         &self,
         send: impl Future<Output = Result<T, ProduceError>>,
     ) -> Result<T, TransactionError> {
@@ -197,11 +198,11 @@ impl TransactionalProducer {
     }
 
     async fn end(&self, call: &'static str, commit: bool) -> Result<(), TransactionError> {
-        let _turn = self.context.turn.lock().await;
+        let _guard = self.context.request_lock.lock().await;
         self.with(|transaction| transaction.start_end(call, commit))?;
         // Failures are recorded in the transaction state.
         let _ = self.producer.flush().await;
-        let identity = match self.with(|transaction| transaction.to_end())? {
+        let identity = match self.with(|transaction| transaction.pending_end())? {
             Some(known) => self.context.end(self.shared(), call, known, commit).await?,
             None => None,
         };
@@ -213,7 +214,7 @@ impl TransactionalProducer {
     /// open transaction.
     pub async fn close(&self) -> Result<(), TransactionError> {
         let mut closed = Ok(());
-        while let Some(commit) = self.with(|transaction| transaction.left_open()) {
+        while let Some(commit) = self.with(|transaction| transaction.unfinished_outcome()) {
             let ended = self.end("close", commit).await;
             // Abort if the commit failed with an abortable error.
             let continues = ended.as_ref().is_err_and(TransactionError::is_abortable);
@@ -230,16 +231,16 @@ impl TransactionalProducer {
         &self.producer.shared
     }
 
-    fn with<T>(&self, act: impl FnOnce(&mut Transaction) -> T) -> T {
-        self.shared().with_transaction(&self.context, act)
+    fn with<T>(&self, f: impl FnOnce(&mut Transaction) -> T) -> T {
+        self.shared().with_transaction(&self.context, f)
     }
 }
 
 impl Shared {
-    /// Runs `act` on the transaction under the accumulator's lock.
-    fn with_transaction<T>(&self, context: &Context, act: impl FnOnce(&mut Transaction) -> T) -> T {
+    /// Runs `f` on the transaction under the accumulator's lock.
+    fn with_transaction<T>(&self, context: &Context, f: impl FnOnce(&mut Transaction) -> T) -> T {
         let mut accumulator = self.accumulator.lock();
-        act(accumulator
+        f(accumulator
             .transaction
             .get_or_insert_with(|| Transaction::new(&context.transactional_id)))
     }
@@ -257,7 +258,7 @@ impl Context {
         if !must_add() {
             return Ok(());
         }
-        let _turn = self.turn.lock().await;
+        let _guard = self.request_lock.lock().await;
         // Another sender may have added it, or the transaction may have ended.
         let is_open = shared.with_transaction(self, |t| t.check_open("send").is_ok());
         if !is_open {
@@ -273,13 +274,13 @@ impl Context {
     }
 
     /// Requests a producer id or an epoch bump.
-    async fn obtain_identity(
+    async fn init_producer_id(
         &self,
         shared: &Shared,
         method: &'static str,
-        earlier: Option<Identity>,
-    ) -> Result<Identity, TransactionError> {
-        let earlier = earlier.unwrap_or(Identity { id: -1, epoch: -1 });
+        earlier: Option<ProducerIdAndEpoch>,
+    ) -> Result<ProducerIdAndEpoch, TransactionError> {
+        let earlier = earlier.unwrap_or(ProducerIdAndEpoch { id: -1, epoch: -1 });
         let request = InitProducerIdRequest {
             transactional_id: Some(self.transactional_id.clone()),
             transaction_timeout_ms: i32::try_from(self.config.transaction_timeout_ms)
@@ -288,15 +289,16 @@ impl Context {
             producer_epoch: earlier.epoch,
             ..Default::default()
         };
-        let question = Question {
-            call: Call::Init,
+        let coordinator_request = CoordinatorRequest {
+            call: RequestKind::Init,
             method,
             request: &request,
             max_version: i16::MAX,
             code: |response| response.error_code,
         };
-        let response = self.ask(shared, &self.coordinator, question).await?;
-        Ok(Identity { id: response.producer_id, epoch: response.producer_epoch })
+        let response =
+            self.send_with_retries(shared, &self.coordinator, coordinator_request).await?;
+        Ok(ProducerIdAndEpoch { id: response.producer_id, epoch: response.producer_epoch })
     }
 
     /// Tells the coordinator that a partition is in the transaction.
@@ -306,10 +308,11 @@ impl Context {
         partition: &TopicPartition,
     ) -> Result<(), TransactionError> {
         let identity = shared.with_transaction(self, |transaction| {
-            transaction.asked_to_add();
+            transaction.on_add_sent();
             transaction.identity()
         });
-        let Identity { id, epoch } = identity.unwrap_or(Identity { id: -1, epoch: -1 });
+        let ProducerIdAndEpoch { id, epoch } =
+            identity.unwrap_or(ProducerIdAndEpoch { id: -1, epoch: -1 });
         let request = AddPartitionsToTxnRequest {
             v3_and_below_transactional_id: self.transactional_id.clone(),
             v3_and_below_producer_id: id,
@@ -320,8 +323,8 @@ impl Context {
             }],
             ..Default::default()
         };
-        let question = Question {
-            call: Call::AddPartitions,
+        let coordinator_request = CoordinatorRequest {
+            call: RequestKind::AddPartitions,
             method: "send",
             request: &request,
             max_version: ADD_PARTITIONS_BY_PRODUCER,
@@ -331,7 +334,9 @@ impl Context {
                 codes.next().map_or(0, |partition| partition.partition_error_code)
             },
         };
-        self.ask(shared, &self.coordinator, question).await.map_err(abortable)?;
+        self.send_with_retries(shared, &self.coordinator, coordinator_request)
+            .await
+            .map_err(abortable)?;
         shared.with_transaction(self, |transaction| transaction.added(partition.clone()));
         Ok(())
     }
@@ -341,9 +346,9 @@ impl Context {
         &self,
         shared: &Shared,
         method: &'static str,
-        ToEnd { identity, in_doubt }: ToEnd,
+        PendingEnd { identity, in_doubt }: PendingEnd,
         commit: bool,
-    ) -> Result<Option<Identity>, TransactionError> {
+    ) -> Result<Option<ProducerIdAndEpoch>, TransactionError> {
         let protocol = shared.with_transaction(self, |transaction| transaction.protocol());
         let request = EndTxnRequest {
             transactional_id: self.transactional_id.clone(),
@@ -351,13 +356,13 @@ impl Context {
             producer_epoch: identity.epoch,
             committed: commit,
         };
-        let question = Question {
-            call: Call::End { commit },
+        let coordinator_request = CoordinatorRequest {
+            call: RequestKind::End { commit },
             method,
             request: &request,
             max_version: match protocol {
-                Protocol::First => END_WITHOUT_NEW_EPOCH,
-                Protocol::Second => i16::MAX,
+                Protocol::V1 => END_WITHOUT_NEW_EPOCH,
+                Protocol::V2 => i16::MAX,
             },
             code: match in_doubt {
                 false => |response| response.error_code,
@@ -368,8 +373,9 @@ impl Context {
                 },
             },
         };
-        let response = self.ask(shared, &self.coordinator, question).await?;
-        let next = Identity { id: response.producer_id, epoch: response.producer_epoch };
+        let response =
+            self.send_with_retries(shared, &self.coordinator, coordinator_request).await?;
+        let next = ProducerIdAndEpoch { id: response.producer_id, epoch: response.producer_epoch };
         Ok(Some(next).filter(|next| next.id >= 0))
     }
 }

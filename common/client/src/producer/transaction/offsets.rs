@@ -8,13 +8,13 @@ use protocol::messages::txn_offset_commit_request::{
 use protocol::messages::{AddOffsetsToTxnRequest, TxnOffsetCommitRequest};
 use protocol::{Request, Str};
 
-use super::ask::{Question, abortable};
 use super::error::TransactionError;
 use super::machine::Protocol;
-use super::{Call, Context, Shared, TransactionalProducer};
+use super::request::{CoordinatorRequest, abortable};
+use super::{Context, RequestKind, Shared, TransactionalProducer};
 use crate::consumer::GroupMetadata;
 use crate::group::coordinator::Coordinator;
-use crate::producer::identity::Identity;
+use crate::producer::producer_id::ProducerIdAndEpoch;
 use crate::types::by_topic;
 use crate::{ClientError, TopicPartition};
 
@@ -22,13 +22,13 @@ use crate::{ClientError, TopicPartition};
 const COMMIT_WITHOUT_ADDING: i16 = 4;
 
 /// Guard that fails the transaction if the offsets are not added, even on cancellation.
-struct Missing<'a> {
+struct OffsetsGuard<'a> {
     shared: &'a Shared,
     context: &'a Context,
     failure: Option<TransactionError>,
 }
 
-impl Drop for Missing<'_> {
+impl Drop for OffsetsGuard<'_> {
     fn drop(&mut self) {
         if let Some(failure) = self.failure.take() {
             self.shared.with_transaction(self.context, |transaction| transaction.fail(failure));
@@ -47,14 +47,14 @@ impl TransactionalProducer {
     ) -> Result<(), TransactionError> {
         let call = "send_offsets_to_transaction";
         let (shared, context) = (self.shared(), &*self.context);
-        let _turn = context.turn.lock().await;
+        let _guard = context.request_lock.lock().await;
         self.with(|transaction| transaction.check_open(call))?;
         if offsets.is_empty() {
             return Ok(());
         }
         let unknown = ClientError::Incomplete("the offsets, which the caller did not wait for");
         let failure = Some(TransactionError::Abortable(unknown.into()));
-        let mut missing = Missing { shared, context, failure };
+        let mut missing = OffsetsGuard { shared, context, failure };
         let result = context.commit_offsets(shared, call, offsets, group).await.map_err(abortable);
         missing.failure = result.clone().err();
         result
@@ -70,43 +70,48 @@ impl Context {
         group: &GroupMetadata,
     ) -> Result<(), TransactionError> {
         let (identity, protocol) = shared.with_transaction(self, |t| (t.identity(), t.protocol()));
-        let identity = identity.unwrap_or(Identity { id: -1, epoch: -1 });
-        if protocol == Protocol::First {
-            shared.with_transaction(self, |transaction| transaction.asked_to_add());
+        let identity = identity.unwrap_or(ProducerIdAndEpoch { id: -1, epoch: -1 });
+        if protocol == Protocol::V1 {
+            shared.with_transaction(self, |transaction| transaction.on_add_sent());
             let request = AddOffsetsToTxnRequest {
                 transactional_id: self.transactional_id.clone(),
                 producer_id: identity.id,
                 producer_epoch: identity.epoch,
                 group_id: group.group_id.clone(),
             };
-            let question = Question {
-                call: Call::AddOffsets,
+            let coordinator_request = CoordinatorRequest {
+                call: RequestKind::AddOffsets,
                 method,
                 request: &request,
                 max_version: i16::MAX,
                 code: |response| response.error_code,
             };
-            self.ask(shared, &self.coordinator, question).await?;
+            self.send_with_retries(shared, &self.coordinator, coordinator_request).await?;
         }
         shared.with_transaction(self, |transaction| transaction.set_begun());
         let request = self.offsets_request(identity, offsets, group);
-        let question = Question {
-            call: Call::CommitOffsets,
+        let coordinator_request = CoordinatorRequest {
+            call: RequestKind::CommitOffsets,
             method,
             request: &request,
             max_version: match protocol {
-                Protocol::First => COMMIT_WITHOUT_ADDING,
-                Protocol::Second => i16::MAX,
+                Protocol::V1 => COMMIT_WITHOUT_ADDING,
+                Protocol::V2 => i16::MAX,
             },
             code: first_error,
         };
-        self.ask(shared, &self.group_coordinator(shared, &group.group_id), question).await?;
+        self.send_with_retries(
+            shared,
+            &self.group_coordinator(shared, &group.group_id),
+            coordinator_request,
+        )
+        .await?;
         Ok(())
     }
 
     fn offsets_request(
         &self,
-        identity: Identity,
+        identity: ProducerIdAndEpoch,
         offsets: &[(TopicPartition, i64)],
         group: &GroupMetadata,
     ) -> TxnOffsetCommitRequest {

@@ -1,9 +1,9 @@
 //! A fault-injecting proxy that can cut connections after a given number of bytes.
 //!
-//! `pass` forwards frames and `answers` rewrites responses.
+//! `filter` forwards frames and `responses` rewrites responses.
 
-mod answers;
-mod pass;
+mod filter;
+mod responses;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
@@ -87,7 +87,9 @@ impl Proxy {
             assignment_delay,
         });
         let shared = Arc::clone(&state);
-        relay.serve(broker.to_owned(), Framing::Kafka, move |_| Some(pass::filter(shared.clone())));
+        relay.serve(broker.to_owned(), Framing::Kafka, move |_| {
+            Some(filter::filter(shared.clone()))
+        });
         Self { address: address.to_string(), state }
     }
 
@@ -112,8 +114,8 @@ impl Proxy {
     }
 
     /// Like [`Proxy::lose_next`], for several responses.
-    pub(crate) fn lose(&self, api: ApiKey, answers: u32) {
-        *self.state.lost.lock() = Some((api, answers)).filter(|(_, answers)| *answers > 0);
+    pub(crate) fn lose(&self, api: ApiKey, responses: u32) {
+        *self.state.lost.lock() = Some((api, responses)).filter(|(_, responses)| *responses > 0);
     }
 
     /// Simulates a broker that hangs after handling the API's next request.

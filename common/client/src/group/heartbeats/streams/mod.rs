@@ -1,11 +1,11 @@
 //! Membership of a streams group (KIP-1071), whose coordinator assigns tasks.
 //!
 //! Tasks are reconciled like partitions (`assignment`), and the consumer is assigned the inputs of
-//! active tasks. `tasks` converts between the two, `answers` interprets responses, `beat` sends
-//! heartbeats, and this file is the member task.
+//! active tasks. `tasks` converts between the two, `responses` interprets responses, `heartbeater`
+//! sends heartbeats, and this file is the member task.
 
-mod answers;
-mod beat;
+mod heartbeater;
+mod responses;
 mod tasks;
 
 use std::sync::Arc;
@@ -17,9 +17,12 @@ use protocol::Str;
 use protocol::messages::streams_group_heartbeat_request::Topology;
 
 use super::assignment::{Member, Step};
-use super::{AssignedConsumer, End, NAME_LIMIT, NAME_PAUSE, SESSION_MAX_AGE, Shared, session};
-use beat::Beat;
-pub(crate) use beat::remove;
+use super::{
+    AssignedConsumer, End, NAME_LOOKUP_BACKOFF, NAME_LOOKUP_TIMEOUT, SESSION_MAX_AGE, Shared,
+    session,
+};
+use heartbeater::Heartbeater;
+pub(crate) use heartbeater::remove;
 use tasks::{Counts, Tasks};
 
 const SESSION_TIMEOUT: &str = "streams.session.timeout.ms";
@@ -57,68 +60,86 @@ impl StreamsMember {
 pub(in crate::group) async fn run(
     shared: Arc<Shared>,
     consumer: Arc<dyn AssignedConsumer>,
-    who: StreamsMember,
+    streams_member: StreamsMember,
 ) {
     let members = async {
-        beat::remove_previous(&shared, &who).await;
+        heartbeater::remove_previous(&shared, &streams_member).await;
         loop {
             // A leave request is needed only from this point.
-            shared.set_identity(who.member_id.clone(), -1);
-            match live(&shared, &*consumer, &who).await {
-                End::Lost(reason) => super::lose(&shared, reason, beat::leave(&shared)).await,
-                End::Refused(error) => super::refuse(&shared, error, beat::leave(&shared)).await,
+            shared.set_identity(streams_member.member_id.clone(), -1);
+            match run_membership(&shared, &*consumer, &streams_member).await {
+                End::Lost(reason) => {
+                    super::lose(&shared, reason, heartbeater::leave(&shared)).await;
+                }
+                End::Rejected(error) => {
+                    super::report_rejection(&shared, error, heartbeater::leave(&shared)).await;
+                }
                 End::Stopped | End::Classic => break,
             }
         }
     };
     shared.stop.run_until_cancelled(members).await;
-    if !shared.stays.load(Ordering::Relaxed) {
-        beat::leave(&shared).await;
+    if !shared.skips_leave.load(Ordering::Relaxed) {
+        heartbeater::leave(&shared).await;
     }
     shared.ended.cancel();
 }
 
 /// Runs one membership from join to end.
-async fn live(shared: &Arc<Shared>, consumer: &dyn AssignedConsumer, who: &StreamsMember) -> End {
-    let (mut member, mut beat) = (Member::default(), Beat::new(shared, who));
-    let mut giving_up: Option<BoxFuture<'_, ()>> = None;
-    let (mut next, mut asked) = (Instant::now(), None::<Instant>);
+async fn run_membership(
+    shared: &Arc<Shared>,
+    consumer: &dyn AssignedConsumer,
+    streams_member: &StreamsMember,
+) -> End {
+    let (mut member, mut heartbeater) =
+        (Member::default(), Heartbeater::new(shared, streams_member));
+    let mut revocation: Option<BoxFuture<'_, ()>> = None;
+    let (mut next, mut requested_at) = (Instant::now(), None::<Instant>);
     // Input partition counts are cached per epoch, since a new epoch may mean that a topic grew.
-    let (mut counts, mut counted_in) = (Counts::new(), beat.epoch());
+    let (mut counts, mut counted_in) = (Counts::new(), heartbeater.epoch());
     let mut may_count = true;
     loop {
         let now = Instant::now();
         let step = member.step(&[], true, now);
-        let must_show = match member.target().is_empty() {
-            true => step == Step::Show && !beat.is_delayed(),
-            false => step == Step::Show || (step == Step::Wait && counted_in != beat.epoch()),
+        let must_deliver = match member.target().is_empty() {
+            true => step == Step::Deliver && !heartbeater.is_delayed(),
+            false => {
+                step == Step::Deliver || (step == Step::Wait && counted_in != heartbeater.epoch())
+            }
         };
-        if next <= now || (step == Step::Report && !beat.has_failed()) {
-            if let Some(end) = beat.send(&mut member, consumer).await {
+        if next <= now || (step == Step::SendHeartbeat && !heartbeater.has_failed()) {
+            if let Some(end) = heartbeater.send(&mut member, consumer).await {
                 return end;
             }
-            if !beat.has_failed() && asked.is_none_or(|at| at.elapsed() > SESSION_MAX_AGE) {
-                asked = Some(now);
-                tokio::spawn(session::learn(Arc::clone(shared), SESSION_TIMEOUT));
+            if !heartbeater.has_failed()
+                && requested_at.is_none_or(|at| at.elapsed() > SESSION_MAX_AGE)
+            {
+                requested_at = Some(now);
+                tokio::spawn(session::discover(Arc::clone(shared), SESSION_TIMEOUT));
             }
-            (next, may_count) = (Instant::now() + beat.pause(&member), true);
-        } else if step == Step::GiveUp && giving_up.is_none() {
-            let staying = tasks::partitions(member.give_up(true), &who.topology, &counts);
-            giving_up = Some(consumer.give_up(staying));
-        } else if must_show && may_count && giving_up.is_none() {
-            let Some(found) = count(shared, &who.topology, member.target()).await else {
-                (next, may_count) = (next.min(Instant::now() + NAME_PAUSE), false);
+            (next, may_count) = (Instant::now() + heartbeater.next_delay(&member), true);
+        } else if step == Step::Revoke && revocation.is_none() {
+            let retained =
+                tasks::partitions(member.revoke_except(true), &streams_member.topology, &counts);
+            revocation = Some(consumer.revoke_except(retained));
+        } else if must_deliver && may_count && revocation.is_none() {
+            let Some(found) = count(shared, &streams_member.topology, member.target()).await else {
+                (next, may_count) = (next.min(Instant::now() + NAME_LOOKUP_BACKOFF), false);
                 continue;
             };
-            (counts, counted_in) = (found, beat.epoch());
-            let shown = member.show();
-            *shared.standby_tasks.lock() = tasks::standby(shown);
-            consumer.take(tasks::partitions(shown, &who.topology, &counts));
+            (counts, counted_in) = (found, heartbeater.epoch());
+            let delivered = member.deliver();
+            *shared.standby_tasks.lock() = tasks::standby(delivered);
+            consumer.assign_partitions(tasks::partitions(
+                delivered,
+                &streams_member.topology,
+                &counts,
+            ));
         } else {
             tokio::select! {
-                Some(()) = OptionFuture::from(giving_up.as_mut()) => {
-                    giving_up = None;
-                    member.given_up();
+                Some(()) = OptionFuture::from(revocation.as_mut()) => {
+                    revocation = None;
+                    member.complete_revocation();
                 }
                 () = tokio::time::sleep_until(next.into()) => {}
             }
@@ -131,7 +152,7 @@ async fn count(shared: &Shared, topology: &Topology, tasks: &Tasks) -> Option<Co
     let topics: Vec<Str> = topology.subtopologies.iter().flat_map(tasks::inputs).cloned().collect();
     let fetched = shared.coordinator.client.fetch_metadata(Some(&topics), false);
     // The lookup must not block heartbeats.
-    let found = tokio::time::timeout(NAME_LIMIT, fetched).await.ok()?.ok()?;
+    let found = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, fetched).await.ok()?.ok()?;
     let counted = found
         .into_iter()
         .map(|(name, topic)| Some((name, i32::try_from(topic.ok()?.partitions.len()).ok()?)));

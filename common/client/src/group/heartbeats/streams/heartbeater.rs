@@ -9,28 +9,37 @@ use protocol::messages::{
 use protocol::{ErrorCode, Str};
 
 use super::StreamsMember;
-use super::answers::{Statuses, after_error};
-use super::tasks::{self, Kind, Role, Tasks};
+use super::responses::{Statuses, after_error};
+use super::tasks::{self, Role, TaskKind, Tasks};
 use crate::group::coordinator::Coordinator;
 use crate::group::heartbeats::assignment::Member;
-use crate::group::heartbeats::beat::{JOINING, LEAVE_TIMEOUT, LEAVING, Pace};
+use crate::group::heartbeats::heartbeater::{
+    HeartbeatTimer, JOIN_EPOCH, LEAVE_EPOCH, LEAVE_TIMEOUT,
+};
 use crate::group::heartbeats::{AssignedConsumer, End};
-use crate::group::{Identity, LostReason, Shared};
+use crate::group::{LostReason, MemberGeneration, Shared};
 use crate::{ApiError, ClientError};
 
-pub(super) struct Beat<'a> {
+pub(super) struct Heartbeater<'a> {
     shared: &'a Shared,
-    who: &'a StreamsMember,
+    streams_member: &'a StreamsMember,
     epoch: i32,
-    pace: Pace,
+    timer: HeartbeatTimer,
     joining_since: Instant,
     statuses: Statuses,
 }
 
-impl<'a> Beat<'a> {
-    pub(super) fn new(shared: &'a Shared, who: &'a StreamsMember) -> Self {
-        let (pace, statuses) = (Pace::new(shared), Statuses::default());
-        Self { shared, who, epoch: JOINING, pace, joining_since: Instant::now(), statuses }
+impl<'a> Heartbeater<'a> {
+    pub(super) fn new(shared: &'a Shared, streams_member: &'a StreamsMember) -> Self {
+        let (timer, statuses) = (HeartbeatTimer::new(shared), Statuses::default());
+        Self {
+            shared,
+            streams_member,
+            epoch: JOIN_EPOCH,
+            timer,
+            joining_since: Instant::now(),
+            statuses,
+        }
     }
 
     pub(super) fn epoch(&self) -> i32 {
@@ -42,57 +51,57 @@ impl<'a> Beat<'a> {
     }
 
     pub(super) fn has_failed(&self) -> bool {
-        self.pace.has_failed()
+        self.timer.has_failed()
     }
 
-    pub(super) fn pause(&self, member: &Member<Kind>) -> Duration {
-        self.pace.pause(self.shared, member.unchanged())
+    pub(super) fn next_delay(&self, member: &Member<TaskKind>) -> Duration {
+        self.timer.next_delay(self.shared, member.unchanged())
     }
 
     /// Sends one heartbeat. Returns `None` if the membership continues.
     pub(super) async fn send(
         &mut self,
-        member: &mut Member<Kind>,
+        member: &mut Member<TaskKind>,
         consumer: &dyn AssignedConsumer,
     ) -> Option<End> {
         let shared = self.shared;
         if !consumer.is_alive() {
             return Some(End::Lost(LostReason::NotAlive));
         }
-        let (held, sent) = (member.held().clone(), Instant::now());
+        let (owned, sent) = (member.owned().clone(), Instant::now());
         let timeout = shared.heartbeat_timeout();
-        let response = match exchange(&shared.coordinator, &self.request(&held), timeout).await {
+        let response = match exchange(&shared.coordinator, &self.request(&owned), timeout).await {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(group = shared.config.group_id, %error, "no heartbeat");
-                self.pace.failed();
-                member.unanswered();
-                return after_error(error, self.epoch == JOINING, shared.is_expired());
+                self.timer.failed();
+                member.on_failure();
+                return after_error(error, self.epoch == JOIN_EPOCH, shared.is_expired());
             }
         };
         self.epoch = response.member_epoch;
-        self.pace.answered(response.heartbeat_interval_ms);
-        shared.heard_of_coordinator(sent);
-        shared.set_identity(self.who.member_id.clone(), self.epoch);
-        member.answered((Vec::new(), held), tasks::assigned(&response), Instant::now());
-        let taken = self.statuses.take(response.status.as_ref()?, self.joining_since.elapsed());
-        taken.err().map(|error| End::Refused(error.into()))
+        self.timer.on_response(response.heartbeat_interval_ms);
+        shared.renew_session(sent);
+        shared.set_identity(self.streams_member.member_id.clone(), self.epoch);
+        member.on_response((Vec::new(), owned), tasks::assigned(&response), Instant::now());
+        let result = self.statuses.update(response.status.as_ref()?, self.joining_since.elapsed());
+        result.err().map(|error| End::Rejected(error.into()))
     }
 
     /// Builds a heartbeat. Always lists the tasks, because the coordinator may await revocation of
     /// one that never started. Omits task offsets, which Kafka 4.3 rejects.
-    fn request(&self, held: &Tasks) -> StreamsGroupHeartbeatRequest {
+    fn request(&self, owned: &Tasks) -> StreamsGroupHeartbeatRequest {
         let mut request = StreamsGroupHeartbeatRequest {
-            active_tasks: Some(tasks::listed(held, Role::Active)),
-            standby_tasks: Some(tasks::listed(held, Role::Standby)),
+            active_tasks: Some(tasks::encode(owned, Role::Active)),
+            standby_tasks: Some(tasks::encode(owned, Role::Standby)),
             warmup_tasks: Some(Vec::new()),
-            ..request(&self.shared.coordinator, self.who.member_id.clone(), self.epoch)
+            ..request(&self.shared.coordinator, self.streams_member.member_id.clone(), self.epoch)
         };
-        if self.epoch == JOINING {
+        if self.epoch == JOIN_EPOCH {
             let timeout_ms = self.shared.config.rebalance_timeout_ms;
             request.rebalance_timeout_ms = i32::try_from(timeout_ms).unwrap_or(i32::MAX);
-            request.topology = Some(self.who.topology.clone());
-            request.process_id = Some(self.who.process_id.clone());
+            request.topology = Some(self.streams_member.topology.clone());
+            request.process_id = Some(self.streams_member.process_id.clone());
             request.client_tags = Some(Vec::new());
         }
         request
@@ -110,22 +119,23 @@ async fn exchange(
     timeout: Duration,
 ) -> Result<StreamsGroupHeartbeatResponse, ClientError> {
     let response = coordinator.call_within(request, timeout).await?;
-    coordinator.note(response.error_code);
+    coordinator.observe_error(response.error_code);
     ApiError::check_with(response.error_code, response.error_message.as_ref())?;
     Ok(response)
 }
 
 /// Removes a member from the group if present, without retrying.
 pub(crate) async fn remove(coordinator: &Coordinator, member_id: Str) -> Result<(), ClientError> {
-    match exchange(coordinator, &request(coordinator, member_id, LEAVING), LEAVE_TIMEOUT).await {
+    match exchange(coordinator, &request(coordinator, member_id, LEAVE_EPOCH), LEAVE_TIMEOUT).await
+    {
         Err(error) if error.code() != Some(ErrorCode::UNKNOWN_MEMBER_ID) => Err(error),
         _ => Ok(()),
     }
 }
 
 pub(super) async fn leave(shared: &Shared) {
-    let Identity { member_id, .. } =
-        std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
+    let MemberGeneration { member_id, .. } =
+        std::mem::replace(&mut *shared.identity.lock(), MemberGeneration::NON_MEMBER);
     if !member_id.is_empty()
         && let Err(error) = remove(&shared.coordinator, member_id).await
     {
@@ -133,16 +143,16 @@ pub(super) async fn leave(shared: &Shared) {
     }
 }
 
-/// Removes the predecessors of `who`. On failure they stay until their sessions expire.
-pub(super) async fn remove_previous(shared: &Shared, who: &StreamsMember) {
+/// Removes the predecessors of `streams_member`. On failure they stay until their sessions expire.
+pub(super) async fn remove_previous(shared: &Shared, streams_member: &StreamsMember) {
     let group = &shared.config.group_id;
-    if let Some(id) = &who.previous_member_id
+    if let Some(id) = &streams_member.previous_member_id
         && let Err(error) = remove(&shared.coordinator, id.clone()).await
     {
         tracing::debug!(group, %error, "removing the previous member");
     }
-    if who.previous_instance_id.is_some() {
-        let group_instance_id = who.previous_instance_id.clone();
+    if streams_member.previous_instance_id.is_some() {
+        let group_instance_id = streams_member.previous_instance_id.clone();
         let members = vec![MemberIdentity { group_instance_id, ..Default::default() }];
         let request =
             LeaveGroupRequest { group_id: Str::copy(group), members, ..Default::default() };

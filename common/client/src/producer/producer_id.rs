@@ -7,7 +7,7 @@ use crate::{ApiError, Client, ClientError};
 
 /// Producer id and epoch, as given by a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Identity {
+pub(super) struct ProducerIdAndEpoch {
     pub(super) id: i64,
     pub(super) epoch: i16,
 }
@@ -18,7 +18,10 @@ pub(super) fn sequence_after(first: i32, count: i32) -> i32 {
 }
 
 /// Requests a new producer id, without retrying.
-pub(super) async fn obtain(client: &Client, lane: Lane) -> Result<Identity, ClientError> {
+pub(super) async fn init_producer_id(
+    client: &Client,
+    lane: Lane,
+) -> Result<ProducerIdAndEpoch, ClientError> {
     let request = InitProducerIdRequest {
         // Kafka's default is the empty string, which is not a legal id.
         transactional_id: None,
@@ -31,7 +34,7 @@ pub(super) async fn obtain(client: &Client, lane: Lane) -> Result<Identity, Clie
         None => client.call_any(&request).await?,
     };
     ApiError::check(response.error_code)?;
-    Ok(Identity { id: response.producer_id, epoch: response.producer_epoch })
+    Ok(ProducerIdAndEpoch { id: response.producer_id, epoch: response.producer_epoch })
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Delays queued requests while the connection is throttled or its lease is uncertain.
 
 use super::Shared;
-use crate::consumer::{ASK_AGAIN, Leave};
+use crate::consumer::{LEASE_POLL_INTERVAL, LeaseState};
 
 /// Waits until requests may be written. Returns `false` if the lease ends, even while throttled.
 pub(super) async fn until_writable(shared: &Shared) -> bool {
@@ -10,10 +10,12 @@ pub(super) async fn until_writable(shared: &Shared) -> bool {
         return true;
     };
     loop {
-        match lease.leave() {
-            Leave::Ended => return false,
-            Leave::Granted if !shared.throttle.is_paused() => return true,
-            Leave::Granted | Leave::Doubtful => tokio::time::sleep(ASK_AGAIN).await,
+        match lease.state() {
+            LeaseState::Ended => return false,
+            LeaseState::Valid if !shared.throttle.is_throttled() => return true,
+            LeaseState::Valid | LeaseState::Uncertain => {
+                tokio::time::sleep(LEASE_POLL_INTERVAL).await;
+            }
         }
     }
 }

@@ -7,13 +7,13 @@ use super::CallError;
 
 const FAILED: &str = "authentication failed";
 /// Follows [`FAILED`] when the client's credentials have never been accepted.
-const FINAL: &str = ": ";
-const PASSING: &str = " after it had worked: ";
+const FATAL: &str = ": ";
+const RETRIABLE: &str = " after it had worked: ";
 
 /// Formats the reason of a [`CallError`] for this failure.
 pub(super) fn reason(error: impl Into<ConnectError>) -> String {
     let error = error.into();
-    if error.is_authentication() { format!("{FAILED}{FINAL}{error}") } else { error.to_string() }
+    if error.is_authentication() { format!("{FAILED}{FATAL}{error}") } else { error.to_string() }
 }
 
 impl CallError {
@@ -23,17 +23,17 @@ impl CallError {
     }
 
     /// Returns the cause of a non-retriable authentication error.
-    pub(crate) fn final_refusal(&self) -> Option<&str> {
+    pub(crate) fn fatal_auth_error(&self) -> Option<&str> {
         let Self::Connect { reason, .. } = self else { return None };
-        reason.strip_prefix(FAILED)?.strip_prefix(FINAL)
+        reason.strip_prefix(FAILED)?.strip_prefix(FATAL)
     }
 
     /// Makes an authentication error retriable, for a client that has authenticated before.
-    pub(crate) fn passing(self) -> Self {
-        match (&self, self.final_refusal()) {
+    pub(crate) fn into_retriable(self) -> Self {
+        match (&self, self.fatal_auth_error()) {
             (Self::Connect { address, .. }, Some(cause)) => Self::Connect {
                 address: address.clone(),
-                reason: format!("{FAILED}{PASSING}{cause}"),
+                reason: format!("{FAILED}{RETRIABLE}{cause}"),
             },
             _ => self,
         }

@@ -18,7 +18,7 @@ const METADATA_DELAY: Duration = Duration::from_secs(3);
 pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool) -> Option<End> {
     if let ClientError::Call(CallError::UnsupportedApi { .. }) = error {
         let message = Some("The group's coordinator does not support streams groups.".to_owned());
-        return Some(End::Refused(
+        return Some(End::Rejected(
             ApiError { code: ErrorCode::UNSUPPORTED_VERSION, message }.into(),
         ));
     }
@@ -30,7 +30,7 @@ pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool
             | ErrorCode::FENCED_MEMBER_EPOCH
             | ErrorCode::GROUP_ID_NOT_FOUND),
         ) if !is_joining => Some(End::Lost(LostReason::Expelled(code))),
-        _ if !error.is_retriable() => Some(End::Refused(error)),
+        _ if !error.is_retriable() => Some(End::Rejected(error)),
         _ if !is_joining && is_expired => Some(End::Lost(LostReason::SessionTimeout)),
         _ => None,
     }
@@ -47,10 +47,10 @@ pub(super) struct Statuses {
 impl Statuses {
     /// Applies statuses received `age` after joining began. Fails if the group cannot run the
     /// topology.
-    pub(super) fn take(&mut self, statuses: &[Status], age: Duration) -> Result<(), ApiError> {
+    pub(super) fn update(&mut self, statuses: &[Status], age: Duration) -> Result<(), ApiError> {
         self.is_delayed = !statuses.is_empty();
-        let obstacles = statuses.iter().filter(|status| status.status_code != ASSIGNMENT_DELAYED);
-        let details: Vec<&str> = obstacles.map(|status| status.status_detail.as_str()).collect();
+        let blocking = statuses.iter().filter(|status| status.status_code != ASSIGNMENT_DELAYED);
+        let details: Vec<&str> = blocking.map(|status| status.status_detail.as_str()).collect();
         self.was_ready |= details.is_empty();
         if details.is_empty() || (!self.was_ready && age < METADATA_DELAY) {
             return Ok(());
@@ -80,14 +80,14 @@ mod tests {
             (ErrorCode::UNSUPPORTED_VERSION, true, false, "refused"),
             (ErrorCode::GROUP_AUTHORIZATION_FAILED, false, false, "refused"),
         ];
-        for (code, is_joining, is_expired, wanted) in table {
+        for (code, is_joining, is_expired, expected) in table {
             let found = match after_error(code.into(), is_joining, is_expired) {
                 None => "again",
                 Some(End::Lost(_)) => "lost",
-                Some(End::Refused(_)) => "refused",
+                Some(End::Rejected(_)) => "refused",
                 Some(End::Stopped | End::Classic) => "ended",
             };
-            assert_eq!(found, wanted, "{code:?} {is_joining} {is_expired}");
+            assert_eq!(found, expected, "{code:?} {is_joining} {is_expired}");
         }
     }
 
@@ -95,13 +95,13 @@ mod tests {
     fn missing_topics_are_waited_for_only_just_after_joining() {
         let status = |status_code| [Status { status_code, status_detail: "Why.".into() }];
         let mut statuses = Statuses::default();
-        assert_eq!(statuses.take(&status(3), Duration::ZERO), Ok(()));
-        let refusal = statuses.take(&status(3), METADATA_DELAY).unwrap_err();
-        assert_eq!(refusal.message.as_deref(), Some("Why."));
-        assert_eq!(statuses.take(&status(ASSIGNMENT_DELAYED), METADATA_DELAY), Ok(()));
+        assert_eq!(statuses.update(&status(3), Duration::ZERO), Ok(()));
+        let rejection = statuses.update(&status(3), METADATA_DELAY).unwrap_err();
+        assert_eq!(rejection.message.as_deref(), Some("Why."));
+        assert_eq!(statuses.update(&status(ASSIGNMENT_DELAYED), METADATA_DELAY), Ok(()));
         assert!(statuses.is_delayed);
-        assert_eq!(statuses.take(&[], Duration::ZERO), Ok(()));
+        assert_eq!(statuses.update(&[], Duration::ZERO), Ok(()));
         assert!(!statuses.is_delayed);
-        assert!(statuses.take(&status(1), Duration::ZERO).is_err());
+        assert!(statuses.update(&status(1), Duration::ZERO).is_err());
     }
 }

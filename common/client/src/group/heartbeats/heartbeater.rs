@@ -9,35 +9,35 @@ use protocol::messages::consumer_group_heartbeat_response::Assignment as Assigne
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Str};
 
-use super::assignment::{Assignment, Member, Report};
+use super::assignment::{Assignment, HeartbeatFields, Member};
 use super::{AssignedConsumer, End, Shared};
 use crate::group::member::group_error;
-use crate::group::{Identity, LostReason};
+use crate::group::{LostReason, MemberGeneration};
 use crate::{ApiError, CallError, ClientError};
 
 /// Sentinel epochs for joining, leaving, and a static member leaving temporarily.
-pub(super) const JOINING: i32 = 0;
-pub(super) const LEAVING: i32 = -1;
-const LEAVING_FOR_A_WHILE: i32 = -2;
+pub(super) const JOIN_EPOCH: i32 = 0;
+pub(super) const LEAVE_EPOCH: i32 = -1;
+const STATIC_LEAVE_EPOCH: i32 = -2;
 /// Heartbeat delay after a change. It doubles up to the coordinator's interval, so the member
 /// learns quickly when others release partitions.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const INITIAL_DELAY: Duration = Duration::from_millis(100);
 pub(super) const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Heartbeat scheduling.
-pub(super) struct Pace {
+pub(super) struct HeartbeatTimer {
     interval: Duration,
     /// Consecutive failed heartbeats.
     failures: u32,
 }
 
-impl Pace {
+impl HeartbeatTimer {
     pub(super) fn new(shared: &Shared) -> Self {
         let interval = Duration::from_millis(shared.config.heartbeat_interval_ms.max(1).into());
         Self { interval, failures: 0 }
     }
 
-    pub(super) fn answered(&mut self, interval_ms: i32) {
+    pub(super) fn on_response(&mut self, interval_ms: i32) {
         self.interval = Duration::from_millis(interval_ms.max(1).unsigned_abs().into());
         self.failures = 0;
     }
@@ -51,36 +51,36 @@ impl Pace {
     }
 
     /// Returns the idle heartbeat delay after `unchanged` responses without a change.
-    pub(super) fn pause(&self, shared: &Shared, unchanged: u32) -> Duration {
+    pub(super) fn next_delay(&self, shared: &Shared, unchanged: u32) -> Duration {
         match self.failures {
-            0 => Backoff::new(FIRST_PAUSE, self.interval).delay(unchanged),
+            0 => Backoff::new(INITIAL_DELAY, self.interval).delay(unchanged),
             n => shared.coordinator.client.config().backoff(n - 1).min(self.interval),
         }
     }
 }
 
-pub(super) struct Beat<'a> {
+pub(super) struct Heartbeater<'a> {
     shared: &'a Shared,
     member_id: &'a Str,
     epoch: i32,
-    pace: Pace,
+    timer: HeartbeatTimer,
     joining_since: Instant,
     /// The member has been in the group before, under the same `group.instance.id`.
-    comes_back: bool,
+    is_returning: bool,
 }
 
-impl<'a> Beat<'a> {
-    pub(super) fn new(shared: &'a Shared, member_id: &'a Str, comes_back: bool) -> Self {
-        let (pace, joining_since) = (Pace::new(shared), Instant::now());
-        Self { shared, member_id, epoch: JOINING, pace, joining_since, comes_back }
+impl<'a> Heartbeater<'a> {
+    pub(super) fn new(shared: &'a Shared, member_id: &'a Str, is_returning: bool) -> Self {
+        let (timer, joining_since) = (HeartbeatTimer::new(shared), Instant::now());
+        Self { shared, member_id, epoch: JOIN_EPOCH, timer, joining_since, is_returning }
     }
 
     pub(super) fn has_failed(&self) -> bool {
-        self.pace.has_failed()
+        self.timer.has_failed()
     }
 
-    pub(super) fn pause(&self, member: &Member) -> Duration {
-        self.pace.pause(self.shared, member.unchanged())
+    pub(super) fn next_delay(&self, member: &Member) -> Duration {
+        self.timer.next_delay(self.shared, member.unchanged())
     }
 
     /// Sends one heartbeat. Returns `None` if the membership continues.
@@ -94,21 +94,25 @@ impl<'a> Beat<'a> {
             return Some(End::Lost(LostReason::NotAlive));
         }
         let report = member.report(&topics);
-        let held = member.held().clone();
+        let owned = member.owned().clone();
         let request = self.request(report, consumer);
         let sent = Instant::now();
         let error = match self.exchange(&request).await {
             Ok(response) => {
-                self.take(&response, sent);
-                member.answered((topics, held), response.assignment.map(target), Instant::now());
+                self.update(&response, sent);
+                member.on_response(
+                    (topics, owned),
+                    response.assignment.map(target),
+                    Instant::now(),
+                );
                 return None;
             }
             Err(error) => error,
         };
-        self.pace.failed();
-        member.unanswered();
+        self.timer.failed();
+        member.on_failure();
         tracing::debug!(group = self.shared.config.group_id, %error, "no heartbeat");
-        if self.epoch == JOINING && error.code() == Some(ErrorCode::UNRELEASED_INSTANCE_ID) {
+        if self.epoch == JOIN_EPOCH && error.code() == Some(ErrorCode::UNRELEASED_INSTANCE_ID) {
             return self.end_as_static(error).await;
         }
         self.end(error)
@@ -117,21 +121,21 @@ impl<'a> Beat<'a> {
     /// Handles a `group.instance.id` that is already in use. The holder may be this member, after a
     /// lost join response or an unnoticed departure. Only the holder can release it.
     async fn end_as_static(&self, error: ClientError) -> Option<End> {
-        let left = say_leaving(self.shared, self.member_id.clone(), LEAVING_FOR_A_WHILE).await;
-        let is_other = left.is_err_and(|e| e.code() == Some(ErrorCode::FENCED_INSTANCE_ID));
+        let result = send_leave(self.shared, self.member_id.clone(), STATIC_LEAVE_EPOCH).await;
+        let is_other = result.is_err_and(|e| e.code() == Some(ErrorCode::FENCED_INSTANCE_ID));
         let session = Duration::from_millis(self.shared.config.session_timeout_ms.into());
         match is_other {
             // Another member took the id while this one was out of the group.
-            true if self.comes_back => {
+            true if self.is_returning => {
                 Some(End::Lost(LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID)))
             }
             // The holder may have crashed, so allow its session to expire first.
-            true if self.joining_since.elapsed() > 2 * session => Some(End::Refused(error)),
+            true if self.joining_since.elapsed() > 2 * session => Some(End::Rejected(error)),
             _ => None,
         }
     }
 
-    fn take(&mut self, response: &ConsumerGroupHeartbeatResponse, sent: Instant) {
+    fn update(&mut self, response: &ConsumerGroupHeartbeatResponse, sent: Instant) {
         let Self { shared, member_id, .. } = *self;
         if self.epoch != response.member_epoch {
             tracing::debug!(
@@ -141,14 +145,14 @@ impl<'a> Beat<'a> {
             );
         }
         self.epoch = response.member_epoch;
-        self.pace.answered(response.heartbeat_interval_ms);
-        shared.heard_of_coordinator(sent);
+        self.timer.on_response(response.heartbeat_interval_ms);
+        shared.renew_session(sent);
         shared.set_identity(member_id.clone(), self.epoch);
     }
 
     fn request(
         &self,
-        report: Report,
+        report: HeartbeatFields,
         consumer: &dyn AssignedConsumer,
     ) -> ConsumerGroupHeartbeatRequest {
         let config = &self.shared.config;
@@ -162,7 +166,7 @@ impl<'a> Beat<'a> {
             rebalance_timeout_ms: if full { millis } else { -1 },
             subscribed_topic_names: report.topics,
             server_assignor: full.then(|| consumer.assignor()),
-            topic_partitions: report.held.map(partitions),
+            topic_partitions: report.owned.map(partitions),
             ..Default::default()
         }
     }
@@ -173,14 +177,14 @@ impl<'a> Beat<'a> {
     ) -> Result<ConsumerGroupHeartbeatResponse, ClientError> {
         let coordinator = &self.shared.coordinator;
         let response = coordinator.call_within(request, self.shared.heartbeat_timeout()).await?;
-        coordinator.note(response.error_code);
+        coordinator.observe_error(response.error_code);
         ApiError::check_with(response.error_code, response.error_message.as_ref())?;
         Ok(response)
     }
 
     /// Returns how `error` ends the membership, if it does.
     fn end(&self, error: ClientError) -> Option<End> {
-        let is_joining = self.epoch == JOINING;
+        let is_joining = self.epoch == JOIN_EPOCH;
         let code = match &error {
             // The group has moved to a broker of an earlier release.
             ClientError::Call(CallError::UnsupportedApi { .. }) => {
@@ -212,7 +216,7 @@ impl<'a> Beat<'a> {
                 self.shared.protocol.failed(group_error(self.shared, error));
                 None
             }
-            _ if !error.is_retriable() => Some(End::Refused(error)),
+            _ if !error.is_retriable() => Some(End::Rejected(error)),
             _ if !is_joining && self.shared.is_expired() => {
                 Some(End::Lost(LostReason::SessionTimeout))
             }
@@ -221,12 +225,12 @@ impl<'a> Beat<'a> {
     }
 }
 
-fn partitions(held: Assignment) -> Vec<TopicPartitions> {
+fn partitions(owned: Assignment) -> Vec<TopicPartitions> {
     let topic = |(topic_id, partitions): (_, std::collections::BTreeSet<i32>)| TopicPartitions {
         topic_id,
         partitions: partitions.into_iter().collect(),
     };
-    held.into_iter().map(topic).collect()
+    owned.into_iter().map(topic).collect()
 }
 
 fn target(assigned: Assigned) -> Assignment {
@@ -237,19 +241,19 @@ fn target(assigned: Assigned) -> Assignment {
 
 /// Sends one leave heartbeat. A static member is expected back unless it leaves permanently.
 pub(super) async fn leave(shared: &Shared) {
-    let identity = std::mem::replace(&mut *shared.identity.lock(), Identity::NOBODY);
+    let identity = std::mem::replace(&mut *shared.identity.lock(), MemberGeneration::NON_MEMBER);
     if identity.member_id.is_empty() {
         return;
     }
     let is_static = shared.config.group_instance_id.is_some();
-    let comes_back = is_static && !shared.permanently.load(Ordering::Relaxed);
-    let epoch = if comes_back { LEAVING_FOR_A_WHILE } else { LEAVING };
-    if let Err(error) = say_leaving(shared, identity.member_id, epoch).await {
+    let is_returning = is_static && !shared.permanently.load(Ordering::Relaxed);
+    let epoch = if is_returning { STATIC_LEAVE_EPOCH } else { LEAVE_EPOCH };
+    if let Err(error) = send_leave(shared, identity.member_id, epoch).await {
         tracing::debug!(group = shared.config.group_id, %error, "leaving");
     }
 }
 
-async fn say_leaving(shared: &Shared, member_id: Str, epoch: i32) -> Result<(), ClientError> {
+async fn send_leave(shared: &Shared, member_id: Str, epoch: i32) -> Result<(), ClientError> {
     let request = ConsumerGroupHeartbeatRequest {
         group_id: Str::copy(&shared.config.group_id),
         member_id,

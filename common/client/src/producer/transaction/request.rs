@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use protocol::{ErrorCode, Request};
 
+use super::classify::{self, ErrorAction, RequestKind};
 use super::error::TransactionError;
 use super::machine::Protocol;
-use super::verdict::{self, Call, Verdict};
 use super::{Context, Shared};
 use crate::ClientError;
 use crate::cluster::Retry;
 use crate::group::coordinator::Coordinator;
 
 /// A request, its send options and the accessor for its error code.
-pub(super) struct Question<'a, R: Request> {
-    pub(super) call: Call,
+pub(super) struct CoordinatorRequest<'a, R: Request> {
+    pub(super) call: RequestKind,
     /// Name of the calling producer method.
     pub(super) method: &'static str,
     pub(super) request: &'a R,
@@ -33,51 +33,53 @@ impl Context {
         loop {
             let error = match self.coordinator.connection_within(retry.time_left()).await {
                 Ok(connection) => {
-                    return Ok(Protocol::of_level(connection.feature_level("transaction.version")));
+                    return Ok(Protocol::from_level(
+                        connection.feature_level("transaction.version"),
+                    ));
                 }
                 Err(error) => error,
             };
             if !error.is_retriable() {
                 return Err(TransactionError::Fatal(error.into()));
             }
-            retry.again(error).await.map_err(|last| unfinished(shared, method, last))?;
+            retry.backoff(error).await.map_err(|last| unfinished(shared, method, last))?;
         }
     }
 
     /// Retries until success or a non-retriable error. Records abortable and fatal errors in the
     /// state machine.
-    pub(super) async fn ask<R: Request>(
+    pub(super) async fn send_with_retries<R: Request>(
         &self,
         shared: &Shared,
         coordinator: &Coordinator,
-        question: Question<'_, R>,
+        coordinator_request: CoordinatorRequest<'_, R>,
     ) -> Result<R::Response, TransactionError> {
         let mut retry = Retry::within(&shared.client, max_block(shared));
-        let Question { call, method, request, max_version, code } = question;
+        let CoordinatorRequest { call, method, request, max_version, code } = coordinator_request;
         loop {
             let limit = retry.time_left().min(shared.client.config().request_timeout());
             let error = match coordinator.call_up_to(request, max_version, limit).await {
                 Ok(response) => match ErrorCode(code(&response)).ok() {
                     Ok(()) => return Ok(response),
                     Err(code) => {
-                        coordinator.note(code.0);
+                        coordinator.observe_error(code.0);
                         ClientError::from(code)
                     }
                 },
                 Err(error) => error,
             };
-            let verdict = match error.code() {
-                Some(code) => verdict::of_answer(call, code),
-                None if error.is_retriable() => Verdict::Again,
-                None => Verdict::Fatal,
+            let action = match error.code() {
+                Some(code) => classify::response_error(call, code),
+                None if error.is_retriable() => ErrorAction::Retry,
+                None => ErrorAction::Fatal,
             };
-            let waited = match verdict {
+            let waited = match action {
                 // The previous transaction is still completing.
-                Verdict::Again if error.code() == Some(ErrorCode::CONCURRENT_TRANSACTIONS) => {
-                    retry.again_soon(error).await
+                ErrorAction::Retry if error.code() == Some(ErrorCode::CONCURRENT_TRANSACTIONS) => {
+                    retry.short_backoff(error).await
                 }
-                Verdict::Again => retry.again(error).await,
-                verdict => return Err(self.failed(shared, call, verdict, error)),
+                ErrorAction::Retry => retry.backoff(error).await,
+                action => return Err(self.failed(shared, call, action, error)),
             };
             waited.map_err(|last| unfinished(shared, method, last))?;
         }
@@ -86,17 +88,17 @@ impl Context {
     fn failed(
         &self,
         shared: &Shared,
-        call: Call,
-        verdict: Verdict,
+        call: RequestKind,
+        action: ErrorAction,
         cause: ClientError,
     ) -> TransactionError {
-        let error = match verdict {
-            Verdict::Fenced => TransactionError::Fenced(self.config.transactional_id.clone()),
-            Verdict::Fatal => TransactionError::Fatal(cause.into()),
-            Verdict::Abort | Verdict::Again => TransactionError::Abortable(cause.into()),
+        let error = match action {
+            ErrorAction::Fenced => TransactionError::Fenced(self.config.transactional_id.clone()),
+            ErrorAction::Fatal => TransactionError::Fatal(cause.into()),
+            ErrorAction::Abort | ErrorAction::Retry => TransactionError::Abortable(cause.into()),
         };
         // Initialization may be retried once the cause is fixed.
-        if call != Call::Init || verdict == Verdict::Fenced {
+        if call != RequestKind::Init || action == ErrorAction::Fenced {
             shared.with_transaction(self, |transaction| transaction.fail(error.clone()));
         }
         error

@@ -25,8 +25,8 @@ async fn joins_once_rejection_is_resolved() {
     let consumer = Consumer::new(&client, config);
     consumer.subscribe(vec![topic]).unwrap();
     for _ in 0..2 {
-        let refused = consumer.poll(TIMEOUT).await;
-        assert!(matches!(refused, Err(ConsumeError::Group(_))), "{refused:?}");
+        let rejected = consumer.poll(TIMEOUT).await;
+        assert!(matches!(rejected, Err(ConsumeError::Group(_))), "{rejected:?}");
     }
     other.leave().await;
     let joined = async {

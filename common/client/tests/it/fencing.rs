@@ -38,23 +38,23 @@ async fn until_assigned(consumer: &Consumer) {
 
 /// Polls `old` until it fails and asserts that `new` remains a member.
 async fn check_replaced(old: &Consumer, new: &Consumer) {
-    let place = new.member_id();
-    let refused = async {
+    let member_id = new.member_id();
+    let rejected = async {
         loop {
             let polled = old.poll(POLL).await;
-            assert_eq!(new.member_id(), place, "the older consumer has taken the place back");
+            assert_eq!(new.member_id(), member_id, "the older consumer has taken the place back");
             if let Err(error) = polled {
                 return error;
             }
         }
     };
-    let error = tokio::time::timeout(TIMEOUT, refused).await.unwrap();
+    let error = tokio::time::timeout(TIMEOUT, rejected).await.unwrap();
     assert!(matches!(error, ConsumeError::Group(_)), "{error}");
     assert!(error.to_string().contains("worker-1"), "{error}");
     for _ in 0..10 {
         old.poll(POLL).await.unwrap();
         new.poll(POLL).await.unwrap();
-        assert_eq!(new.member_id(), place);
+        assert_eq!(new.member_id(), member_id);
     }
     assert_eq!((old.assignment().len(), new.assignment().len()), (0, 1));
 }
@@ -75,8 +75,8 @@ async fn fenced_member_rejoins_only_on_request() {
 async fn member_fenced_while_stalled_does_not_rejoin() {
     let cluster = Cluster::start().await;
     let (client, topic, group) = (cluster.client(), cluster.topic(1).await, group_name());
-    let impatient = ConsumerConfig { max_poll_interval_ms: 200, ..config(&group) };
-    let old = start(&client, impatient, &topic).await;
+    let short_timeout = ConsumerConfig { max_poll_interval_ms: 200, ..config(&group) };
+    let old = start(&client, short_timeout, &topic).await;
     let out = async {
         while !old.member_id().is_empty() {
             tokio::time::sleep(POLL).await;

@@ -11,57 +11,57 @@ use super::delivery::{Outcome, Outcomes};
 
 /// Outcome of a range of a batch's records.
 #[derive(Debug, Clone)]
-pub(super) struct Piece {
+pub(super) struct Part {
     pub(super) first: i32,
     pub(super) outcome: Outcome,
 }
 
 /// A split batch. Its deliveries wait for all pieces.
 #[derive(Debug)]
-pub(super) struct Whole {
+pub(super) struct SplitBatch {
     sender: oneshot::Sender<Outcomes>,
     /// Records without an outcome.
     left: i32,
-    pieces: Vec<Piece>,
+    parts: Vec<Part>,
 }
 
 /// Recipient of a batch's outcome.
 #[derive(Debug)]
-pub(super) enum Report {
+pub(super) enum Recipient {
     /// The deliveries of its records.
     Records(oneshot::Sender<Outcomes>),
     /// The original batch, until all its pieces are complete.
-    Piece(Arc<Mutex<Option<Whole>>>),
+    Part(Arc<Mutex<Option<SplitBatch>>>),
 }
 
-impl Report {
+impl Recipient {
     /// Splits the recipient for two pieces of a batch of `count` records.
-    pub(super) fn split(self, count: i32) -> [Report; 2] {
+    pub(super) fn split(self, count: i32) -> [Recipient; 2] {
         let whole = match self {
-            Self::Piece(whole) => whole,
+            Self::Part(whole) => whole,
             Self::Records(sender) => {
-                let whole = Whole { sender, left: count, pieces: Vec::new() };
+                let whole = SplitBatch { sender, left: count, parts: Vec::new() };
                 Arc::new(Mutex::new(Some(whole)))
             }
         };
-        [Self::Piece(Arc::clone(&whole)), Self::Piece(whole)]
+        [Self::Part(Arc::clone(&whole)), Self::Part(whole)]
     }
 
     /// Reports the outcome of `count` records from `first`. Returns whether the batch is complete.
     pub(super) fn finish(self, first: i32, count: i32, outcome: Outcome) -> bool {
         let (sender, outcomes) = match self {
             Self::Records(sender) => (sender, Outcomes::Same(outcome)),
-            Self::Piece(whole) => {
+            Self::Part(whole) => {
                 let mut unfinished = whole.lock();
                 let Some(mut whole) = unfinished.take() else { return false };
-                whole.pieces.push(Piece { first, outcome });
+                whole.parts.push(Part { first, outcome });
                 whole.left -= count;
                 if whole.left > 0 {
                     *unfinished = Some(whole);
                     return false;
                 }
-                whole.pieces.sort_by_key(|piece| piece.first);
-                (whole.sender, Outcomes::Pieces(whole.pieces.into()))
+                whole.parts.sort_by_key(|part| part.first);
+                (whole.sender, Outcomes::Parts(whole.parts.into()))
             }
         };
         // The receiver may have been dropped.
@@ -71,16 +71,23 @@ impl Report {
 }
 
 /// Splits the records of an encoded batch into two builders.
-pub(super) fn halves(batch: &bytes::Bytes) -> Result<[BatchBuilder; 2], RecordsError> {
+pub(super) fn split_records(batch: &bytes::Bytes) -> Result<[BatchBuilder; 2], RecordsError> {
     let batch = Encoded::parse(batch)?;
     let codec = batch.header().compression()?;
     let half = batch.header().record_count / 2;
-    let mut halves = [BatchBuilder::new(codec), BatchBuilder::new(codec)];
-    halves.iter_mut().for_each(|half| half.set_transactional(batch.header().is_transactional()));
+    let mut split_records = [BatchBuilder::new(codec), BatchBuilder::new(codec)];
+    split_records
+        .iter_mut()
+        .for_each(|half| half.set_transactional(batch.header().is_transactional()));
     for (index, record) in (0..).zip(batch.records()?) {
         let record = record?;
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
-        halves[usize::from(index >= half)].append(record.timestamp, key, value, &record.headers)?;
+        split_records[usize::from(index >= half)].append(
+            record.timestamp,
+            key,
+            value,
+            &record.headers,
+        )?;
     }
-    Ok(halves)
+    Ok(split_records)
 }

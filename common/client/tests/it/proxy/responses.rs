@@ -16,7 +16,7 @@ use protocol::{ApiKey, ErrorCode};
 use super::State;
 
 /// Returns the response to send to the client in place of the broker's.
-pub(super) fn changed(
+pub(super) fn rewrite(
     frame: Vec<u8>,
     (api, version, id): (ApiKey, i16, i32),
     state: &State,
@@ -28,13 +28,13 @@ pub(super) fn changed(
             std::thread::sleep(state.assignment_delay);
             if state.fence_member.swap(false, Ordering::SeqCst) {
                 let error_code = ErrorCode::FENCED_INSTANCE_ID.0;
-                let refusal = SyncGroupResponse { error_code, ..Default::default() };
-                encode(api, version, id, &refusal)
+                let rejection = SyncGroupResponse { error_code, ..Default::default() };
+                encode(api, version, id, &rejection)
             } else {
                 frame
             }
         }
-        _ => match state.failing.lock().take_if(|(of, _)| *of == api) {
+        _ => match state.failing.lock().take_if(|(failing_api, _)| *failing_api == api) {
             Some((_, code)) => failure(api, version, id, code),
             None => frame,
         },

@@ -8,7 +8,7 @@ use protocol::ApiKey;
 use protocol::frame::LENGTH_BYTES;
 use test_proxy::{Action, Direction};
 
-use super::{NEVER, State, answers};
+use super::{NEVER, State, responses};
 
 /// API and version of each unanswered request, by correlation id.
 type Versions = Mutex<std::collections::HashMap<i32, (ApiKey, i16)>>;
@@ -33,10 +33,10 @@ fn filter_response(frame: &mut Vec<u8>, state: &State, versions: &Versions) -> A
     let Some((api, version)) = versions.lock().remove(&id) else {
         return spend_budget(frame, state);
     };
-    if let Some((_, answers)) =
+    if let Some((_, responses)) =
         state.lost.lock().as_mut().filter(|lost| lost.0 == api && lost.1 > 0)
     {
-        *answers -= 1;
+        *responses -= 1;
         state.cuts.fetch_add(1, Ordering::SeqCst);
         return Action::Close;
     }
@@ -45,7 +45,7 @@ fn filter_response(frame: &mut Vec<u8>, state: &State, versions: &Versions) -> A
             std::thread::park();
         }
     }
-    *frame = answers::changed(std::mem::take(frame), (api, version, id), state);
+    *frame = responses::rewrite(std::mem::take(frame), (api, version, id), state);
     spend_budget(frame, state)
 }
 

@@ -42,15 +42,15 @@ impl Producer {
         while let Some(first) = records.first() {
             let before = deliveries.len();
             let mut wake = false;
-            let taken = self.shared.take_run(records, deliveries, &mut wake);
+            let appended_count = self.shared.append_run(records, deliveries, &mut wake);
             // The sender would otherwise wake up only to wait for the run's lock.
             if wake {
                 self.shared.wake.notify_one();
             }
-            taken?;
+            appended_count?;
             if deliveries.len() == before {
-                let Delivery { done, place } = Box::pin(self.send_one(first)).await?;
-                deliveries.push(place, &mut None, || Ok(done))?;
+                let Delivery { done, location } = Box::pin(self.send_one(first)).await?;
+                deliveries.push(location, &mut None, || Ok(done))?;
             }
             records = records.get(deliveries.len() - before..).unwrap_or_default();
         }
@@ -60,16 +60,16 @@ impl Producer {
 
 impl Shared {
     /// Enqueues records until one would block on buffer space, metadata or the coordinator.
-    fn take_run(
+    fn append_run(
         &self,
         records: &[ProducerRecord],
         deliveries: &mut Deliveries,
         wake: &mut bool,
     ) -> Result<(), ProduceError> {
-        let available = self.room.available_permits();
+        let available = self.buffer_space.available_permits();
         let sizes = records.iter().take(MAX_RUN).map(ProducerRecord::size);
-        let (count, bytes) = fitting(sizes, available);
-        let Some(mut room) = self.try_reserve(bytes) else { return Ok(()) };
+        let (count, bytes) = prefix_within(sizes, available);
+        let Some(mut buffer_space) = self.try_reserve(bytes) else { return Ok(()) };
         let now_ms = now_ms();
         let mut partitioner = self.partitioner.lock();
         let mut accumulator = self.accumulator.lock();
@@ -88,10 +88,10 @@ impl Shared {
             let topic_id = target.topic.id;
             let Some(queue) = target.queue(partition, &mut accumulator) else { break };
             let appended = accumulator.append(queue.index, topic_id, (record, now_ms), size)?;
-            room.spend(size);
+            buffer_space.transfer(size);
             *wake |= appended.wake;
-            let place = appended.place;
-            deliveries.push(place, &mut queue.batch, || accumulator.done(place.batch))?;
+            let location = appended.location;
+            deliveries.push(location, &mut queue.batch, || accumulator.done(location.batch))?;
         }
         Ok(())
     }
@@ -129,7 +129,7 @@ impl Target {
 }
 
 /// Returns the count and sum of the leading `sizes` that fit into `limit`.
-pub(super) fn fitting(sizes: impl Iterator<Item = usize>, limit: usize) -> (usize, usize) {
+pub(super) fn prefix_within(sizes: impl Iterator<Item = usize>, limit: usize) -> (usize, usize) {
     let (mut count, mut bytes) = (0, 0);
     for size in sizes {
         if size > limit - bytes {

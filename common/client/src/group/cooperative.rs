@@ -12,29 +12,29 @@ use crate::ClientError;
 
 impl Shared {
     /// Returns the generation of the retained assignment, if any.
-    pub(super) fn kept_generation(&self) -> Option<i32> {
+    pub(super) fn retained_generation(&self) -> Option<i32> {
         let generation = self.identity.lock().generation;
         (generation >= 0 && self.protocol.keeps_while_joining()).then_some(generation)
     }
 
     /// Returns the connection for joins. A pending join blocks its connection, which must not delay
     /// a cooperative member's commits and heartbeats.
-    pub(super) fn joins_at(&self) -> &Coordinator {
-        if self.kept_generation().is_some() { &self.joins } else { &self.coordinator }
+    pub(super) fn join_coordinator(&self) -> &Coordinator {
+        if self.retained_generation().is_some() { &self.joins } else { &self.coordinator }
     }
 
     /// Reports the retained assignment as lost if the session expired between join attempts. The
     /// coordinator may silently accept the next join as a new member.
-    pub(super) fn lose_kept_if_expired(&self) {
-        if self.kept_generation().is_some() && self.is_expired() {
+    pub(super) fn lose_retained_if_expired(&self) {
+        if self.retained_generation().is_some() && self.is_expired() {
             self.report_lost(LostReason::SessionTimeout);
         }
     }
 
     /// Reports the retained assignment as lost if a join error means that it may be reassigned.
-    pub(super) fn lose_kept(&self, error: &ClientError) {
+    pub(super) fn lose_retained(&self, error: &ClientError) {
         let code = error.code().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR);
-        let is_out = match code {
+        let is_expelled = match code {
             // The generation ended before the sync, so the member keeps its previous assignment.
             ErrorCode::REBALANCE_IN_PROGRESS | ErrorCode::MEMBER_ID_REQUIRED => false,
             ErrorCode::UNKNOWN_MEMBER_ID
@@ -42,7 +42,7 @@ impl Shared {
             | ErrorCode::FENCED_INSTANCE_ID => true,
             _ => !error.is_retriable(),
         };
-        if is_out {
+        if is_expelled {
             self.report_lost(LostReason::Expelled(code));
         }
     }
@@ -55,7 +55,7 @@ impl Shared {
 
 /// Sends heartbeats during a cooperative join, to keep confirming the assignment. Never returns.
 pub(super) async fn send_heartbeats(shared: &Shared) -> Infallible {
-    if shared.kept_generation().is_none() {
+    if shared.retained_generation().is_none() {
         return std::future::pending().await;
     }
     let coordinator = &*shared.coordinator;
@@ -68,10 +68,10 @@ pub(super) async fn send_heartbeats(shared: &Shared) -> Infallible {
         }
         match heartbeat(shared, coordinator, &identity).await {
             Ok(ErrorCode::NONE | ErrorCode::REBALANCE_IN_PROGRESS) => {
-                shared.heard_of_coordinator(sent);
+                shared.renew_session(sent);
             }
             // The join response determines how to handle this error.
-            Ok(code) => coordinator.note(code.0),
+            Ok(code) => coordinator.observe_error(code.0),
             Err(error) => {
                 tracing::debug!(group = shared.config.group_id, %error, "no heartbeat");
             }
