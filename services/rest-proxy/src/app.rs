@@ -23,7 +23,7 @@ pub(crate) struct App {
     pub(crate) sessions: Sessions,
     pub(crate) instances: Instances,
     /// Memory budget for requests, at one permit per byte.
-    pub(crate) room: Arc<Semaphore>,
+    pub(crate) memory: Arc<Semaphore>,
     pub(crate) metrics: Metrics,
     /// Cancels polls and stream reads on shutdown.
     pub(crate) stopping: CancellationToken,

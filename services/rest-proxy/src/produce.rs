@@ -7,23 +7,23 @@ use client::{Deliveries, ProduceError, ProducerRecord, RecordMetadata, TopicMeta
 use protocol::Str;
 use tokio::time::timeout;
 
-use crate::error::{Code, Refusal};
+use crate::error::{Code, RestError};
 use crate::metrics::Metrics;
 use crate::sessions::Session;
 
 /// Time allowed for automatic topic creation.
-const CREATION_TIME: Duration = Duration::from_secs(2);
+const AUTO_CREATE_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(crate) type Outcome = Result<RecordMetadata, Refusal>;
+pub(crate) type Outcome = Result<RecordMetadata, RestError>;
 
 /// Returns the topic's metadata, refreshing it if the `highest` partition is missing.
 pub(crate) async fn topic(
     session: &Session,
     name: &Str,
     highest: Option<i32>,
-) -> Result<Arc<TopicMetadata>, Refusal> {
+) -> Result<Arc<TopicMetadata>, RestError> {
     let client = &session.client;
-    let topic = match timeout(CREATION_TIME, client.topic(name)).await {
+    let topic = match timeout(AUTO_CREATE_TIMEOUT, client.topic(name)).await {
         Ok(found) => found?,
         Err(_) => {
             describe(session, name).await?;
@@ -41,11 +41,11 @@ pub(crate) async fn topic(
 pub(crate) async fn describe(
     session: &Session,
     name: &str,
-) -> Result<client::TopicDescription, Refusal> {
+) -> Result<client::TopicDescription, RestError> {
     let topic = session.client.admin().describe_topics(&[name.to_owned()]).await?.pop();
     let topic = topic.ok_or_else(|| Code::Kafka.with("the topic is not described"))?;
     match topic.error {
-        Some(error) => Err(Refusal::from(error).at(format!("topic {name}"))),
+        Some(error) => Err(RestError::from(error).at(format!("topic {name}"))),
         None => Ok(topic),
     }
 }
@@ -55,7 +55,7 @@ pub(crate) async fn describe(
 pub(crate) struct Sent {
     deliveries: Deliveries,
     /// Rejected records, ordered by index.
-    refused: Vec<(usize, ProduceError)>,
+    rejected: Vec<(usize, ProduceError)>,
 }
 
 impl Sent {
@@ -68,22 +68,22 @@ impl Sent {
             let is_alone =
                 error.is_about_record() || matches!(error, ProduceError::UnknownPartition(_));
             let (first, end) = (sent.len(), if is_alone { sent.len() + 1 } else { records.len() });
-            sent.refused.extend((first..end).map(|at| (at, error.clone())));
+            sent.rejected.extend((first..end).map(|at| (at, error.clone())));
         }
         sent
     }
 
     fn len(&self) -> usize {
-        self.deliveries.len() + self.refused.len()
+        self.deliveries.len() + self.rejected.len()
     }
 
     /// Waits for acknowledgements and returns the outcomes in record order.
     pub(crate) async fn outcomes(self, metrics: &Metrics) -> Vec<Outcome> {
-        let (count, mut taken) = (self.len(), self.deliveries.results().await.into_iter());
-        let mut refused = self.refused.into_iter().peekable();
-        let all = (0..count).filter_map(|at| match refused.next_if(|(place, _)| *place == at) {
+        let (count, mut accepted) = (self.len(), self.deliveries.results().await.into_iter());
+        let mut rejected = self.rejected.into_iter().peekable();
+        let all = (0..count).filter_map(|at| match rejected.next_if(|(index, _)| *index == at) {
             Some((_, error)) => Some(Err(error)),
-            None => taken.next(),
+            None => accepted.next(),
         });
         let all: Vec<Outcome> = all.map(|outcome| Ok(outcome?)).collect();
         let written = all.iter().flatten().count();

@@ -16,8 +16,8 @@ use security::Principal;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
-use crate::error::{Code, Refusal};
-use crate::schemas::{Registry, Schemas, Threads};
+use crate::error::{Code, RestError};
+use crate::schemas::{CodecPool, Registry, Schemas};
 use crate::settings::{Security, Settings};
 
 /// Sessions are recreated after this time to bound their topic and schema caches.
@@ -33,18 +33,18 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub(crate) async fn cluster_id(&self) -> Result<&str, Refusal> {
-        let ask = async || {
+    pub(crate) async fn cluster_id(&self) -> Result<&str, RestError> {
+        let authenticate = async || {
             let cluster = self.client.admin().describe_cluster().await?;
-            Ok::<_, Refusal>(cluster.cluster_id.unwrap_or_default())
+            Ok::<_, RestError>(cluster.cluster_id.unwrap_or_default())
         };
-        Ok(self.cluster_id.get_or_try_init(ask).await?)
+        Ok(self.cluster_id.get_or_try_init(authenticate).await?)
     }
 }
 
 struct Entry {
     session: Arc<OnceCell<Arc<Session>>>,
-    made: Instant,
+    created: Instant,
     used: Instant,
 }
 
@@ -53,7 +53,7 @@ pub(crate) struct Sessions {
     client: ClientConfig,
     producer: ProducerConfig,
     registry: Arc<Registry>,
-    threads: Threads,
+    threads: CodecPool,
     limit: usize,
     /// Keyed by the full `Authorization` header, so a different password never matches a session.
     all: Mutex<HashMap<Option<HeaderValue>, Entry>>,
@@ -77,7 +77,7 @@ impl Sessions {
             client,
             producer,
             registry,
-            threads: Threads::new(),
+            threads: CodecPool::new(),
             limit: settings.sessions,
             all: Mutex::default(),
         }
@@ -89,14 +89,14 @@ impl Sessions {
 
     /// Authenticates a request, or returns `None` if that is not required. Passwords are reverified
     /// at least every 30 seconds.
-    pub(crate) async fn user(&self, request: &Parts) -> Result<Option<Principal>, Refusal> {
+    pub(crate) async fn user(&self, request: &Parts) -> Result<Option<Principal>, RestError> {
         if self.security.requires_tls() && is_plain(request) {
             return Err(Denied::NotEncrypted.into());
         }
         let Some(access) = self.access(request) else { return Ok(None) };
         if !request.headers.contains_key(header::AUTHORIZATION) {
-            let why = "this request needs a user and a password, or a token: with a certificate the proxy cannot act as you";
-            return Err(Code::Unauthenticated.with(why));
+            let error = "this request needs a user and a password, or a token: with a certificate the proxy cannot act as you";
+            return Err(Code::Unauthenticated.with(error));
         }
         Ok(Some(access.user(request).await?.principal))
     }
@@ -104,7 +104,7 @@ impl Sessions {
     pub(crate) async fn of(
         &self,
         request: &Parts,
-    ) -> Result<(Option<Principal>, Arc<Session>), Refusal> {
+    ) -> Result<(Option<Principal>, Arc<Session>), RestError> {
         let user = self.user(request).await?;
         let login = user.as_ref().and(request.headers.get(header::AUTHORIZATION));
         let cell = self.cell(login.cloned());
@@ -124,7 +124,7 @@ impl Sessions {
         }
         let entry = all.entry(login).or_insert_with(|| Entry {
             session: Arc::default(),
-            made: now,
+            created: now,
             used: now,
         });
         entry.used = now;
@@ -135,7 +135,7 @@ impl Sessions {
         &self,
         request: &Parts,
         login: Option<&HeaderValue>,
-    ) -> Result<Arc<Session>, Refusal> {
+    ) -> Result<Arc<Session>, RestError> {
         let mut config = self.client.clone();
         let security = match self.access(request) {
             Some(access) => {
@@ -152,7 +152,7 @@ impl Sessions {
             schemas: Schemas::new(
                 Arc::clone(&self.registry),
                 credentials,
-                self.threads.for_another_caller(),
+                self.threads.for_new_caller(),
             ),
             cluster_id: OnceCell::new(),
             client,
@@ -160,7 +160,7 @@ impl Sessions {
     }
 
     pub(crate) fn expire(&self) {
-        self.all.lock().retain(|_, entry| entry.made.elapsed() < LIFETIME);
+        self.all.lock().retain(|_, entry| entry.created.elapsed() < LIFETIME);
     }
 
     pub(crate) fn count(&self) -> usize {

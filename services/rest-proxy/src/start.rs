@@ -66,7 +66,7 @@ impl RestProxy {
             sessions: Sessions::new(security, &settings, Arc::clone(&registry)),
             registry,
             instances: Instances::new(settings.instances),
-            room: Arc::new(Semaphore::new(settings.buffer_bytes)),
+            memory: Arc::new(Semaphore::new(settings.buffer_bytes)),
             metrics: Metrics::new(),
             stopping: CancellationToken::new(),
             streams: TaskTracker::new(),

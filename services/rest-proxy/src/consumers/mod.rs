@@ -13,8 +13,8 @@ use tokio::task::JoinHandle;
 use tokio_util::task::TaskTracker;
 
 pub(crate) use self::reader::Reader;
-pub(crate) use self::subscription::Interest;
-use crate::error::{Code, Refusal};
+pub(crate) use self::subscription::SubscriptionType;
+use crate::error::{Code, RestError};
 use crate::settings::InstanceLimits;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -39,7 +39,7 @@ pub(crate) struct Instances {
     closing: TaskTracker,
 }
 
-fn not_found() -> Refusal {
+fn not_found() -> RestError {
     Code::NoResource.with("there is no such consumer instance; it may have been idle for too long")
 }
 
@@ -48,18 +48,22 @@ impl Instances {
         Instances { limits, all: Mutex::default(), closing: TaskTracker::new() }
     }
 
-    pub(crate) fn create(&self, name: Name, make: impl FnOnce() -> Reader) -> Result<(), Refusal> {
+    pub(crate) fn create(
+        &self,
+        name: Name,
+        make: impl FnOnce() -> Reader,
+    ) -> Result<(), RestError> {
         let mut all = self.all.lock();
         if all.contains_key(&name) {
             return Err(Code::InstanceExists.with("the group has a consumer instance of this name"));
         }
-        let of_user = all.keys().filter(|it| it.owner.is_some() && it.owner == name.owner).count();
+        let per_user = all.keys().filter(|it| it.owner.is_some() && it.owner == name.owner).count();
         for (count, limit, key) in [
             (all.len() + self.closing.len(), self.limits.all, "consumer.instances.max"),
-            (of_user, self.limits.of_user, "consumer.instances.max.per.user"),
+            (per_user, self.limits.per_user, "consumer.instances.max.per.user"),
         ] {
             if count >= limit {
-                return Err(Code::TooMany
+                return Err(Code::TooManyRequests
                     .with(format!("{key} allows {limit} consumer instances; delete one")));
             }
         }
@@ -72,16 +76,16 @@ impl Instances {
     }
 
     /// Waits for the instance's other requests.
-    pub(crate) async fn lock(&self, name: &Name) -> Result<OwnedMutexGuard<Reader>, Refusal> {
+    pub(crate) async fn lock(&self, name: &Name) -> Result<OwnedMutexGuard<Reader>, RestError> {
         let reader = self.all.lock().get(name).map(|instance| Arc::clone(&instance.reader));
         let mut reader = reader.ok_or_else(not_found)?.lock_owned().await;
-        reader.note_use();
+        reader.touch();
         if reader.deleted.is_cancelled() { Err(not_found()) } else { Ok(reader) }
     }
 
-    pub(crate) async fn delete(&self, name: &Name) -> Result<(), Refusal> {
+    pub(crate) async fn delete(&self, name: &Name) -> Result<(), RestError> {
         let instance = self.all.lock().remove(name).ok_or_else(not_found)?;
-        self.close(instance).await.map_err(|why| Code::Kafka.with(why))
+        self.close(instance).await.map_err(|error| Code::Kafka.with(error))
     }
 
     /// Closes the instance in the background, even if the request is dropped.

@@ -11,9 +11,9 @@ use client::{Client, CommitError, Consumer, ConsumerRecord, RebalanceEvent, Topi
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::Interest;
+use super::SubscriptionType;
 use crate::embedded::Format;
-use crate::error::Refusal;
+use crate::error::RestError;
 use crate::settings::ConsumerDefaults;
 
 /// Unsent records that are older are fetched again, so that a slow client's consumer takes part in
@@ -27,7 +27,7 @@ pub(crate) struct Reader {
     pub(crate) consumer: Consumer,
     pub(crate) deleted: CancellationToken,
     pub(super) client: Client,
-    pub(super) interest: Interest,
+    pub(super) subscription_type: SubscriptionType,
     unsent: VecDeque<ConsumerRecord>,
     /// Whether the next poll revokes partitions.
     is_revoked: bool,
@@ -51,7 +51,7 @@ impl Reader {
             settings,
             deleted: CancellationToken::new(),
             client: client.clone(),
-            interest: Interest::None,
+            subscription_type: SubscriptionType::None,
             unsent: VecDeque::new(),
             is_revoked: false,
             polled: now,
@@ -60,7 +60,7 @@ impl Reader {
         }
     }
 
-    pub(super) fn note_use(&mut self) {
+    pub(super) fn touch(&mut self) {
         self.used = Instant::now();
     }
 
@@ -73,21 +73,21 @@ impl Reader {
     }
 
     /// Marks the first `count` unsent records as written to the client.
-    pub(crate) fn note_sent(&mut self, count: usize) {
+    pub(crate) fn mark_sent(&mut self, count: usize) {
         self.unsent.drain(..count.min(self.unsent.len()));
-        self.note_use();
+        self.touch();
     }
 
     /// Returns when there are unsent records, or after `wait`.
-    pub(crate) async fn fill(&mut self, wait: Duration) -> Result<(), Refusal> {
+    pub(crate) async fn fill(&mut self, wait: Duration) -> Result<(), RestError> {
         let deadline = Instant::now() + wait;
         if self.polled.elapsed() > UNSENT_LIFETIME {
             self.rewind();
         }
-        let has_partitions = self.follow_interest().await?;
+        let has_partitions = self.refresh_pattern().await?;
         loop {
             if self.is_revoked || self.committed.elapsed() >= self.settings.commit_interval {
-                self.commit_if_automatic().await;
+                self.maybe_auto_commit().await;
                 self.is_revoked = false;
             }
             if !self.unsent.is_empty() {
@@ -127,7 +127,11 @@ impl Reader {
         self.unsent.clear();
     }
 
-    pub(crate) fn seek(&mut self, partition: &TopicPartition, offset: i64) -> Result<(), Refusal> {
+    pub(crate) fn seek(
+        &mut self,
+        partition: &TopicPartition,
+        offset: i64,
+    ) -> Result<(), RestError> {
         self.consumer.seek(partition, offset)?;
         self.unsent.retain(|it| it.partition != partition.partition || it.topic != partition.topic);
         Ok(())
@@ -145,9 +149,9 @@ impl Reader {
     }
 
     /// If the commit fails, records are redelivered unless a later commit succeeds.
-    pub(super) async fn commit_if_automatic(&mut self) {
+    pub(super) async fn maybe_auto_commit(&mut self) {
         self.committed = Instant::now();
-        if self.settings.commits_itself
+        if self.settings.auto_commit
             && let Err(error) = self.commit().await
         {
             tracing::warn!(group = self.settings.config.group_id, %error, "an automatic commit failed");

@@ -7,23 +7,23 @@ use regex::{Regex, RegexBuilder};
 use tokio::time::Instant;
 
 use super::reader::{Reader, consumer};
-use crate::error::{Code, Refusal};
+use crate::error::{Code, RestError};
 
 const PATTERN_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_PATTERN_BYTES: usize = 16 << 10;
 const MAX_COMPILED_BYTES: usize = 1 << 20;
 
 #[derive(Debug)]
-pub(crate) enum Interest {
+pub(crate) enum SubscriptionType {
     None,
     Topics(Vec<String>),
     Pattern { pattern: Regex, topics: Vec<String>, matched: Option<Instant> },
     Partitions,
 }
 
-impl Interest {
+impl SubscriptionType {
     /// The pattern has to match the whole name.
-    pub(crate) fn of_pattern(text: &str) -> Result<Interest, Refusal> {
+    pub(crate) fn of_pattern(text: &str) -> Result<SubscriptionType, RestError> {
         if text.len() > MAX_PATTERN_BYTES {
             return Err(Code::Unprocessable
                 .with(format!("topic_pattern has more than {MAX_PATTERN_BYTES} bytes")));
@@ -31,12 +31,12 @@ impl Interest {
         let pattern =
             RegexBuilder::new(&format!("^(?:{text})$")).size_limit(MAX_COMPILED_BYTES).build();
         let pattern =
-            pattern.map_err(|why| Code::Unprocessable.with(format!("topic_pattern: {why}")))?;
-        Ok(Interest::Pattern { pattern, topics: Vec::new(), matched: None })
+            pattern.map_err(|error| Code::Unprocessable.with(format!("topic_pattern: {error}")))?;
+        Ok(SubscriptionType::Pattern { pattern, topics: Vec::new(), matched: None })
     }
 }
 
-fn exclusive() -> Refusal {
+fn exclusive() -> RestError {
     Code::IllegalState.with(
         "an instance has a subscription or assignments, not both; delete the subscription first",
     )
@@ -44,45 +44,60 @@ fn exclusive() -> Refusal {
 
 impl Reader {
     pub(crate) fn subscription(&self) -> &[String] {
-        match &self.interest {
-            Interest::Topics(topics) | Interest::Pattern { topics, .. } => topics,
-            Interest::None | Interest::Partitions => &[],
+        match &self.subscription_type {
+            SubscriptionType::Topics(topics) | SubscriptionType::Pattern { topics, .. } => topics,
+            SubscriptionType::None | SubscriptionType::Partitions => &[],
         }
     }
 
-    pub(crate) async fn subscribe(&mut self, interest: Interest) -> Result<(), Refusal> {
-        match (&self.interest, &interest) {
-            (Interest::Partitions, _) => return Err(exclusive()),
-            (Interest::Topics(old), Interest::Topics(new)) if old == new => return Ok(()),
-            (_, Interest::Topics(topics)) if !topics.is_empty() => {
+    pub(crate) async fn subscribe(
+        &mut self,
+        subscription_type: SubscriptionType,
+    ) -> Result<(), RestError> {
+        match (&self.subscription_type, &subscription_type) {
+            (SubscriptionType::Partitions, _) => return Err(exclusive()),
+            (SubscriptionType::Topics(old), SubscriptionType::Topics(new)) if old == new => {
+                return Ok(());
+            }
+            (_, SubscriptionType::Topics(topics)) if !topics.is_empty() => {
                 self.consumer.subscribe(topics.clone())?;
             }
-            (_, Interest::Pattern { .. }) => self.unsubscribe().await,
+            (_, SubscriptionType::Pattern { .. }) => self.unsubscribe().await,
             _ => {
                 self.unsubscribe().await;
                 return Ok(());
             }
         }
         self.rewind();
-        self.interest = interest;
-        self.follow_interest().await.map(drop)
+        self.subscription_type = subscription_type;
+        self.refresh_pattern().await.map(drop)
     }
 
-    pub(crate) async fn assign(&mut self, partitions: Vec<TopicPartition>) -> Result<(), Refusal> {
-        if matches!(self.interest, Interest::Topics(_) | Interest::Pattern { .. }) {
+    pub(crate) async fn assign(
+        &mut self,
+        partitions: Vec<TopicPartition>,
+    ) -> Result<(), RestError> {
+        if matches!(
+            self.subscription_type,
+            SubscriptionType::Topics(_) | SubscriptionType::Pattern { .. }
+        ) {
             return Err(exclusive());
         }
-        self.commit_if_automatic().await;
+        self.maybe_auto_commit().await;
         self.rewind();
-        self.interest = if partitions.is_empty() { Interest::None } else { Interest::Partitions };
+        self.subscription_type = if partitions.is_empty() {
+            SubscriptionType::None
+        } else {
+            SubscriptionType::Partitions
+        };
         self.consumer.assign(partitions);
         Ok(())
     }
 
     /// Leaves the group or clears the manual assignment.
     pub(crate) async fn unsubscribe(&mut self) {
-        self.commit_if_automatic().await;
-        self.interest = Interest::None;
+        self.maybe_auto_commit().await;
+        self.subscription_type = SubscriptionType::None;
         self.leave().await;
     }
 
@@ -93,10 +108,10 @@ impl Reader {
     }
 
     /// Subscribes to the topics that match a pattern now. False while none does.
-    pub(super) async fn follow_interest(&mut self) -> Result<bool, Refusal> {
-        let (pattern, topics, matched) = match &mut self.interest {
-            Interest::Pattern { pattern, topics, matched } => (pattern, topics, matched),
-            Interest::None => {
+    pub(super) async fn refresh_pattern(&mut self) -> Result<bool, RestError> {
+        let (pattern, topics, matched) = match &mut self.subscription_type {
+            SubscriptionType::Pattern { pattern, topics, matched } => (pattern, topics, matched),
+            SubscriptionType::None => {
                 return Err(
                     Code::IllegalState.with("the instance has no subscription and no assignments")
                 );

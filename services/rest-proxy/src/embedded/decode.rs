@@ -11,38 +11,38 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::Format;
-use crate::error::{Code, Refusal};
+use crate::error::{Code, RestError};
 use crate::schemas::Schemas;
 
 /// On error, `out` may end with a partial record.
-pub(crate) async fn put_record(
+pub(crate) async fn write_record(
     format: Format,
     schemas: &Schemas,
     record: &ConsumerRecord,
     out: &mut Vec<u8>,
-) -> Result<(), Refusal> {
+) -> Result<(), RestError> {
     let ConsumerRecord { topic, partition, offset, .. } = record;
     // Writing to a vector cannot fail.
     let _ = write!(out, r#"{{"topic":{}"#, json!(topic.as_str()));
     for (role, name) in [(Role::Key, "key"), (Role::Value, "value")] {
         let _ = write!(out, r#","{name}":"#);
-        let written = put_data(format, schemas, record, role, out).await;
-        written.map_err(|why| {
-            why.at(format!("the {name} at offset {offset} of {topic}-{partition}"))
+        let written = write_data(format, schemas, record, role, out).await;
+        written.map_err(|error| {
+            error.at(format!("the {name} at offset {offset} of {topic}-{partition}"))
         })?;
     }
     let _ = write!(out, r#","partition":{partition},"offset":{offset}}}"#);
     Ok(())
 }
 
-async fn put_data(
+async fn write_data(
     format: Format,
     schemas: &Schemas,
     record: &ConsumerRecord,
     role: Role,
     out: &mut Vec<u8>,
-) -> Result<(), Refusal> {
-    let unreadable = |why: String| Code::Kafka.with(format!("{why}; seek past it to continue"));
+) -> Result<(), RestError> {
+    let unreadable = |error: String| Code::Kafka.with(format!("{error}; seek past it to continue"));
     match (if role == Role::Key { &record.key } else { &record.value }, format) {
         (None, _) => out.extend(b"null"),
         (Some(bytes), Format::Binary | Format::String) => {
@@ -61,9 +61,9 @@ async fn put_data(
             let codec = schemas
                 .reader(id)
                 .await
-                .map_err(|it| it.recoded(Code::InvalidSchema, Code::Kafka))?;
+                .map_err(|it| it.map_code(Code::InvalidSchema, Code::Kafka))?;
             let decoded = schemas.threads.decode(&codec, &payload, out).await;
-            decoded.map_err(|why| unreadable(why.to_string()))?;
+            decoded.map_err(|error| unreadable(error.to_string()))?;
         }
     }
     Ok(())

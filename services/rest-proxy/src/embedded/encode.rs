@@ -9,10 +9,10 @@ use connect_formats::wire;
 use serde_json::value::RawValue;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{Format, Turn};
-use crate::error::{Code, Refusal};
-use crate::http::{Call, reserve_space};
-use crate::json_text::{compact, with_least_escapes};
+use super::{Format, TimeSlice};
+use crate::error::{Code, RestError};
+use crate::http::{RequestContext, reserve_space};
+use crate::json_text::{compact, normalize_escapes};
 use crate::schemas::Schema;
 
 /// Maximum JSON size as a multiple of the record size, since JSON with a schema is parsed into a
@@ -21,19 +21,19 @@ const JSON_PER_BYTE: usize = 4;
 
 /// Encodes the keys and values of one body.
 pub(crate) struct Encoder<'c, 'a> {
-    call: &'c Call,
+    cx: &'c RequestContext,
     body: &'a Bytes,
     /// Remaining output budget in bytes. Schema defaults can greatly expand the input.
-    left: usize,
+    remaining_bytes: usize,
     /// Memory reserved for output that is larger than its JSON.
-    room: Option<OwnedSemaphorePermit>,
-    turn: Turn,
+    memory: Option<OwnedSemaphorePermit>,
+    time_slice: TimeSlice,
 }
 
 impl<'c, 'a> Encoder<'c, 'a> {
-    pub(crate) fn new(body: &'a Bytes, call: &'c Call) -> Self {
-        let left = call.app.settings.request_bytes.saturating_mul(2);
-        Encoder { call, body, left, room: None, turn: Turn::new() }
+    pub(crate) fn new(body: &'a Bytes, cx: &'c RequestContext) -> Self {
+        let remaining_bytes = cx.app.settings.request_bytes.saturating_mul(2);
+        Encoder { cx, body, remaining_bytes, memory: None, time_slice: TimeSlice::new() }
     }
 
     /// `data` is a slice of the body. JSON without whitespace is not copied.
@@ -42,7 +42,7 @@ impl<'c, 'a> Encoder<'c, 'a> {
         format: Format,
         schema: Option<&Schema>,
         data: Option<&'a RawValue>,
-    ) -> Result<Option<Bytes>, Refusal> {
+    ) -> Result<Option<Bytes>, RestError> {
         let Some(data) = data else { return Ok(None) };
         let shared = |text: Cow<'a, str>| match text {
             Cow::Borrowed(text) => self.body.slice_ref(text.as_bytes()),
@@ -50,40 +50,40 @@ impl<'c, 'a> Encoder<'c, 'a> {
         };
         Ok(Some(match (schema, format) {
             (Some(schema), _) => {
-                let json = shared(with_least_escapes(compact(data.get())));
+                let json = shared(normalize_escapes(compact(data.get())));
                 self.with_schema(schema, &json).await?
             }
             (None, Format::Binary) => base64(data)?,
             (None, Format::String) => shared(string(data)?),
-            (None, _) => shared(with_least_escapes(compact(data.get()))),
+            (None, _) => shared(normalize_escapes(compact(data.get()))),
         }))
     }
 
-    async fn with_schema(&mut self, schema: &Schema, json: &Bytes) -> Result<Bytes, Refusal> {
-        self.turn.pause_if_over().await;
-        let Call { app, session, .. } = self.call;
+    async fn with_schema(&mut self, schema: &Schema, json: &Bytes) -> Result<Bytes, RestError> {
+        self.time_slice.yield_if_expired().await;
+        let RequestContext { app, session, .. } = self.cx;
         let too_large = || Code::TooLarge.with("the data are too large for a record or a request");
         let longest = app.settings.producer.max_request_bytes.saturating_mul(JSON_PER_BYTE);
-        if json.len() > longest || self.left == 0 {
+        if json.len() > longest || self.remaining_bytes == 0 {
             return Err(too_large());
         }
         let mut out = Vec::with_capacity(json.len() / 2 + 16);
         out.extend(wire::prefix(schema.registration.id));
         let encoded = session.schemas.threads.encode(&schema.codec, json, &mut out).await;
-        self.left = self.left.saturating_sub(out.len());
-        encoded.map_err(|why| Code::Conversion.with(why))?;
+        self.remaining_bytes = self.remaining_bytes.saturating_sub(out.len());
+        encoded.map_err(|error| Code::Conversion.with(error))?;
         if out.len() > json.len() {
             let more = reserve_space(app, out.len() - json.len())?;
-            match &mut self.room {
-                Some(room) => room.merge(more),
-                None => self.room = Some(more),
+            match &mut self.memory {
+                Some(memory) => memory.merge(more),
+                None => self.memory = Some(more),
             }
         }
         Ok(out.into())
     }
 }
 
-fn string(data: &RawValue) -> Result<Cow<'_, str>, Refusal> {
+fn string(data: &RawValue) -> Result<Cow<'_, str>, RestError> {
     match data.get().strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
         Some(plain) if !plain.contains('\\') => Ok(Cow::Borrowed(plain)),
         _ => serde_json::from_str(data.get())
@@ -92,7 +92,7 @@ fn string(data: &RawValue) -> Result<Cow<'_, str>, Refusal> {
 }
 
 /// Decodes base64, ignoring the line breaks that `base64` emits.
-pub(crate) fn base64(data: &RawValue) -> Result<Bytes, Refusal> {
+pub(crate) fn base64(data: &RawValue) -> Result<Bytes, RestError> {
     let text = string(data)?;
     let decode = |text: &str| BASE64_STANDARD_NO_PAD.decode(text.trim_end_matches('='));
     let decoded = decode(&text).or_else(|_| decode(&text.split_whitespace().collect::<String>()));

@@ -2,16 +2,16 @@
 
 mod decode;
 mod encode;
-mod turn;
+mod time_slice;
 
 use connect_formats::avro::Avro;
 use connect_formats::format::{Definition, Format as _};
 use connect_formats::json::JsonSchema;
 use connect_formats::protobuf::Protobuf;
 
-pub(crate) use self::decode::put_record;
+pub(crate) use self::decode::write_record;
 pub(crate) use self::encode::{Encoder, base64};
-pub(crate) use self::turn::Turn;
+pub(crate) use self::time_slice::TimeSlice;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Format {
@@ -69,11 +69,11 @@ impl Format {
         Self::ALL.into_iter().find(|format| format.schema_type() == Some(name))
     }
 
-    pub(crate) fn record_name(self, of: &Definition) -> Option<String> {
+    pub(crate) fn record_name(self, definition: &Definition) -> Option<String> {
         match self {
-            Self::Avro => Avro::default().record_name(of),
-            Self::JsonSchema => JsonSchema::default().record_name(of),
-            Self::Protobuf => Protobuf::default().record_name(of),
+            Self::Avro => Avro::default().record_name(definition),
+            Self::JsonSchema => JsonSchema::default().record_name(definition),
+            Self::Protobuf => Protobuf::default().record_name(definition),
             Self::Binary | Self::Json | Self::String => None,
         }
     }

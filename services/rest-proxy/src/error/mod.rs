@@ -1,6 +1,6 @@
 //! Request and record errors, with Confluent-compatible codes.
 
-mod causes;
+mod convert;
 
 use std::fmt::Display;
 
@@ -11,22 +11,22 @@ use serde_json::{Value, json};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Code {
     BadRequest = 400,
-    ForeignPage = 403,
+    CrossOrigin = 403,
     NotFound = 404,
-    WrongMethod = 405,
+    MethodNotAllowed = 405,
     TooLarge = 413,
-    WrongMediaType = 415,
+    UnsupportedMediaType = 415,
     Unprocessable = 422,
-    TooMany = 429,
-    Stopping = 503,
-    RefusedByKafka = 40002,
+    TooManyRequests = 429,
+    ShuttingDown = 503,
+    RejectedByKafka = 40002,
     Unauthenticated = 40101,
     Unauthorized = 40301,
     NoTopic = 40401,
     NoPartition = 40402,
     /// A consumer instance in v2; a topic or partition in v3.
     NoResource = 40403,
-    OtherFormat = 40601,
+    FormatMismatch = 40601,
     InstanceExists = 40902,
     IllegalState = 40903,
     NoKeySchema = 42201,
@@ -41,25 +41,25 @@ pub(crate) enum Code {
 }
 
 impl Code {
-    pub(crate) fn with(self, message: impl Display) -> Refusal {
-        Refusal::Api(self, message.to_string())
+    pub(crate) fn with(self, message: impl Display) -> RestError {
+        RestError::Api(self, message.to_string())
     }
 }
 
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum RestError {
     #[error("{1}")]
     Api(Code, String),
     #[error(transparent)]
     Denied(#[from] Denied),
 }
 
-impl Refusal {
+impl RestError {
     pub(crate) fn code(&self) -> u16 {
         match self {
-            Refusal::Api(code, _) => *code as u16,
-            Refusal::Denied(Denied::WrongLogin) => Code::Unauthenticated as u16,
-            Refusal::Denied(denied) => denied.status().as_u16(),
+            RestError::Api(code, _) => *code as u16,
+            RestError::Denied(Denied::WrongLogin) => Code::Unauthenticated as u16,
+            RestError::Denied(denied) => denied.status().as_u16(),
         }
     }
 
@@ -72,14 +72,14 @@ impl Refusal {
     }
 
     /// Replaces the code `from` with the route-specific `to`.
-    pub(crate) fn recoded(self, from: Code, to: Code) -> Refusal {
+    pub(crate) fn map_code(self, from: Code, to: Code) -> RestError {
         if self.is(from) { to.with(self) } else { self }
     }
 
     /// Adds a location to the message.
-    pub(crate) fn at(self, place: impl Display) -> Refusal {
+    pub(crate) fn at(self, location: impl Display) -> RestError {
         match self {
-            Refusal::Api(code, message) => code.with(format!("{place}: {message}")),
+            RestError::Api(code, message) => code.with(format!("{location}: {message}")),
             denied => denied,
         }
     }

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use crate::json_text::{NoObject, Splitter, compact, with_least_escapes};
+use crate::json_text::{NoObject, Splitter, compact, normalize_escapes};
 
-/// Splits a stream into objects, feeding it in chunks of `piece` bytes.
-pub(crate) fn split(stream: &[u8], piece: usize) -> Result<Vec<Vec<u8>>, NoObject> {
+/// Splits a stream into objects, feeding it in chunks of `chunk_size` bytes.
+pub(crate) fn split(stream: &[u8], chunk_size: usize) -> Result<Vec<Vec<u8>>, NoObject> {
     let (mut splitter, mut buffer, mut found) = (Splitter::default(), Vec::new(), Vec::new());
-    for piece in stream.chunks(piece) {
-        buffer.extend(piece);
+    for chunk_size in stream.chunks(chunk_size) {
+        buffer.extend(chunk_size);
         while let Some(length) = splitter.first(&buffer)? {
             found.push(buffer.drain(..length).collect());
         }
@@ -20,7 +20,7 @@ pub(crate) fn split(stream: &[u8], piece: usize) -> Result<Vec<Vec<u8>>, NoObjec
 pub(crate) fn any_bytes(bytes: &[u8]) {
     assert_eq!(split(bytes, bytes.len() % 7 + 1), split(bytes, usize::MAX));
     let text = String::from_utf8_lossy(bytes);
-    let rewritten = with_least_escapes(compact(&text));
+    let rewritten = normalize_escapes(compact(&text));
     if let Ok(value) = serde_json::from_str::<Value>(&text) {
         assert_eq!(serde_json::from_str(&rewritten).ok(), Some(value));
     }

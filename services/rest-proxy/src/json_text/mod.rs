@@ -13,12 +13,12 @@ pub(crate) use self::split::{NoObject, Splitter};
 
 /// Tracks whether the scanner is inside a JSON string.
 #[derive(Debug, Default)]
-struct Strings {
+struct StringScanner {
     is_inside: bool,
     is_escaped: bool,
 }
 
-impl Strings {
+impl StringScanner {
     /// Consumes a byte and returns whether it is outside a string.
     fn is_outside(&mut self, byte: u8) -> bool {
         let is_quote = byte == b'"' && !self.is_escaped;
@@ -30,19 +30,19 @@ impl Strings {
 
 /// Removes whitespace between tokens, so that formatting does not affect a key's partition.
 pub(crate) fn compact(json: &str) -> Cow<'_, str> {
-    let (mut strings, mut kept, mut from) = (Strings::default(), String::new(), 0);
+    let (mut strings, mut output, mut from) = (StringScanner::default(), String::new(), 0);
     for (at, byte) in json.bytes().enumerate() {
         if strings.is_outside(byte) && byte.is_ascii_whitespace() {
-            kept.push_str(&json[from..at]);
+            output.push_str(&json[from..at]);
             from = at + 1;
         }
     }
-    if from == 0 { Cow::Borrowed(json) } else { Cow::Owned(kept + &json[from..]) }
+    if from == 0 { Cow::Borrowed(json) } else { Cow::Owned(output + &json[from..]) }
 }
 
 /// Removes optional escapes, such as of `é` or `/`, so that a key has the same bytes from every
 /// client. Text from an unpaired surrogate onwards is unchanged.
-pub(crate) fn with_least_escapes(json: Cow<'_, str>) -> Cow<'_, str> {
+pub(crate) fn normalize_escapes(json: Cow<'_, str>) -> Cow<'_, str> {
     if !json.contains(r"\u") && !json.contains(r"\/") {
         return json;
     }

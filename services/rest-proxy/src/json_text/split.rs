@@ -1,6 +1,6 @@
 //! Splits a stream of concatenated JSON objects in a single pass.
 
-use super::Strings;
+use super::StringScanner;
 
 /// The input does not start with an object.
 #[derive(Debug, PartialEq, Eq)]
@@ -8,7 +8,7 @@ pub(crate) struct NoObject;
 
 #[derive(Debug, Default)]
 pub(crate) struct Splitter {
-    strings: Strings,
+    strings: StringScanner,
     depth: usize,
     /// Number of bytes already scanned.
     seen: usize,
@@ -19,7 +19,7 @@ impl Splitter {
     /// must then remove that prefix from `buffer`, and otherwise only append.
     pub(crate) fn first(&mut self, buffer: &[u8]) -> Result<Option<usize>, NoObject> {
         while let Some(&byte) = buffer.get(self.seen) {
-            if self.depth == 0 && byte != b'{' && !is_blank(byte) {
+            if self.depth == 0 && byte != b'{' && !is_whitespace(byte) {
                 return Err(NoObject);
             }
             self.seen += 1;
@@ -43,6 +43,6 @@ impl Splitter {
     }
 }
 
-fn is_blank(byte: u8) -> bool {
+fn is_whitespace(byte: u8) -> bool {
     byte.is_ascii_whitespace() || "\u{feff}".as_bytes().contains(&byte)
 }

@@ -3,14 +3,14 @@ use proptest::test_runner::{Config, RngSeed};
 use serde_json::{Value, json};
 
 use super::checks::{any_bytes, split};
-use super::{compact, with_least_escapes};
+use super::{compact, normalize_escapes};
 
 #[test]
 fn normalizes_escapes() {
-    let given = r#"{"\u00e9":["a\/b",1.50,"\\u\"\u000a"]}"#;
-    assert_eq!(with_least_escapes(given.into()), r#"{"é":["a/b",1.50,"\\u\"\n"]}"#);
+    let input = r#"{"\u00e9":["a\/b",1.50,"\\u\"\u000a"]}"#;
+    assert_eq!(normalize_escapes(input.into()), r#"{"é":["a/b",1.50,"\\u\"\n"]}"#);
     let broken = r#"["a","\ud800"]"#;
-    assert_eq!(with_least_escapes(broken.into()), broken);
+    assert_eq!(normalize_escapes(broken.into()), broken);
 }
 
 proptest! {
@@ -27,11 +27,11 @@ proptest! {
     fn splitting_ignores_chunk_boundaries(
         texts in prop::collection::vec("[{}\"\\\\ é]*", 0..5),
         between in "[ \r\n]{0,2}",
-        piece in 1..40_usize,
+        chunk_size in 1..40_usize,
     ) {
         let objects: Vec<Value> = texts.iter().map(|text| json!({ text: { "a": [text] } })).collect();
         let stream: String = objects.iter().flat_map(|it| [it.to_string(), between.clone()]).collect();
-        let found = split(stream.as_bytes(), piece).unwrap();
+        let found = split(stream.as_bytes(), chunk_size).unwrap();
         let found: Vec<Value> = found.iter().map(|it| serde_json::from_slice(it).unwrap()).collect();
         prop_assert_eq!(found, objects);
     }

@@ -27,7 +27,7 @@ pub(crate) struct Registry {
     endpoints: OnceLock<Vec<Endpoint>>,
     /// Set only if the proxy has no authentication.
     credentials: Option<Credentials>,
-    has_logins: bool,
+    has_authentication: bool,
     /// The `ssl.truststore.*` properties. The file is reread per request, so it can be rotated.
     trust: Properties,
     pub(super) registers: bool,
@@ -48,15 +48,15 @@ impl Registry {
         security: &Security,
     ) -> Result<Registry, SettingsError> {
         let keys = Keys::new(&config.properties, &["schema.registry.", "producer.", "client.", ""]);
-        let own = config.properties.iter().filter_map(|(key, value)| {
+        let properties = config.properties.iter().filter_map(|(key, value)| {
             let key = key
                 .strip_prefix("schema.registry.")
                 .filter(|it| it.starts_with("ssl.truststore."))?;
             Some((key.to_owned(), value.clone()))
         });
-        let mut trust: Properties = own.collect();
+        let mut trust: Properties = properties.collect();
         trust_store(&trust)
-            .map_err(|why| SettingsError::new("schema.registry.ssl.truststore.*", why))?;
+            .map_err(|error| SettingsError::new("schema.registry.ssl.truststore.*", error))?;
         if trust.is_empty() && trust_store(&security.trust).is_ok() {
             trust.clone_from(&security.trust);
         }
@@ -66,14 +66,14 @@ impl Registry {
                 keys.parsed(&format!("{role}.subject.name.strategy"), expected, Strategy::of_class);
             named.map(|named| named.unwrap_or(Strategy::Topic))
         };
-        let wrong =
+        let invalid =
             || SettingsError::new("schema.registry.basic.auth.user.info", "write USER:PASSWORD");
         let credentials =
-            keys.text("basic.auth.user.info").map(|it| Credentials::parse(it).ok_or_else(wrong));
+            keys.text("basic.auth.user.info").map(|it| Credentials::parse(it).ok_or_else(invalid));
         let registry = Registry {
             endpoints: OnceLock::new(),
             credentials: credentials.transpose()?,
-            has_logins: security.access.is_some(),
+            has_authentication: security.access.is_some(),
             trust,
             registers: keys.flag("auto.register.schemas", true)?,
             normalizes: keys.flag("normalize.schemas", false)?,
@@ -88,11 +88,11 @@ impl Registry {
     /// Only the first call takes effect.
     pub(crate) fn use_urls(&self, urls: &str) -> Result<(), SettingsError> {
         let endpoints = urls.split(',').map(str::trim).filter(|url| !url.is_empty()).map(|url| {
-            let parsed = Endpoint::parse(url).map_err(|why| SettingsError::new(URL, why))?;
+            let parsed = Endpoint::parse(url).map_err(|error| SettingsError::new(URL, error))?;
             let endpoint = self.credentials.iter().cloned().fold(parsed, Endpoint::with_credentials);
-            if self.has_logins && endpoint.has_credentials() {
-                let why = "registry requests use each caller's credentials; remove the user and the password";
-                return Err(SettingsError::new(URL, why));
+            if self.has_authentication && endpoint.has_credentials() {
+                let error = "registry requests use each caller's credentials; remove the user and the password";
+                return Err(SettingsError::new(URL, error));
             }
             Ok(endpoint)
         });
@@ -122,7 +122,7 @@ impl Registry {
             }
         });
         let trust =
-            trust_store(&self.trust).map_err(|why| RegistryError::Unusable(why.to_string()))?;
+            trust_store(&self.trust).map_err(|error| RegistryError::Unusable(error.to_string()))?;
         RegistryClient::new(endpoints.collect(), trust, TIMEOUT, schema_type)
     }
 }

@@ -20,7 +20,7 @@ pub(crate) enum Source {
 
 /// The schema that a writer asks for.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Wanted {
+pub(crate) struct SchemaSelector {
     pub(crate) role: Role,
     /// If `None`, the registry determines the format.
     pub(crate) format: Option<Format>,

@@ -12,32 +12,34 @@ use connect_formats::format::FormatError;
 use tokio::sync::Semaphore;
 
 /// Time limit on a request thread, after which the record is retried on the pool.
-const QUICK: Duration = Duration::from_millis(5);
+const INLINE_TIMEOUT: Duration = Duration::from_millis(5);
 /// Larger records go directly to the pool.
-const MAX_QUICK_BYTES: usize = 16 << 10;
-const LIMIT: Duration = Duration::from_secs(10);
+const MAX_INLINE_BYTES: usize = 16 << 10;
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 type Translation = fn(&dyn JsonCodec, &Bytes, &mut Vec<u8>) -> Result<(), FormatError>;
 
 /// One caller can use at most half of the threads.
 #[derive(Debug)]
-pub(crate) struct Threads {
+pub(crate) struct CodecPool {
     cores: usize,
-    of_all: Arc<Semaphore>,
-    of_caller: Arc<Semaphore>,
+    total_permits: Arc<Semaphore>,
+    caller_permits: Arc<Semaphore>,
     limit: Duration,
 }
 
-impl Threads {
-    pub(crate) fn new() -> Threads {
+impl CodecPool {
+    pub(crate) fn new() -> CodecPool {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-        let [of_all, of_caller] = [2 * cores, cores].map(|count| Arc::new(Semaphore::new(count)));
-        Threads { cores, of_all, of_caller, limit: LIMIT }
+        let [total_permits, caller_permits] =
+            [2 * cores, cores].map(|count| Arc::new(Semaphore::new(count)));
+        CodecPool { cores, total_permits, caller_permits, limit: TIMEOUT }
     }
 
-    pub(crate) fn for_another_caller(&self) -> Threads {
-        let (of_all, of_caller) = (Arc::clone(&self.of_all), Arc::new(Semaphore::new(self.cores)));
-        Threads { of_all, of_caller, ..*self }
+    pub(crate) fn for_new_caller(&self) -> CodecPool {
+        let (total_permits, caller_permits) =
+            (Arc::clone(&self.total_permits), Arc::new(Semaphore::new(self.cores)));
+        CodecPool { total_permits, caller_permits, ..*self }
     }
 
     pub(crate) async fn encode(
@@ -48,7 +50,7 @@ impl Threads {
     ) -> Result<(), FormatError> {
         let encode: Translation = |codec, json, out| {
             codec.encode(
-                str::from_utf8(json).map_err(|why| FormatError::Data(why.to_string()))?,
+                str::from_utf8(json).map_err(|error| FormatError::Data(error.to_string()))?,
                 out,
             )
         };
@@ -66,20 +68,22 @@ impl Threads {
 
     async fn translate(
         &self,
-        how: Translation,
+        translation: Translation,
         codec: &Arc<dyn JsonCodec>,
         input: &Bytes,
         out: &mut Vec<u8>,
     ) -> Result<(), FormatError> {
         let before = out.len();
-        if input.len() <= MAX_QUICK_BYTES
-            && let Some(result) = within(QUICK, || how(&**codec, input, out))
+        if input.len() <= MAX_INLINE_BYTES
+            && let Some(result) = within(INLINE_TIMEOUT, || translation(&**codec, input, out))
         {
             return result;
         }
         out.truncate(before);
         let (codec, input, mut result) = (Arc::clone(codec), input.clone(), Vec::new());
-        out.extend(self.run(move || how(&*codec, &input, &mut result).map(|()| result)).await?);
+        out.extend(
+            self.run(move || translation(&*codec, &input, &mut result).map(|()| result)).await?,
+        );
         Ok(())
     }
 
@@ -88,13 +92,14 @@ impl Threads {
         &self,
         work: impl FnOnce() -> Result<T, FormatError> + Send + 'static,
     ) -> Result<T, FormatError> {
-        let of_caller = Arc::clone(&self.of_caller).acquire_owned().await;
-        let (of_all, limit) = (Arc::clone(&self.of_all).acquire_owned().await, self.limit);
+        let caller_permits = Arc::clone(&self.caller_permits).acquire_owned().await;
+        let (total_permits, limit) =
+            (Arc::clone(&self.total_permits).acquire_owned().await, self.limit);
         let done = tokio::task::spawn_blocking(move || {
-            let _taken = (of_caller, of_all);
+            let _permits = (caller_permits, total_permits);
             within(limit, work)
         });
-        let result = done.await.map_err(|why| FormatError::Data(why.to_string()))?;
+        let result = done.await.map_err(|error| FormatError::Data(error.to_string()))?;
         result.ok_or_else(|| {
             FormatError::Data(format!("its schema needs more than {limit:?} for it"))
         })?

@@ -12,8 +12,8 @@ async fn encode(
 ) -> Result<Vec<u8>, String> {
     let codec = codec(schema_type, &Definition::new(schema)).unwrap().into();
     let (threads, json, mut out) =
-        (Threads { limit, ..Threads::new() }, json.to_string().into(), vec![7]);
-    threads.encode(&codec, &json, &mut out).await.map(|()| out).map_err(|why| why.to_string())
+        (CodecPool { limit, ..CodecPool::new() }, json.to_string().into(), vec![7]);
+    threads.encode(&codec, &json, &mut out).await.map(|()| out).map_err(|error| error.to_string())
 }
 
 /// Without the timeout, each case takes many seconds and then succeeds or fails differently.
@@ -49,9 +49,9 @@ async fn offloaded_record_has_same_result() {
 }
 
 #[tokio::test]
-async fn a_double_is_written_as_it_was_sent() {
+async fn preserves_double_precision() {
     for number in (1..100).map(|it| f64::from(it).sqrt() / 7.0) {
-        let bytes = encode(LIMIT, "AVRO", r#""double""#, &json!(number)).await.unwrap();
+        let bytes = encode(TIMEOUT, "AVRO", r#""double""#, &json!(number)).await.unwrap();
         assert_eq!(f64::from_le_bytes(bytes[1..].try_into().unwrap()), number);
     }
 }

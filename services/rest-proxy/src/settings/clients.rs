@@ -18,7 +18,7 @@ pub(super) fn client(
     let keys = Keys::new(properties, &["client.", ""]);
     let id = keys.text("client.id").unwrap_or("rest-proxy");
     let mut config = ClientConfig::new(bootstrap).with_client_id(id);
-    config.validate().map_err(|why| SettingsError::new("bootstrap.servers", why))?;
+    config.validate().map_err(|error| SettingsError::new("bootstrap.servers", error))?;
     config.request_timeout_ms = keys.number("request.timeout.ms", 30_000, ANY)?;
     config.retry_timeout_ms = keys.number("default.api.timeout.ms", 15_000, ANY)?;
     config.metadata_max_age_ms = keys.number("metadata.max.age.ms", 30_000, ANY)?;
@@ -75,8 +75,8 @@ pub(crate) fn offset_reset(text: &str) -> Option<AutoOffsetReset> {
 
 pub(super) fn consumer(properties: &Properties) -> Result<ConsumerDefaults, SettingsError> {
     let keys = Keys::new(properties, &["consumer.", "client.", ""]);
-    let own = Keys::new(properties, &["consumer."]);
-    let usual = ConsumerConfig::default();
+    let prefixed = Keys::new(properties, &["consumer."]);
+    let defaults = ConsumerConfig::default();
     let isolation =
         keys.parsed("isolation.level", "read_committed or read_uncommitted", |text| match text {
             "read_committed" => Some(Isolation::ReadCommitted),
@@ -84,31 +84,31 @@ pub(super) fn consumer(properties: &Properties) -> Result<ConsumerDefaults, Sett
             _ => None,
         })?;
     let reset = keys.parsed("auto.offset.reset", "earliest, latest or none", offset_reset)?;
-    let session_timeout_ms = keys.number("session.timeout.ms", usual.session_timeout_ms, ANY)?;
-    let heartbeat_ms = usual.heartbeat_interval_ms.min(session_timeout_ms / 3);
+    let session_timeout_ms = keys.number("session.timeout.ms", defaults.session_timeout_ms, ANY)?;
+    let heartbeat_ms = defaults.heartbeat_interval_ms.min(session_timeout_ms / 3);
     let config = ConsumerConfig {
-        auto_offset_reset: reset.unwrap_or(usual.auto_offset_reset),
-        isolation: isolation.unwrap_or(usual.isolation),
+        auto_offset_reset: reset.unwrap_or(defaults.auto_offset_reset),
+        isolation: isolation.unwrap_or(defaults.isolation),
         max_poll_records: keys.number("max.poll.records", 1_000, 1..=100_000)?,
         max_poll_interval_ms: keys.number(
             "max.poll.interval.ms",
-            usual.max_poll_interval_ms,
+            defaults.max_poll_interval_ms,
             ANY,
         )?,
         session_timeout_ms,
         heartbeat_interval_ms: keys.number("heartbeat.interval.ms", heartbeat_ms, ANY)?,
         fetch_min_bytes: keys.number("fetch.min.bytes", 1, -1..=i32::MAX)?.max(1).unsigned_abs(),
-        ..usual
+        ..defaults
     };
     let time = |keys: Keys<'_>, key, default| {
         keys.number(key, default, 0..=MAX_MS).map(Duration::from_millis)
     };
     Ok(ConsumerDefaults {
         config,
-        commits_itself: keys.flag("enable.auto.commit", true)?,
+        auto_commit: keys.flag("enable.auto.commit", true)?,
         commit_interval: time(keys, "auto.commit.interval.ms", 5_000)?,
-        wait: time(own, "request.timeout.ms", 1_000)?,
-        answer_bytes: own.number("request.max.bytes", 8 << 20, 1..=MAX_BYTES)?,
-        buffer_bytes: own.number("instance.buffer.bytes", 4 << 20, 1..=MAX_BYTES)?,
+        wait: time(prefixed, "request.timeout.ms", 1_000)?,
+        response_bytes: prefixed.number("request.max.bytes", 8 << 20, 1..=MAX_BYTES)?,
+        buffer_bytes: prefixed.number("instance.buffer.bytes", 4 << 20, 1..=MAX_BYTES)?,
     })
 }

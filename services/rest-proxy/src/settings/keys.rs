@@ -40,8 +40,8 @@ impl<'a> Keys<'a> {
         read: impl FnOnce(&str) -> Option<T>,
     ) -> Result<Option<T>, SettingsError> {
         let Some((key, value)) = self.find(key) else { return Ok(None) };
-        let wrong = || SettingsError::new(key, format!("write {expected}"));
-        read(&value.to_ascii_lowercase()).map(Some).ok_or_else(wrong)
+        let invalid = || SettingsError::new(key, format!("write {expected}"));
+        read(&value.to_ascii_lowercase()).map(Some).ok_or_else(invalid)
     }
 
     pub(crate) fn flag(self, key: &str, default: bool) -> Result<bool, SettingsError> {

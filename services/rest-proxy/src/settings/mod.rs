@@ -3,10 +3,10 @@
 mod clients;
 mod keys;
 mod listener;
-mod refused;
 mod security;
 #[cfg(test)]
 mod tests;
+mod unsupported;
 
 use std::time::Duration;
 
@@ -46,29 +46,29 @@ pub(crate) struct Settings {
 pub(crate) struct InstanceLimits {
     pub(crate) all: usize,
     /// Limit per authenticated user.
-    pub(crate) of_user: usize,
+    pub(crate) per_user: usize,
     pub(crate) idle: Duration,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct ConsumerDefaults {
     pub(crate) config: ConsumerConfig,
-    pub(crate) commits_itself: bool,
+    pub(crate) auto_commit: bool,
     pub(crate) commit_interval: Duration,
     /// Default poll timeout.
     pub(crate) wait: Duration,
-    pub(crate) answer_bytes: usize,
+    pub(crate) response_bytes: usize,
     /// Size of the prefetch buffer.
     pub(crate) buffer_bytes: usize,
 }
 
 impl Settings {
     pub(crate) fn new(config: &ProxyConfig) -> Result<Settings, SettingsError> {
-        refused::check(&config.properties)?;
+        unsupported::check(&config.properties)?;
         let keys = Keys::new(&config.properties, &[""]);
-        let of_file = Keys::new(&config.properties, &["client.", ""]).text("bootstrap.servers");
+        let file_keys = Keys::new(&config.properties, &["client.", ""]).text("bootstrap.servers");
         let servers =
-            config.bootstrap.as_deref().or(of_file).unwrap_or("127.0.0.1:9092").split(',');
+            config.bootstrap.as_deref().or(file_keys).unwrap_or("127.0.0.1:9092").split(',');
         let servers = servers.map(|it| it.split_once("://").map_or(it, |(_, address)| address));
         let bootstrap = servers.collect::<Vec<_>>().join(",");
         let time = |key, default| keys.number(key, default, 1..=MAX_MS).map(Duration::from_millis);
@@ -79,7 +79,7 @@ impl Settings {
             port: http_server::Limits {
                 connections: match keys.number("server.connection.limit", 0, 0..=1_000_000)? {
                     0 => 1_024,
-                    given => given,
+                    properties => properties,
                 },
                 request_timeout: time("idle.timeout.ms", 30_000)?,
             },
@@ -99,7 +99,7 @@ impl Settings {
             sessions: count("sessions.max", 256)?,
             instances: InstanceLimits {
                 all: count("consumer.instances.max", 256)?,
-                of_user: count("consumer.instances.max.per.user", 64)?,
+                per_user: count("consumer.instances.max.per.user", 64)?,
                 idle: time("consumer.instance.timeout.ms", 300_000)?,
             },
             client: clients::client(&config.properties, &bootstrap)?,

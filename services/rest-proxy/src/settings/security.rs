@@ -10,7 +10,7 @@ use transport::{Properties, SettingsError, laid_over};
 
 use super::Keys;
 
-const OF_PORT: &str = "listeners.https.";
+const LISTENER_PREFIXES: &str = "listeners.https.";
 
 pub(crate) struct Security {
     /// Set with `rest.authentication=cluster` or `optional`.
@@ -33,12 +33,12 @@ impl std::fmt::Debug for Security {
 
 impl Security {
     pub(crate) fn new(
-        given: &Properties,
+        configured: &Properties,
         bootstrap: &str,
         is_https: bool,
     ) -> Result<Security, SettingsError> {
-        let mut properties = flattened(given, is_https);
-        let of_port = with_prefix(&properties, OF_PORT);
+        let mut properties = flattened(configured, is_https);
+        let of_port = with_prefix(&properties, LISTENER_PREFIXES);
         if is_https
             && !properties.keys().any(|key| key.starts_with("rest.") && http_login::is_key(key))
         {
@@ -83,13 +83,15 @@ fn with_prefix(properties: &Properties, prefix: &str) -> Properties {
 
 /// Converts properties for `http_login`. Confluent uses `ssl.*` for the listener and `client.ssl.*`
 /// for clients.
-fn flattened(given: &Properties, is_https: bool) -> Properties {
-    let (mut all, of_client) = (given.clone(), with_prefix(given, "client."));
+fn flattened(properties: &Properties, is_https: bool) -> Properties {
+    let (mut all, of_client) = (properties.clone(), with_prefix(properties, "client."));
     let is_ssl = |key: &String| key.starts_with("ssl.");
-    let has_port_tls = is_https || given.contains_key(AUTHENTICATION);
-    if has_port_tls && with_prefix(given, OF_PORT).is_empty() {
-        let own = given.iter().filter(|(key, _)| is_ssl(key));
-        all.extend(own.map(|(key, value)| (format!("{OF_PORT}{key}"), value.clone())));
+    let has_port_tls = is_https || properties.contains_key(AUTHENTICATION);
+    if has_port_tls && with_prefix(properties, LISTENER_PREFIXES).is_empty() {
+        let prefixed = properties.iter().filter(|(key, _)| is_ssl(key));
+        all.extend(
+            prefixed.map(|(key, value)| (format!("{LISTENER_PREFIXES}{key}"), value.clone())),
+        );
     }
     if of_client.keys().any(|key| ClientSecurity::is_key(key)) {
         all.retain(|key, _| !is_ssl(key));
@@ -104,8 +106,8 @@ fn without_login(properties: &Properties) -> Result<ClientSecurity, SettingsErro
         .iter()
         .any(|key| keys.text(key).is_some());
     if security.protocol().has_sasl() || (security.protocol().has_tls() && has_key) {
-        let why = "without authentication, every caller would have the proxy's own permissions; write cluster";
-        return Err(SettingsError::new(AUTHENTICATION, why));
+        let error = "without authentication, every caller would have the proxy's own permissions; write cluster";
+        return Err(SettingsError::new(AUTHENTICATION, error));
     }
     Ok(security)
 }

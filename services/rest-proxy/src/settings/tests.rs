@@ -66,7 +66,7 @@ fn callers_never_use_proxy_credentials() {
 }
 
 #[test]
-fn without_idempotence_no_batch_can_overtake_another() {
+fn disabling_idempotence_limits_in_flight_requests() {
     for (key, value, expected) in
         [("acks", "all", 5), ("acks", "1", 1), ("enable.idempotence", "false", 1)]
     {

@@ -7,17 +7,17 @@ use serde_json::{Value, json};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{Listed, Partitions};
-use crate::consumers::{Interest, Name, Reader};
+use crate::consumers::{Name, Reader, SubscriptionType};
 use crate::embedded::Format;
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, Call, Lenient, Small, no_content, ok, segment};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, JsonBody, Lenient, RequestContext, no_content, ok, segment};
 use crate::settings::offset_reset;
 
 const MAX_NAME_BYTES: usize = 255;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Creation {
+pub(super) struct CreateConsumerRequest {
     name: Option<Lenient<String>>,
     /// Deprecated alias of `name`.
     id: Option<Lenient<String>>,
@@ -25,7 +25,7 @@ pub(super) struct Creation {
     #[serde(rename = "auto.offset.reset")]
     reset: Option<String>,
     #[serde(rename = "auto.commit.enable", alias = "enable.auto.commit")]
-    commits_itself: Option<Lenient<bool>>,
+    auto_commit: Option<Lenient<bool>>,
     #[serde(rename = "fetch.min.bytes", alias = "responseMinBytes")]
     min_bytes: Option<Lenient<i32>>,
     #[serde(rename = "consumer.request.timeout.ms", alias = "requestWaitMs")]
@@ -39,67 +39,73 @@ pub(super) struct Subscription {
     topic_pattern: Option<String>,
 }
 
-fn name_of(call: &Call, instance: &str) -> Name {
+fn name_of(cx: &RequestContext, instance: &str) -> Name {
     Name {
-        owner: call.user.clone(),
-        group: call.name("group").to_owned(),
+        owner: cx.user.clone(),
+        group: cx.name("group").to_owned(),
         instance: instance.to_owned(),
     }
 }
 
 /// The caller's instance that the path names.
-pub(super) async fn reader(call: &Call) -> Result<OwnedMutexGuard<Reader>, Refusal> {
-    call.app.instances.lock(&name_of(call, call.name("instance"))).await
+pub(super) async fn reader(cx: &RequestContext) -> Result<OwnedMutexGuard<Reader>, RestError> {
+    cx.app.instances.lock(&name_of(cx, cx.name("instance"))).await
 }
 
-pub(super) async fn create(call: Call, Small(given): Small<Creation>) -> Answer {
-    let invalid = |why| Code::InvalidConsumerConfig.with(why);
-    let format = given.format.as_deref().map_or(Some(Format::Binary), Format::named);
+pub(super) async fn create(
+    cx: RequestContext,
+    JsonBody(body): JsonBody<CreateConsumerRequest>,
+) -> HandlerResult {
+    let invalid = |error| Code::InvalidConsumerConfig.with(error);
+    let format = body.format.as_deref().map_or(Some(Format::Binary), Format::named);
     let format = format.filter(|format| *format != Format::String);
     let format = format
         .ok_or_else(|| invalid("format must be binary, json, avro, jsonschema or protobuf"))?;
-    let mut settings = call.app.settings.consumer.clone();
-    settings.config.group_id = Some(call.name("group").to_owned());
-    if let Some(reset) = given.reset {
+    let mut settings = cx.app.settings.consumer.clone();
+    settings.config.group_id = Some(cx.name("group").to_owned());
+    if let Some(reset) = body.reset {
         let reset = offset_reset(&reset.trim().to_ascii_lowercase());
         settings.config.auto_offset_reset =
             reset.ok_or_else(|| invalid("auto.offset.reset must be earliest, latest or none"))?;
     }
-    if let Some(Lenient(flag)) = given.commits_itself {
-        settings.commits_itself = flag;
+    if let Some(Lenient(flag)) = body.auto_commit {
+        settings.auto_commit = flag;
     }
-    if let Some(Lenient(bytes @ 1..)) = given.min_bytes {
+    if let Some(Lenient(bytes @ 1..)) = body.min_bytes {
         settings.config.fetch_min_bytes = bytes.unsigned_abs();
     }
-    if let Some(Lenient(ms @ 0..)) = given.wait_ms {
+    if let Some(Lenient(ms @ 0..)) = body.wait_ms {
         settings.wait = Duration::from_millis(ms.unsigned_abs().into());
     }
     let random = || format!("rest-consumer-{:032x}", fastrand::u128(..));
-    let instance = given.name.or(given.id).map_or_else(random, |name| name.0);
+    let instance = body.name.or(body.id).map_or_else(random, |name| name.0);
     // These names cannot be addressed by a URL.
     if matches!(&*instance, "" | "." | "..") || instance.len() > MAX_NAME_BYTES {
         return Err(invalid("name must have 1 to 255 bytes, and not be . or .."));
     }
-    let make = || Reader::new(&call.session.client, format, settings);
-    call.app.instances.create(name_of(&call, &instance), make)?;
-    let (base, group) = (call.base_url(), segment(call.name("group")));
+    let make = || Reader::new(&cx.session.client, format, settings);
+    cx.app.instances.create(name_of(&cx, &instance), make)?;
+    let (base, group) = (cx.base_url(), segment(cx.name("group")));
     let uri = format!("{base}/consumers/{group}/instances/{}", segment(&instance));
     ok(json!({ "instance_id": instance, "base_uri": uri }))
 }
 
-pub(super) async fn delete(call: Call) -> Answer {
-    call.app.instances.delete(&name_of(&call, call.name("instance"))).await?;
+pub(super) async fn delete(cx: RequestContext) -> HandlerResult {
+    cx.app.instances.delete(&name_of(&cx, cx.name("instance"))).await?;
     no_content()
 }
 
-pub(super) async fn subscription(call: Call) -> Answer {
-    ok(json!({ "topics": reader(&call).await?.subscription() }))
+pub(super) async fn subscription(cx: RequestContext) -> HandlerResult {
+    ok(json!({ "topics": reader(&cx).await?.subscription() }))
 }
 
-pub(super) async fn subscribe(call: Call, Small(given): Small<Subscription>) -> Answer {
-    let interest = match (given.topics, given.topic_pattern) {
-        (Some(topics), None) => Interest::Topics(topics.0),
-        (None, Some(pattern)) => Interest::of_pattern(&pattern)?,
+pub(super) async fn subscribe(
+    cx: RequestContext,
+    JsonBody(body): JsonBody<Subscription>,
+) -> HandlerResult {
+    let subscription_type = match (body.topics, body.topic_pattern) {
+        (Some(topics), None) => SubscriptionType::Topics(topics.0),
+        (None, Some(pattern)) => SubscriptionType::of_pattern(&pattern)?,
         (Some(_), Some(_)) => {
             return Err(Code::IllegalState.with("topics and topic_pattern exclude each other"));
         }
@@ -107,23 +113,26 @@ pub(super) async fn subscribe(call: Call, Small(given): Small<Subscription>) -> 
             return Err(Code::Unprocessable.with("the body needs topics or topic_pattern"));
         }
     };
-    reader(&call).await?.subscribe(interest).await?;
+    reader(&cx).await?.subscribe(subscription_type).await?;
     no_content()
 }
 
-pub(super) async fn unsubscribe(call: Call) -> Answer {
-    reader(&call).await?.unsubscribe().await;
+pub(super) async fn unsubscribe(cx: RequestContext) -> HandlerResult {
+    reader(&cx).await?.unsubscribe().await;
     no_content()
 }
 
-pub(super) async fn assignments(call: Call) -> Answer {
-    let all = reader(&call).await?.consumer.assignment().into_iter();
+pub(super) async fn assignments(cx: RequestContext) -> HandlerResult {
+    let all = reader(&cx).await?.consumer.assignment().into_iter();
     let all: Value =
         all.map(|it| json!({ "topic": it.topic.as_str(), "partition": it.partition })).collect();
     ok(json!({ "partitions": all }))
 }
 
-pub(super) async fn assign(call: Call, Small(given): Small<Partitions>) -> Answer {
-    reader(&call).await?.assign(given.into_ids()).await?;
+pub(super) async fn assign(
+    cx: RequestContext,
+    JsonBody(body): JsonBody<Partitions>,
+) -> HandlerResult {
+    reader(&cx).await?.assign(body.into_ids()).await?;
     no_content()
 }

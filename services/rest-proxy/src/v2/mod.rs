@@ -12,8 +12,8 @@ use client::{OffsetSpec, TopicPartition};
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::error::Refusal;
-use crate::http::{AtMost, Call, Lenient, Routes, ok};
+use crate::error::RestError;
+use crate::http::{AtMost, Lenient, RequestContext, Routes, ok};
 
 /// Maximum topics or partitions per consumer request. The cost is quadratic.
 const MAX_LISTED: usize = 10_000;
@@ -66,18 +66,20 @@ impl Partitions {
 
 /// Returns offsets in request order.
 pub(crate) async fn list_offsets(
-    call: &Call,
-    wanted: &[(TopicPartition, OffsetSpec)],
-) -> Result<Vec<i64>, Refusal> {
-    let listed = call.admin().list_offsets(wanted).await.into_iter();
-    listed.map(|(id, found)| Ok(found.map_err(|why| Refusal::from(why).at(id))?.offset)).collect()
+    cx: &RequestContext,
+    specs: &[(TopicPartition, OffsetSpec)],
+) -> Result<Vec<i64>, RestError> {
+    let listed = cx.admin().list_offsets(specs).await.into_iter();
+    listed
+        .map(|(id, found)| Ok(found.map_err(|error| RestError::from(error).at(id))?.offset))
+        .collect()
 }
 
 /// Returns a partition's start and end offsets.
 pub(crate) async fn offset_range(
-    call: &Call,
+    cx: &RequestContext,
     id: &TopicPartition,
-) -> Result<[Option<i64>; 2], Refusal> {
-    let one = async |spec| Ok::<_, Refusal>(list_offsets(call, &[(id.clone(), spec)]).await?.pop());
+) -> Result<[Option<i64>; 2], RestError> {
+    let one = async |spec| Ok::<_, RestError>(list_offsets(cx, &[(id.clone(), spec)]).await?.pop());
     Ok([one(OffsetSpec::Earliest).await?, one(OffsetSpec::Latest).await?])
 }

@@ -5,11 +5,14 @@ use std::io::Write as _;
 use serde_json::json;
 
 use crate::error::Code;
-use crate::http::{Answer, respond};
+use crate::http::{HandlerResult, respond};
 use crate::produce::Outcome;
 
 /// The status is 200 even if records failed, except for authorization failures.
-pub(super) fn answer(outcomes: &[Outcome], [key_id, value_id]: [Option<i32>; 2]) -> Answer {
+pub(super) fn response(
+    outcomes: &[Outcome],
+    [key_id, value_id]: [Option<i32>; 2],
+) -> HandlerResult {
     let (mut status, mut out) = (200, Vec::with_capacity(outcomes.len() * 72 + 64));
     out.extend(br#"{"offsets":["#);
     for outcome in outcomes {
@@ -20,18 +23,18 @@ pub(super) fn answer(outcomes: &[Outcome], [key_id, value_id]: [Option<i32>; 2])
                 r#"{{"partition":{},"offset":{},"error_code":null,"error":null}},"#,
                 it.partition, it.offset
             ),
-            Err(why) => {
-                let is_denied = why.is(Code::Unauthenticated) || why.is(Code::Unauthorized);
-                status = if is_denied { why.status() } else { status };
-                let code = if is_denied || why.is(Code::Retriable) {
-                    why.code()
+            Err(error) => {
+                let is_denied = error.is(Code::Unauthenticated) || error.is(Code::Unauthorized);
+                status = if is_denied { error.status() } else { status };
+                let code = if is_denied || error.is(Code::Retriable) {
+                    error.code()
                 } else {
                     Code::Kafka as u16
                 };
                 write!(
                     out,
                     "{},",
-                    json!({ "partition": null, "offset": null, "error_code": code, "error": why.to_string() })
+                    json!({ "partition": null, "offset": null, "error_code": code, "error": error.to_string() })
                 )
             }
         };

@@ -10,12 +10,12 @@ use protocol::Str;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::outcomes::answer;
+use super::outcomes::response;
 use crate::embedded::{Encoder, Format};
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, AtMost, Call, Lenient, Received, parse};
+use crate::error::{Code, RestError};
+use crate::http::{AtMost, BufferedBody, HandlerResult, Lenient, RequestContext, parse};
 use crate::produce::{self, Sent};
-use crate::schemas::{Schema, Source, Wanted};
+use crate::schemas::{Schema, SchemaSelector, Source};
 
 const MAX_RECORDS: usize = 100_000;
 
@@ -41,44 +41,48 @@ struct Record<'a> {
     partition: Option<Lenient<i32>>,
 }
 
-pub(super) async fn produce(call: Call, body: Body) -> Answer {
+pub(super) async fn produce(cx: RequestContext, body: Body) -> HandlerResult {
     let expected = "the Content-Type must be application/vnd.kafka.FORMAT.v2+json, with binary, json, avro, jsonschema or protobuf";
-    let format = Format::of_media_type(call.header(header::CONTENT_TYPE));
-    let body = Received::new(&call.app, body, call.app.settings.request_bytes).await?;
-    let format = format.ok_or_else(|| Code::WrongMediaType.with(expected))?;
+    let format = Format::of_media_type(cx.header(header::CONTENT_TYPE));
+    let body = BufferedBody::new(&cx.app, body, cx.app.settings.request_bytes).await?;
+    let format = format.ok_or_else(|| Code::UnsupportedMediaType.with(expected))?;
     let request: Request<'_> = parse(&body.bytes)?;
     if request.records.0.is_empty() {
         return Err(Code::Unprocessable.with("records may not be empty"));
     }
-    let of_path = call.number("partition")?;
+    let of_path = cx.number("partition")?;
     let partition = |record: &Record<'_>| record.partition.map(|it| it.0).or(of_path);
-    let topic = topic(&call, request.records.0.iter().filter_map(partition).collect()).await?;
-    let keys = schema(&call, &request, format, Role::Key).await?;
-    let values = schema(&call, &request, format, Role::Value).await?;
-    let mut encoder = Encoder::new(&body.bytes, &call);
+    let topic = topic(&cx, request.records.0.iter().filter_map(partition).collect()).await?;
+    let keys = schema(&cx, &request, format, Role::Key).await?;
+    let values = schema(&cx, &request, format, Role::Value).await?;
+    let mut encoder = Encoder::new(&body.bytes, &cx);
     let mut records = Vec::with_capacity(request.records.0.len());
     for (at, record) in request.records.0.iter().enumerate() {
-        let place = |name| move |why: Refusal| why.at(format!("records[{at}].{name}"));
+        let locate = |name| move |error: RestError| error.at(format!("records[{at}].{name}"));
         records.push(ProducerRecord {
             topic: topic.clone(),
             partition: partition(record),
-            key: encoder.encode(format, keys.as_deref(), record.key).await.map_err(place("key"))?,
+            key: encoder
+                .encode(format, keys.as_deref(), record.key)
+                .await
+                .map_err(locate("key"))?,
             value: encoder
                 .encode(format, values.as_deref(), record.value)
                 .await
-                .map_err(place("value"))?,
+                .map_err(locate("value"))?,
             ..ProducerRecord::default()
         });
     }
-    let outcomes = Sent::new(&call.session, &records).await.outcomes(&call.app.metrics).await;
-    answer(&outcomes, [keys, values].map(|schema| schema.map(|it| it.registration.id)))
+    let outcomes = Sent::new(&cx.session, &records).await.outcomes(&cx.app.metrics).await;
+    response(&outcomes, [keys, values].map(|schema| schema.map(|it| it.registration.id)))
 }
 
 /// The topic's name, if it has these partitions.
-async fn topic(call: &Call, partitions: Vec<i32>) -> Result<Str, Refusal> {
-    let name = Str::copy(call.name("topic"));
-    let topic = produce::topic(&call.session, &name, partitions.iter().copied().max()).await;
-    let count = topic.map_err(|why| why.recoded(Code::NoResource, Code::NoTopic))?.partitions.len();
+async fn topic(cx: &RequestContext, partitions: Vec<i32>) -> Result<Str, RestError> {
+    let name = Str::copy(cx.name("topic"));
+    let topic = produce::topic(&cx.session, &name, partitions.iter().copied().max()).await;
+    let count =
+        topic.map_err(|error| error.map_code(Code::NoResource, Code::NoTopic))?.partitions.len();
     match partitions.iter().find(|it| !(0..count as i64).contains(&(**it).into())) {
         Some(missing) => {
             Err(Code::NoPartition.with(format!("the topic has no partition {missing}")))
@@ -88,11 +92,11 @@ async fn topic(call: &Call, partitions: Vec<i32>) -> Result<Str, Refusal> {
 }
 
 async fn schema(
-    call: &Call,
+    cx: &RequestContext,
     request: &Request<'_>,
     format: Format,
     role: Role,
-) -> Result<Option<Arc<Schema>>, Refusal> {
+) -> Result<Option<Arc<Schema>>, RestError> {
     let (name, missing, id, text) = match role {
         Role::Key => ("key", Code::NoKeySchema, request.key_schema_id, &request.key_schema),
         Role::Value => {
@@ -111,7 +115,8 @@ async fn schema(
             );
         }
     };
-    let wanted = Wanted { role, format: Some(format), subject: None, strategy: None, source };
-    let found = call.session.schemas.writer(call.name("topic"), &wanted).await;
-    found.map(Some).map_err(|why| why.at(format!("{name}_schema")))
+    let selector =
+        SchemaSelector { role, format: Some(format), subject: None, strategy: None, source };
+    let found = cx.session.schemas.writer(cx.name("topic"), &selector).await;
+    found.map(Some).map_err(|error| error.at(format!("{name}_schema")))
 }

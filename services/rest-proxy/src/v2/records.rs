@@ -7,26 +7,26 @@ use bytes::Bytes;
 
 use super::instances::reader;
 use crate::consumers::Reader;
-use crate::embedded::{Format, Turn, put_record};
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, Call, text};
+use crate::embedded::{Format, TimeSlice, write_record};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, RequestContext, text};
 
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
-pub(super) async fn records(call: Call) -> Answer {
+pub(super) async fn records(cx: RequestContext) -> HandlerResult {
     // GET routes also match HEAD, which has no body for the records.
-    if call.request.method != axum::http::Method::GET {
-        return Err(Code::WrongMethod.with("HTTP 405 Method Not Allowed"));
+    if cx.request.method != axum::http::Method::GET {
+        return Err(Code::MethodNotAllowed.with("HTTP 405 Method Not Allowed"));
     }
     let positive =
-        |key| Ok::<_, Refusal>(call.parsed::<i64>(key)?.and_then(|it| u64::try_from(it).ok()));
+        |key| Ok::<_, RestError>(cx.parsed::<i64>(key)?.and_then(|it| u64::try_from(it).ok()));
     let (wait, max_bytes) =
         (positive("timeout")?, positive("max_bytes")?.filter(|bytes| *bytes > 0));
-    let mut reader = reader(&call).await?;
+    let mut reader = reader(&cx).await?;
     let accepted: Vec<_> =
-        call.header(header::ACCEPT).split(',').filter_map(Format::of_media_type).collect();
+        cx.header(header::ACCEPT).split(',').filter_map(Format::of_media_type).collect();
     if !accepted.is_empty() && !accepted.contains(&reader.format) {
-        return Err(Code::OtherFormat
+        return Err(Code::FormatMismatch
             .with(format!("this instance answers with {}", reader.format.media_type())));
     }
     let wait = wait.map_or(reader.settings.wait, Duration::from_millis).min(MAX_WAIT);
@@ -34,16 +34,16 @@ pub(super) async fn records(call: Call) -> Answer {
     tokio::select! {
         filled = reader.fill(wait) => filled?,
         () = deleted.cancelled() => {}
-        () = call.app.stopping.cancelled() => {}
+        () = cx.app.stopping.cancelled() => {}
     }
-    let (count, body) = first_unsent(&call, &reader, max_bytes.unwrap_or(u64::MAX)).await?;
+    let (count, body) = first_unsent(&cx, &reader, max_bytes.unwrap_or(u64::MAX)).await?;
     let mut response = text(&reader.format.media_type(), body);
     let (is_written, consumed) =
-        (http_server::is_written(&mut response), call.app.metrics.consumed.clone());
+        (http_server::is_written(&mut response), cx.app.metrics.consumed.clone());
     // Hold the lock so that commits and other responses wait for the outcome of the write.
     tokio::spawn(async move {
         if is_written.await {
-            reader.note_sent(count);
+            reader.mark_sent(count);
             consumed.inc_by(count as u64);
         }
     });
@@ -53,23 +53,23 @@ pub(super) async fn records(call: Call) -> Answer {
 /// Returns as many records as fit, and at least one. A decode error is reported only after the
 /// preceding records are sent.
 async fn first_unsent(
-    call: &Call,
+    cx: &RequestContext,
     reader: &Reader,
     max_bytes: u64,
-) -> Result<(usize, Vec<u8>), Refusal> {
+) -> Result<(usize, Vec<u8>), RestError> {
     let (mut count, mut bytes, mut out) = (0, 0, vec![b'[']);
-    let mut turn = Turn::new();
+    let mut time_slice = TimeSlice::new();
     for record in reader.unsent() {
-        turn.pause_if_over().await;
+        time_slice.yield_if_expired().await;
         bytes += record.key.iter().chain(&record.value).map(Bytes::len).sum::<usize>() as u64;
         if count > 0 && bytes > max_bytes {
             break;
         }
         let before = out.len();
         out.extend((count > 0).then_some(b','));
-        match put_record(reader.format, &call.session.schemas, record, &mut out).await {
-            Err(why) if count == 0 => return Err(why),
-            Ok(()) if count == 0 || out.len() < reader.settings.answer_bytes => count += 1,
+        match write_record(reader.format, &cx.session.schemas, record, &mut out).await {
+            Err(error) if count == 0 => return Err(error),
+            Ok(()) if count == 0 || out.len() < reader.settings.response_bytes => count += 1,
             _ => {
                 out.truncate(before);
                 break;

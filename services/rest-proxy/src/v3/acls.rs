@@ -10,14 +10,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::resource::{Cluster, constant_of};
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, Small, no_content, ok, respond, segment};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, JsonBody, no_content, ok, respond, segment};
 
 /// Required filters, so that a deletion does not match more than intended.
 const REQUIRED_TO_DELETE: [&str; 4] = ["resource_type", "pattern_type", "operation", "permission"];
 
 #[derive(Deserialize)]
-pub(super) struct Creation {
+pub(super) struct CreateAclRequest {
     resource_type: String,
     resource_name: String,
     pattern_type: String,
@@ -29,10 +29,10 @@ pub(super) struct Creation {
 
 #[derive(Deserialize)]
 pub(super) struct Batch {
-    data: Vec<Creation>,
+    data: Vec<CreateAclRequest>,
 }
 
-fn variant<T: Copy + Debug>(key: &str, text: &str, all: &[T]) -> Result<T, Refusal> {
+fn variant<T: Copy + Debug>(key: &str, text: &str, all: &[T]) -> Result<T, RestError> {
     let found = all.iter().find(|it| constant_of(it).eq_ignore_ascii_case(text.trim()));
     found.copied().ok_or_else(|| {
         let names: Vec<_> = all.iter().map(constant_of).collect();
@@ -40,8 +40,8 @@ fn variant<T: Copy + Debug>(key: &str, text: &str, all: &[T]) -> Result<T, Refus
     })
 }
 
-impl Creation {
-    fn into_acl(self) -> Result<Acl, Refusal> {
+impl CreateAclRequest {
+    fn into_acl(self) -> Result<Acl, RestError> {
         Ok(Acl {
             resource_type: variant("resource_type", &self.resource_type, ResourceType::ALL)?,
             resource_name: self.resource_name,
@@ -49,7 +49,7 @@ impl Creation {
             principal: self
                 .principal
                 .parse()
-                .map_err(|why| Code::BadRequest.with(why).at("principal"))?,
+                .map_err(|error| Code::BadRequest.with(error).at("principal"))?,
             host: self.host,
             operation: variant("operation", &self.operation, Operation::ALL)?,
             permission: variant("permission", &self.permission, Permission::ALL)?,
@@ -58,35 +58,42 @@ impl Creation {
 }
 
 /// None for `ANY`.
-fn chosen<T: Copy + Debug>(cluster: &Cluster, key: &str, all: &[T]) -> Result<Option<T>, Refusal> {
+fn parse_filter_value<T: Copy + Debug>(
+    cluster: &Cluster,
+    key: &str,
+    all: &[T],
+) -> Result<Option<T>, RestError> {
     let text = cluster.query(key)?.filter(|text| !text.trim().eq_ignore_ascii_case("ANY"));
     text.map(|text| variant(key, &text, all)).transpose()
 }
 
-fn filter(cluster: &Cluster) -> Result<AclFilter, Refusal> {
+fn filter(cluster: &Cluster) -> Result<AclFilter, RestError> {
     let mut filter = AclFilter::any();
-    filter.resource_type = chosen(cluster, "resource_type", ResourceType::ALL)?;
+    filter.resource_type = parse_filter_value(cluster, "resource_type", ResourceType::ALL)?;
     filter.resource_name = cluster.query("resource_name")?;
     filter.pattern = match cluster.query("pattern_type")? {
         Some(text) if text.trim().eq_ignore_ascii_case("MATCH") => PatternFilter::Match,
-        _ => chosen(cluster, "pattern_type", PatternType::ALL)?
+        _ => parse_filter_value(cluster, "pattern_type", PatternType::ALL)?
             .map_or(PatternFilter::Any, PatternFilter::Only),
     };
     filter.principal = cluster.query("principal")?;
     filter.host = cluster.query("host")?;
-    filter.operation = chosen(cluster, "operation", Operation::ALL)?;
-    filter.permission = chosen(cluster, "permission", Permission::ALL)?;
+    filter.operation = parse_filter_value(cluster, "operation", Operation::ALL)?;
+    filter.permission = parse_filter_value(cluster, "permission", Permission::ALL)?;
     Ok(filter)
 }
 
-pub(super) async fn search(cluster: Cluster) -> Answer {
+pub(super) async fn search(cluster: Cluster) -> HandlerResult {
     let mut acls = cluster.admin().describe_acls(&filter(&cluster)?).await?;
     acls.sort();
-    cluster.list("KafkaAcl", acls.iter().map(|acl| shown(&cluster, acl)))
+    cluster.list("KafkaAcl", acls.iter().map(|acl| to_json(&cluster, acl)))
 }
 
-pub(super) async fn create(cluster: Cluster, Small(given): Small<Creation>) -> Answer {
-    let acl = given.into_acl()?;
+pub(super) async fn create(
+    cluster: Cluster,
+    JsonBody(body): JsonBody<CreateAclRequest>,
+) -> HandlerResult {
+    let acl = body.into_acl()?;
     cluster.admin().create_acls(std::slice::from_ref(&acl)).await?;
     let mut response = respond(201, ());
     response
@@ -95,14 +102,15 @@ pub(super) async fn create(cluster: Cluster, Small(given): Small<Creation>) -> A
     Ok(response)
 }
 
-pub(super) async fn create_all(cluster: Cluster, Small(given): Small<Batch>) -> Answer {
-    let acls = given.data.into_iter().map(Creation::into_acl).collect::<Result<Vec<_>, _>>()?;
+pub(super) async fn create_all(cluster: Cluster, JsonBody(body): JsonBody<Batch>) -> HandlerResult {
+    let acls =
+        body.data.into_iter().map(CreateAclRequest::into_acl).collect::<Result<Vec<_>, _>>()?;
     cluster.admin().create_acls(&acls).await?;
     no_content()
 }
 
 /// Deletes exactly the ACLs listed in the response.
-pub(super) async fn delete(cluster: Cluster) -> Answer {
+pub(super) async fn delete(cluster: Cluster) -> HandlerResult {
     for key in REQUIRED_TO_DELETE {
         cluster
             .query(key)?
@@ -110,10 +118,10 @@ pub(super) async fn delete(cluster: Cluster) -> Answer {
     }
     let acls = cluster.admin().describe_acls(&filter(&cluster)?).await?;
     cluster.admin().delete_acls(&acls.iter().map(AclFilter::exactly).collect::<Vec<_>>()).await?;
-    ok(json!({ "data": acls.iter().map(|acl| shown(&cluster, acl)).collect::<Value>() }))
+    ok(json!({ "data": acls.iter().map(|acl| to_json(&cluster, acl)).collect::<Value>() }))
 }
 
-fn members(acl: &Acl) -> [(&'static str, String); 7] {
+fn fields(acl: &Acl) -> [(&'static str, String); 7] {
     [
         ("resource_type", constant_of(acl.resource_type)),
         ("resource_name", acl.resource_name.clone()),
@@ -126,12 +134,12 @@ fn members(acl: &Acl) -> [(&'static str, String); 7] {
 }
 
 fn url(cluster: &Cluster, acl: &Acl) -> String {
-    let pairs = members(acl).map(|(key, value)| format!("{key}={}", segment(&value)));
+    let pairs = fields(acl).map(|(key, value)| format!("{key}={}", segment(&value)));
     cluster.url(&format!("/acls?{}", pairs.join("&")))
 }
 
-fn shown(cluster: &Cluster, acl: &Acl) -> Value {
-    let mut shown = cluster.resource("KafkaAcl", "", "", members(acl).into_iter().collect());
-    shown["metadata"] = json!({ "self": url(cluster, acl) });
-    shown
+fn to_json(cluster: &Cluster, acl: &Acl) -> Value {
+    let mut json = cluster.resource("KafkaAcl", "", "", fields(acl).into_iter().collect());
+    json["metadata"] = json!({ "self": url(cluster, acl) });
+    json
 }

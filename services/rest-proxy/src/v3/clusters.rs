@@ -4,20 +4,20 @@ use client::Node;
 use serde_json::{Value, json};
 
 use super::resource::Cluster;
-use crate::error::Refusal;
-use crate::http::{Answer, ok};
+use crate::error::RestError;
+use crate::http::{HandlerResult, ok};
 
-pub(super) async fn list(cluster: Cluster) -> Answer {
-    cluster.list("KafkaCluster", [shown(&cluster).await?])
+pub(super) async fn list(cluster: Cluster) -> HandlerResult {
+    cluster.list("KafkaCluster", [to_json(&cluster).await?])
 }
 
-pub(super) async fn one(cluster: Cluster) -> Answer {
-    ok(shown(&cluster).await?)
+pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+    ok(to_json(&cluster).await?)
 }
 
-async fn shown(cluster: &Cluster) -> Result<Value, Refusal> {
+async fn to_json(cluster: &Cluster) -> Result<Value, RestError> {
     let controller = cluster.admin().describe_cluster().await?.controller_id;
-    let members = json!({
+    let fields = json!({
         "controller": (controller >= 0).then(|| cluster.related(&format!("/brokers/{controller}"))),
         "acls": cluster.related("/acls"),
         "brokers": cluster.related("/brokers"),
@@ -26,27 +26,27 @@ async fn shown(cluster: &Cluster) -> Result<Value, Refusal> {
         "topics": cluster.related("/topics"),
         "partition_reassignments": cluster.related("/topics/-/partitions/-/reassignment"),
     });
-    Ok(cluster.resource("KafkaCluster", "", "", members))
+    Ok(cluster.resource("KafkaCluster", "", "", fields))
 }
 
-pub(super) async fn brokers(cluster: Cluster) -> Answer {
+pub(super) async fn brokers(cluster: Cluster) -> HandlerResult {
     let brokers = cluster.admin().describe_cluster().await?.brokers;
-    cluster.list("KafkaBroker", brokers.iter().map(|node| shown_broker(&cluster, node)))
+    cluster.list("KafkaBroker", brokers.iter().map(|node| broker_to_json(&cluster, node)))
 }
 
-pub(super) async fn broker(cluster: Cluster) -> Answer {
-    ok(shown_broker(&cluster, &named_broker(&cluster).await?))
+pub(super) async fn broker(cluster: Cluster) -> HandlerResult {
+    ok(broker_to_json(&cluster, &broker_from_path(&cluster).await?))
 }
 
-pub(super) async fn named_broker(cluster: &Cluster) -> Result<Node, Refusal> {
+pub(super) async fn broker_from_path(cluster: &Cluster) -> Result<Node, RestError> {
     let (id, brokers) =
         (cluster.number("broker")?, cluster.admin().describe_cluster().await?.brokers);
     brokers.into_iter().find(|node| Some(node.id) == id).ok_or_else(|| cluster.missing("broker"))
 }
 
-fn shown_broker(cluster: &Cluster, Node { id, host, port, rack }: &Node) -> Value {
+fn broker_to_json(cluster: &Cluster, Node { id, host, port, rack }: &Node) -> Value {
     let path = format!("/brokers/{id}");
-    let members = json!({
+    let fields = json!({
         "broker_id": id,
         "host": host,
         "port": port,
@@ -54,5 +54,5 @@ fn shown_broker(cluster: &Cluster, Node { id, host, port, rack }: &Node) -> Valu
         "configs": cluster.related(&format!("{path}/configs")),
         "partition_replicas": cluster.related(&format!("{path}/partition-replicas")),
     });
-    cluster.resource("KafkaBroker", &path, &format!("/broker={id}"), members)
+    cluster.resource("KafkaBroker", &path, &format!("/broker={id}"), fields)
 }

@@ -6,9 +6,9 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use crate::embedded::Format;
-use crate::error::{Code, Refusal};
+use crate::error::{Code, RestError};
 use crate::http::{AtMost, Lenient, Time};
-use crate::schemas::{Source, Wanted};
+use crate::schemas::{SchemaSelector, Source};
 
 const MAX_HEADERS: usize = 1_000;
 
@@ -53,42 +53,46 @@ pub(super) struct Data<'a> {
 
 pub(super) enum Encoding {
     Plain(Format),
-    Schema(Wanted),
+    Schema(SchemaSelector),
 }
 
 impl Data<'_> {
     /// Without a format or schema, uses the subject's latest schema.
-    pub(super) fn encoding(&self, role: Role) -> Result<Encoding, Refusal> {
-        let wrong = |why| Code::BadRequest.with(why);
+    pub(super) fn encoding(&self, role: Role) -> Result<Encoding, RestError> {
+        let invalid = |error| Code::BadRequest.with(error);
         let formats = "type must be BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF";
         let format = self
             .format
             .as_deref()
-            .map(|it| Format::named(it).ok_or_else(|| wrong(formats)))
+            .map(|it| Format::named(it).ok_or_else(|| invalid(formats)))
             .transpose()?;
         let source = match (self.schema_id, self.schema_version, &self.schema) {
             (None, None, None) => Source::Latest,
             (Some(id), None, None) => Source::Id(id.0),
             (None, Some(version), None) => Source::Version(version.0),
             (None, None, Some(text)) if format.is_some() => Source::Text(text.clone()),
-            (None, None, Some(_)) => return Err(wrong("schema needs type")),
-            _ => return Err(wrong("schema_id, schema_version and schema exclude each other")),
+            (None, None, Some(_)) => return Err(invalid("schema needs type")),
+            _ => return Err(invalid("schema_id, schema_version and schema exclude each other")),
         };
         let strategy = self.subject_name_strategy.as_deref().map(|name| {
             let strategy = Strategy::of_class(&format!("{}Strategy", name.trim().replace('_', "")));
             strategy.ok_or_else(|| {
-                wrong("subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME")
+                invalid(
+                    "subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME",
+                )
             })
         });
         let (strategy, subject) = (strategy.transpose()?, self.subject.clone());
         let names_schema = source != Source::Latest || subject.is_some() || strategy.is_some();
         match format.filter(|format| format.schema_type().is_none()) {
-            Some(_) if names_schema => Err(wrong("this type has no schema and no subject")),
+            Some(_) if names_schema => Err(invalid("this type has no schema and no subject")),
             Some(plain) => Ok(Encoding::Plain(plain)),
             None if self.data.is_none() && !names_schema => {
                 Ok(Encoding::Plain(format.unwrap_or(Format::Binary)))
             }
-            None => Ok(Encoding::Schema(Wanted { role, format, subject, strategy, source })),
+            None => {
+                Ok(Encoding::Schema(SchemaSelector { role, format, subject, strategy, source }))
+            }
         }
     }
 }

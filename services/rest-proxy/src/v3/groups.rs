@@ -5,14 +5,14 @@ use serde_json::{Value, json};
 
 use super::partitions;
 use super::resource::{Cluster, constant};
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, ok, segment};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, ok, segment};
 
 /// Member type for the KIP-848 protocol.
-const NEW_MEMBER: i8 = 1;
+const MEMBER_TYPE_CONSUMER: i8 = 1;
 
 /// The path and the name of a group.
-pub(super) fn place(group: &str) -> (String, String) {
+pub(super) fn path_and_name(group: &str) -> (String, String) {
     (format!("/consumer-groups/{}", segment(group)), format!("/consumer-group={}", segment(group)))
 }
 
@@ -20,7 +20,7 @@ fn has_consumers(protocol_type: &str) -> bool {
     matches!(protocol_type, "" | "consumer")
 }
 
-async fn describe(cluster: &Cluster, name: &str) -> Result<GroupDescription, Refusal> {
+async fn describe(cluster: &Cluster, name: &str) -> Result<GroupDescription, RestError> {
     let group = cluster.admin().describe_group(name).await?;
     if group.state == "Dead" {
         return Err(Code::NotFound.with(format!("the group {name} cannot be found")));
@@ -28,11 +28,11 @@ async fn describe(cluster: &Cluster, name: &str) -> Result<GroupDescription, Ref
     Ok(group)
 }
 
-pub(super) async fn named(cluster: &Cluster) -> Result<GroupDescription, Refusal> {
+pub(super) async fn from_path(cluster: &Cluster) -> Result<GroupDescription, RestError> {
     describe(cluster, cluster.name("group")).await
 }
 
-pub(super) async fn list(cluster: Cluster) -> Answer {
+pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     let mut all = Vec::new();
     for listed in cluster
         .admin()
@@ -42,15 +42,15 @@ pub(super) async fn list(cluster: Cluster) -> Answer {
         .filter(|it| has_consumers(&it.protocol_type))
     {
         match describe(&cluster, &listed.group_id).await {
-            Err(why) if why.is(Code::NotFound) || why.is(Code::Unauthorized) => {}
-            group => all.push(shown(&cluster, &group?).await?),
+            Err(error) if error.is(Code::NotFound) || error.is(Code::Unauthorized) => {}
+            group => all.push(to_json(&cluster, &group?).await?),
         }
     }
     cluster.list("KafkaConsumerGroup", all)
 }
 
-pub(super) async fn one(cluster: Cluster) -> Answer {
-    ok(shown(&cluster, &named(&cluster).await?).await?)
+pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+    ok(to_json(&cluster, &from_path(&cluster).await?).await?)
 }
 
 /// Returns a group's protocol, and whether a KIP-848 group has classic members.
@@ -58,25 +58,27 @@ async fn type_of(
     cluster: &Cluster,
     group: &GroupDescription,
     coordinator: i32,
-) -> Result<(&'static str, bool), Refusal> {
+) -> Result<(&'static str, bool), RestError> {
     let found =
         match cluster.admin().describe_consumer_groups_at(coordinator, &[&group.group_id]).await {
-            Err(why) if why.is_retriable() => return Err(why.into()),
+            Err(error) if error.is_retriable() => return Err(error.into()),
             // Older brokers do not support this API.
             response => response.ok().and_then(|mut groups| groups.pop()?.1.ok()),
         };
     Ok(match found {
-        Some(it) => ("CONSUMER", it.members.iter().any(|it| it.member_type != NEW_MEMBER)),
+        Some(it) => {
+            ("CONSUMER", it.members.iter().any(|it| it.member_type != MEMBER_TYPE_CONSUMER))
+        }
         None if has_consumers(&group.protocol_type) => ("CLASSIC", false),
         None => ("UNKNOWN", false),
     })
 }
 
-async fn shown(cluster: &Cluster, group: &GroupDescription) -> Result<Value, Refusal> {
+async fn to_json(cluster: &Cluster, group: &GroupDescription) -> Result<Value, RestError> {
     let coordinator = cluster.admin().coordinator_of(&group.group_id).await?;
     let (type_, is_mixed) = type_of(cluster, group, coordinator).await?;
-    let (path, name) = place(&group.group_id);
-    let members = json!({
+    let (path, name) = path_and_name(&group.group_id);
+    let fields = json!({
         "consumer_group_id": group.group_id,
         "is_simple": group.protocol_type.is_empty(),
         "partition_assignor": group.protocol,
@@ -87,48 +89,51 @@ async fn shown(cluster: &Cluster, group: &GroupDescription) -> Result<Value, Ref
         "consumers": cluster.related(&format!("{path}/consumers")),
         "lag_summary": cluster.related(&format!("{path}/lag-summary")),
     });
-    Ok(cluster.resource("KafkaConsumerGroup", &path, &name, members))
+    Ok(cluster.resource("KafkaConsumerGroup", &path, &name, fields))
 }
 
 /// The path and the name of a member.
-pub(super) fn member_place(group: &str, member: &GroupMemberDescription) -> (String, String) {
-    let ((path, name), id) = (place(group), segment(&member.member_id));
+pub(super) fn member_path_and_name(
+    group: &str,
+    member: &GroupMemberDescription,
+) -> (String, String) {
+    let ((path, name), id) = (path_and_name(group), segment(&member.member_id));
     (format!("{path}/consumers/{id}"), format!("{name}/consumer={id}"))
 }
 
-pub(super) async fn consumers(cluster: Cluster) -> Answer {
-    let group = named(&cluster).await?;
+pub(super) async fn consumers(cluster: Cluster) -> HandlerResult {
+    let group = from_path(&cluster).await?;
     let found = group
         .members
         .iter()
         .filter(|it| cluster.find("consumer").is_none_or(|id| id == it.member_id));
     let found = found.map(|member| {
-        let (path, name) = member_place(&group.group_id, member);
-        let members = json!({
+        let (path, name) = member_path_and_name(&group.group_id, member);
+        let fields = json!({
             "consumer_group_id": group.group_id,
             "consumer_id": member.member_id,
             "instance_id": member.instance_id,
             "client_id": member.client_id,
             "assignments": cluster.related(&format!("{path}/assignments")),
         });
-        cluster.resource("KafkaConsumer", &path, &name, members)
+        cluster.resource("KafkaConsumer", &path, &name, fields)
     });
     cluster.one_or_list("consumer", "KafkaConsumer", found)
 }
 
-pub(super) async fn assignments(cluster: Cluster) -> Answer {
-    let group = named(&cluster).await?;
+pub(super) async fn assignments(cluster: Cluster) -> HandlerResult {
+    let group = from_path(&cluster).await?;
     let member = group.members.iter().find(|it| it.member_id == cluster.name("consumer"));
     let member = member.ok_or_else(|| cluster.missing("consumer"))?;
     let ((path, name), (of_group, _)) =
-        (member_place(&group.group_id, member), place(&group.group_id));
+        (member_path_and_name(&group.group_id, member), path_and_name(&group.group_id));
     let found = member
         .assigned_partitions()
         .into_iter()
         .filter(|it| cluster.selects(&it.topic, it.partition));
     let found = found.map(|it| {
         let (topic, number) = (segment(&it.topic), it.partition);
-        let members = json!({
+        let fields = json!({
             "consumer_group_id": group.group_id,
             "consumer_id": member.member_id,
             "topic_name": it.topic.as_str(),
@@ -138,7 +143,7 @@ pub(super) async fn assignments(cluster: Cluster) -> Answer {
         });
         let path = format!("{path}/assignments/{topic}/partitions/{number}");
         let name = format!("{name}/assignment={topic}/partition={number}");
-        cluster.resource("KafkaConsumerAssignment", &path, &name, members)
+        cluster.resource("KafkaConsumerAssignment", &path, &name, fields)
     });
     cluster.one_or_list("partition", "KafkaConsumerAssignment", found)
 }

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use client::{GroupDescription, GroupMemberDescription, OffsetSpec, TopicPartition};
 use serde_json::json;
 
-use super::groups::{self, member_place, place};
+use super::groups::{self, member_path_and_name, path_and_name};
 use super::partitions;
 use super::resource::Cluster;
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, ok, segment};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, ok, segment};
 use crate::v2::list_offsets;
 
 struct Lag<'a> {
@@ -33,19 +33,22 @@ impl Lag<'_> {
     }
 }
 
-fn no_offset() -> Refusal {
+fn no_offset() -> RestError {
     Code::NotFound.with("the group has committed no offset")
 }
 
 /// Returns the lag of the selected partitions in descending order.
-async fn lags<'a>(cluster: &Cluster, group: &'a GroupDescription) -> Result<Vec<Lag<'a>>, Refusal> {
+async fn lags<'a>(
+    cluster: &Cluster,
+    group: &'a GroupDescription,
+) -> Result<Vec<Lag<'a>>, RestError> {
     let mut committed = cluster.admin().committed_offsets(&group.group_id).await?;
     if committed.is_empty() {
         return Err(no_offset());
     }
     committed.retain(|id, _| cluster.selects(&id.topic, id.partition));
-    let wanted: Vec<_> = committed.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
-    let ends = list_offsets(cluster, &wanted).await?;
+    let specs: Vec<_> = committed.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
+    let ends = list_offsets(cluster, &specs).await?;
     let owners = group
         .members
         .iter()
@@ -57,13 +60,13 @@ async fn lags<'a>(cluster: &Cluster, group: &'a GroupDescription) -> Result<Vec<
     Ok(lags)
 }
 
-pub(super) async fn list(cluster: Cluster) -> Answer {
-    let group = groups::named(&cluster).await?;
-    let (path, name) = place(&group.group_id);
+pub(super) async fn list(cluster: Cluster) -> HandlerResult {
+    let group = groups::from_path(&cluster).await?;
+    let (path, name) = path_and_name(&group.group_id);
     let found = lags(&cluster, &group).await?.into_iter().map(|lag| {
         let ((consumer, instance, client), topic, number) =
             (lag.ids(), segment(&lag.id.topic), lag.id.partition);
-        let members = json!({
+        let fields = json!({
             "consumer_group_id": group.group_id,
             "topic_name": lag.id.topic.as_str(),
             "partition_id": number,
@@ -79,29 +82,30 @@ pub(super) async fn list(cluster: Cluster) -> Answer {
             "KafkaConsumerLag",
             &path,
             &format!("{name}/lag={topic}/partition={number}"),
-            members,
+            fields,
         )
     });
     cluster.one_or_list("partition", "KafkaConsumerLag", found)
 }
 
-pub(super) async fn summary(cluster: Cluster) -> Answer {
-    let group = groups::named(&cluster).await?;
+pub(super) async fn summary(cluster: Cluster) -> HandlerResult {
+    let group = groups::from_path(&cluster).await?;
     let lags = lags(&cluster, &group).await?;
-    let most = lags.first().ok_or_else(no_offset)?;
-    let ((consumer, instance, client), (path, name)) = (most.ids(), place(&group.group_id));
-    let members = json!({
+    let max_lag = lags.first().ok_or_else(no_offset)?;
+    let ((consumer, instance, client), (path, name)) =
+        (max_lag.ids(), path_and_name(&group.group_id));
+    let fields = json!({
         "consumer_group_id": group.group_id,
         "max_lag_consumer_id": consumer,
         "max_lag_instance_id": instance,
         "max_lag_client_id": client,
-        "max_lag_topic_name": most.id.topic.as_str(),
-        "max_lag_partition_id": most.id.partition,
-        "max_lag": most.records(),
+        "max_lag_topic_name": max_lag.id.topic.as_str(),
+        "max_lag_partition_id": max_lag.id.partition,
+        "max_lag": max_lag.records(),
         "total_lag": lags.iter().map(Lag::records).fold(0, i64::saturating_add),
-        "max_lag_consumer": most.member.map(|it| cluster.related(&member_place(&group.group_id, it).0)),
-        "max_lag_partition": cluster.related(&partitions::path(&most.id.topic, most.id.partition)),
+        "max_lag_consumer": max_lag.member.map(|it| cluster.related(&member_path_and_name(&group.group_id, it).0)),
+        "max_lag_partition": cluster.related(&partitions::path(&max_lag.id.topic, max_lag.id.partition)),
     });
     let (path, name) = (format!("{path}/lag-summary"), format!("{name}/lag-summary"));
-    ok(cluster.resource("KafkaConsumerGroupLagSummary", &path, &name, members))
+    ok(cluster.resource("KafkaConsumerGroupLagSummary", &path, &name, fields))
 }

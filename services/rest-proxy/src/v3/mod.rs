@@ -32,7 +32,7 @@ pub(crate) fn routes() -> Routes {
         ("/broker-configs:alter", "", post(configs::alter_all)),
         ("/broker-configs", "/{config}", config()),
         ("/brokers", "", get(clusters::brokers)),
-        ("/brokers", "/-/configs", get(configs::of_all_brokers)),
+        ("/brokers", "/-/configs", get(configs::list_for_all_brokers)),
         (broker, "", get(clusters::broker)),
         (broker, "/configs", get(configs::list)),
         (broker, "/configs:alter", post(configs::alter_all)),
@@ -48,10 +48,10 @@ pub(crate) fn routes() -> Routes {
         (consumer, "/assignments", get(groups::assignments)),
         (consumer, "/assignments/{topic}/partitions/{partition}", get(groups::assignments)),
         ("/topics", "", get(topics::list).post(new_topic::create)),
-        ("/topics", "/-/configs", get(configs::of_all_topics)),
+        ("/topics", "/-/configs", get(configs::list_for_all_topics)),
         ("/topics", "/-/configs:alter", post(configs::alter_topics)),
         ("/topics", "/-/partitions/-/reassignment", get(partitions::reassignments)),
-        (topic, "", get(topics::one).patch(topics::grow).delete(topics::delete)),
+        (topic, "", get(topics::one).patch(topics::add_partitions).delete(topics::delete)),
         (topic, "/configs", get(configs::list)),
         (topic, "/configs:alter", post(configs::alter_all)),
         (topic, "/configs/{config}", config()),
@@ -66,7 +66,7 @@ pub(crate) fn routes() -> Routes {
         (partition, "/replicas/{broker}", get(partitions::replicas)),
     ];
     let first = Routes::new().route("/v3/clusters", get(clusters::list));
-    all.into_iter().fold(first, |routes, (of, rest, methods)| {
-        routes.route(&format!("/v3/clusters/{{cluster}}{of}{rest}"), methods)
+    all.into_iter().fold(first, |routes, (prefix, rest, methods)| {
+        routes.route(&format!("/v3/clusters/{{cluster}}{prefix}{rest}"), methods)
     })
 }

@@ -7,14 +7,14 @@ use client::{AlterOptions, ClientError, TopicSpec};
 use serde::Deserialize;
 
 use super::resource::Cluster;
-use super::topics::shown;
-use crate::http::{Answer, Lenient, Small, ok, respond, segment};
+use super::topics::to_json;
+use crate::http::{HandlerResult, JsonBody, Lenient, ok, respond, segment};
 
 const TIMEOUT_MS: i32 = 25_000;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Creation {
+pub(super) struct CreateTopicRequest {
     topic_name: String,
     partitions_count: Option<Lenient<i32>>,
     replication_factor: Option<Lenient<i16>>,
@@ -63,27 +63,30 @@ impl Assignments {
     }
 }
 
-pub(super) async fn create(cluster: Cluster, Small(given): Small<Creation>) -> Answer {
-    let partitions = given.partitions_count.map(|count| count.0);
-    let configs = given.configs.into_iter().flatten();
+pub(super) async fn create(
+    cluster: Cluster,
+    JsonBody(body): JsonBody<CreateTopicRequest>,
+) -> HandlerResult {
+    let partitions = body.partitions_count.map(|count| count.0);
+    let configs = body.configs.into_iter().flatten();
     let topic = TopicSpec::new(
-        &given.topic_name,
+        &body.topic_name,
         partitions,
-        given.replication_factor.map(|factor| factor.0),
+        body.replication_factor.map(|factor| factor.0),
     )
-    .with_assignments(given.replicas_assignments.into_iter().flat_map(Assignments::into_pairs))
+    .with_assignments(body.replicas_assignments.into_iter().flat_map(Assignments::into_pairs))
     .with_configs(configs.map(|config| (config.name, config.value.map(|value| value.0))));
-    let validate_only = given.validate_only.is_some_and(|flag| flag.0);
+    let validate_only = body.validate_only.is_some_and(|flag| flag.0);
     let options = AlterOptions::default().timeout_ms(TIMEOUT_MS).validate_only(validate_only);
     let result = cluster.admin().create_topics_with(&[topic], options).await?.pop();
     let result = result.ok_or(ClientError::Incomplete("the topic"))?.1?;
     let (partitions, replicas) = (result.num_partitions.max(0), result.replication_factor.max(0));
-    let shown = shown(&cluster, &given.topic_name, partitions.into(), replicas.into());
+    let json = to_json(&cluster, &body.topic_name, partitions.into(), replicas.into());
     if validate_only {
-        return ok(shown);
+        return ok(json);
     }
-    let mut response = respond(201, shown.to_string());
-    let url = cluster.url(&format!("/topics/{}", segment(&given.topic_name)));
+    let mut response = respond(201, json.to_string());
+    let url = cluster.url(&format!("/topics/{}", segment(&body.topic_name)));
     response.headers_mut().extend(url.try_into().ok().map(|url| (header::LOCATION, url)));
     Ok(response)
 }

@@ -11,13 +11,13 @@ use protocol::Str;
 use serde::Deserialize;
 
 use super::entries::{Data, Encoding, Entry};
-use super::reports::{Pending, Shape};
+use super::reports::{DataInfo, Pending};
 use super::resource::Cluster;
 use crate::embedded::{Encoder, base64};
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, AtMost, Received, parse, respond};
+use crate::error::{Code, RestError};
+use crate::http::{AtMost, BufferedBody, HandlerResult, parse, respond};
 use crate::produce::{self, Sent};
-use crate::schemas::{Schema, Wanted};
+use crate::schemas::{Schema, SchemaSelector};
 
 const MAX_ENTRIES: usize = 100_000;
 
@@ -27,9 +27,9 @@ struct Batch<'a> {
     entries: AtMost<Entry<'a>, MAX_ENTRIES>,
 }
 
-pub(super) async fn batch(cluster: Cluster, body: Body) -> Answer {
+pub(super) async fn batch(cluster: Cluster, body: Body) -> HandlerResult {
     let settings = &cluster.app.settings;
-    let body = Received::new(&cluster.app, body, settings.request_bytes).await?;
+    let body = BufferedBody::new(&cluster.app, body, settings.request_bytes).await?;
     let mut entries = parse::<Batch<'_>>(&body.bytes)?.entries.0;
     let ids: Vec<String> =
         entries.iter_mut().filter_map(|entry| Some(entry.id.take()?.0)).collect();
@@ -49,7 +49,7 @@ pub(super) async fn batch(cluster: Cluster, body: Body) -> Answer {
 pub(super) async fn send<'a>(
     cluster: &Cluster,
     body: &'a Bytes,
-    entries: Vec<Result<Entry<'a>, Refusal>>,
+    entries: Vec<Result<Entry<'a>, RestError>>,
 ) -> Pending {
     let topic = Str::copy(cluster.name("topic"));
     let highest = entries.iter().flatten().filter_map(|entry| Some(entry.partition_id?.0)).max();
@@ -59,24 +59,25 @@ pub(super) async fn send<'a>(
     };
     let encoder = Encoder::new(body, cluster);
     let mut writer = Writer { cluster, topic, encoder, registry_failure: None };
-    let (mut records, mut shapes) =
+    let (mut records, mut data_infos) =
         (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
     for entry in entries {
-        let made = match entry.and_then(|entry| found.clone().map(|()| entry)) {
+        let result = match entry.and_then(|entry| found.clone().map(|()| entry)) {
             Ok(entry) => writer.record(entry).await,
-            Err(why) => Err(why),
+            Err(error) => Err(error),
         };
         // v3 uses one code for all invalid entry data.
-        let made = made.map_err(|why| {
-            why.recoded(Code::Unprocessable, Code::BadRequest)
-                .recoded(Code::Conversion, Code::BadRequest)
+        let result = result.map_err(|error| {
+            error
+                .map_code(Code::Unprocessable, Code::BadRequest)
+                .map_code(Code::Conversion, Code::BadRequest)
         });
-        shapes.push(made.map(|(record, shapes)| {
+        data_infos.push(result.map(|(record, data_infos)| {
             records.push(record);
-            shapes
+            data_infos
         }));
     }
-    Pending { shapes, sent: Sent::new(&cluster.session, &records).await }
+    Pending { data_infos, sent: Sent::new(&cluster.session, &records).await }
 }
 
 struct Writer<'c, 'a> {
@@ -84,26 +85,27 @@ struct Writer<'c, 'a> {
     topic: Str,
     encoder: Encoder<'c, 'a>,
     /// Cached to avoid waiting for an unavailable registry once per record.
-    registry_failure: Option<Refusal>,
+    registry_failure: Option<RestError>,
 }
 
 impl<'a> Writer<'_, 'a> {
     async fn record(
         &mut self,
         entry: Entry<'a>,
-    ) -> Result<(ProducerRecord, [Option<Shape>; 2]), Refusal> {
+    ) -> Result<(ProducerRecord, [Option<DataInfo>; 2]), RestError> {
         let headers = entry.headers.into_iter().flat_map(|all| all.0).map(|header| {
             let value = header
                 .value
                 .map(base64)
                 .transpose()
-                .map_err(|why| why.at(&header.name).at("headers"))?;
+                .map_err(|error| error.at(&header.name).at("headers"))?;
             Ok((header.name.into(), value))
         });
-        let headers = headers.collect::<Result<_, Refusal>>()?;
-        let (key, of_key) = self.data(entry.key, Role::Key).await.map_err(|why| why.at("key"))?;
+        let headers = headers.collect::<Result<_, RestError>>()?;
+        let (key, of_key) =
+            self.data(entry.key, Role::Key).await.map_err(|error| error.at("key"))?;
         let (value, of_value) =
-            self.data(entry.value, Role::Value).await.map_err(|why| why.at("value"))?;
+            self.data(entry.value, Role::Value).await.map_err(|error| error.at("value"))?;
         let (partition, timestamp_ms) =
             (entry.partition_id.map(|it| it.0), entry.timestamp.map(|it| it.0));
         let record = ProducerRecord {
@@ -119,26 +121,27 @@ impl<'a> Writer<'_, 'a> {
 
     async fn data(
         &mut self,
-        given: Option<Data<'a>>,
+        body: Option<Data<'a>>,
         role: Role,
-    ) -> Result<(Option<Bytes>, Option<Shape>), Refusal> {
-        let Some(given) = given else { return Ok((None, None)) };
-        let (format, schema) = match given.encoding(role)? {
+    ) -> Result<(Option<Bytes>, Option<DataInfo>), RestError> {
+        let Some(body) = body else { return Ok((None, None)) };
+        let (format, schema) = match body.encoding(role)? {
             Encoding::Plain(format) => (format, None),
-            Encoding::Schema(wanted) => {
-                self.schema(&wanted).await.map(|it| (it.format, Some(it)))?
+            Encoding::Schema(selector) => {
+                self.schema(&selector).await.map(|it| (it.format, Some(it)))?
             }
         };
-        let bytes = self.encoder.encode(format, schema.as_deref(), given.data).await?;
+        let bytes = self.encoder.encode(format, schema.as_deref(), body.data).await?;
         let schema = schema.map(|it| Arc::clone(&it.registration));
         let size = bytes.as_ref().map_or(0, Bytes::len);
-        Ok((bytes, Some(Shape { size, format, schema })))
+        Ok((bytes, Some(DataInfo { size, format, schema })))
     }
 
-    async fn schema(&mut self, wanted: &Wanted) -> Result<Arc<Schema>, Refusal> {
+    async fn schema(&mut self, selector: &SchemaSelector) -> Result<Arc<Schema>, RestError> {
         self.registry_failure.clone().map_or(Ok(()), Err)?;
-        let found = self.cluster.session.schemas.writer(&self.topic, wanted).await;
-        self.registry_failure = found.as_ref().err().filter(|why| why.is(Code::Retriable)).cloned();
+        let found = self.cluster.session.schemas.writer(&self.topic, selector).await;
+        self.registry_failure =
+            found.as_ref().err().filter(|error| error.is(Code::Retriable)).cloned();
         found
     }
 }

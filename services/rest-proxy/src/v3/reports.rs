@@ -7,18 +7,18 @@ use serde::{Serialize, Serializer};
 
 use super::resource::Cluster;
 use crate::embedded::Format;
-use crate::error::{Code, Refusal};
+use crate::error::{Code, RestError};
 use crate::produce::Sent;
 use crate::schemas::Registration;
 
 /// Reported metadata of a key or value.
-pub(super) struct Shape {
+pub(super) struct DataInfo {
     pub(super) size: usize,
     pub(super) format: Format,
     pub(super) schema: Option<Arc<Registration>>,
 }
 
-impl Serialize for Shape {
+impl Serialize for DataInfo {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let mut members = to.serialize_map(None)?;
         members.serialize_entry("type", self.format.name())?;
@@ -35,7 +35,7 @@ impl Serialize for Shape {
 /// Entries whose records the brokers have not acknowledged yet.
 pub(super) struct Pending {
     /// Key and value metadata per entry. `sent` has a record for each `Ok`.
-    pub(super) shapes: Vec<Result<[Option<Shape>; 2], Refusal>>,
+    pub(super) data_infos: Vec<Result<[Option<DataInfo>; 2], RestError>>,
     pub(super) sent: Sent,
 }
 
@@ -48,9 +48,9 @@ struct Written<'a> {
     #[serde(serialize_with = "as_time")]
     timestamp: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
-    key: Option<Shape>,
+    key: Option<DataInfo>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    value: Option<Shape>,
+    value: Option<DataInfo>,
 }
 
 fn as_time<S: Serializer>(ms: &i64, to: S) -> Result<S::Ok, S::Error> {
@@ -79,18 +79,18 @@ impl Pending {
     async fn reports(self, cluster: &Cluster) -> Vec<Report<'_>> {
         let mut outcomes = self.sent.outcomes(&cluster.app.metrics).await.into_iter();
         let (cluster_id, topic_name) = (cluster.id.as_str(), cluster.name("topic"));
-        let written = self.shapes.into_iter().map(|shapes| {
-            let [key, value] = shapes?;
+        let written = self.data_infos.into_iter().map(|data_infos| {
+            let [key, value] = data_infos?;
             let it = outcomes
                 .next()
                 .unwrap_or_else(|| Err(Code::Kafka.with("the record has no outcome")))?;
             let (partition_id, offset, timestamp) = (it.partition, it.offset, it.timestamp_ms);
             Ok(Written { cluster_id, topic_name, partition_id, offset, timestamp, key, value })
         });
-        let report = |written: Result<_, Refusal>| Report {
+        let report = |written: Result<_, RestError>| Report {
             id: None,
-            error_code: written.as_ref().err().map(Refusal::code),
-            message: written.as_ref().err().map(Refusal::to_string),
+            error_code: written.as_ref().err().map(RestError::code),
+            message: written.as_ref().err().map(RestError::to_string),
             written: written.ok(),
         };
         written.map(report).collect()

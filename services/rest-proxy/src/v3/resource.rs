@@ -9,33 +9,33 @@ use axum::http::request::Parts;
 use serde_json::{Value, json};
 
 use crate::app::App;
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, Call, ok, segment};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, RequestContext, ok, segment};
 
 /// A request about the cluster that the proxy serves.
 pub(super) struct Cluster {
-    call: Call,
+    cx: RequestContext,
     pub(super) id: String,
 }
 
 impl FromRequestParts<Arc<App>> for Cluster {
-    type Rejection = Refusal;
+    type Rejection = RestError;
 
-    async fn from_request_parts(request: &mut Parts, app: &Arc<App>) -> Result<Cluster, Refusal> {
-        let call = Call::from_request_parts(request, app).await?;
-        let id = call.session.cluster_id().await?.to_owned();
-        if call.find("cluster").is_some_and(|named| named != id) {
+    async fn from_request_parts(request: &mut Parts, app: &Arc<App>) -> Result<Cluster, RestError> {
+        let cx = RequestContext::from_request_parts(request, app).await?;
+        let id = cx.session.cluster_id().await?.to_owned();
+        if cx.find("cluster").is_some_and(|named| named != id) {
             return Err(Code::NotFound.with(format!("this proxy serves the cluster {id} alone")));
         }
-        Ok(Cluster { call, id })
+        Ok(Cluster { cx, id })
     }
 }
 
 impl Deref for Cluster {
-    type Target = Call;
+    type Target = RequestContext;
 
-    fn deref(&self) -> &Call {
-        &self.call
+    fn deref(&self) -> &RequestContext {
+        &self.cx
     }
 }
 
@@ -49,8 +49,8 @@ impl Cluster {
         json!({ "related": self.url(path) })
     }
 
-    /// `path` and `name` are relative to the cluster. `members` must be an object.
-    pub(super) fn resource(&self, kind: &str, path: &str, name: &str, members: Value) -> Value {
+    /// `path` and `name` are relative to the cluster. `fields` must be an object.
+    pub(super) fn resource(&self, kind: &str, path: &str, name: &str, fields: Value) -> Value {
         let name =
             format!("crn://{}/kafka={}{name}", self.app.settings.authority, segment(&self.id));
         let mut all = json!({
@@ -58,13 +58,13 @@ impl Cluster {
             "metadata": { "self": self.url(path), "resource_name": name },
             "cluster_id": self.id,
         });
-        if let (Some(all), Value::Object(members)) = (all.as_object_mut(), members) {
-            all.extend(members);
+        if let (Some(all), Value::Object(fields)) = (all.as_object_mut(), fields) {
+            all.extend(fields);
         }
         all
     }
 
-    pub(super) fn list(&self, kind: &str, data: impl IntoIterator<Item = Value>) -> Answer {
+    pub(super) fn list(&self, kind: &str, data: impl IntoIterator<Item = Value>) -> HandlerResult {
         let path = self.request.uri.path_and_query().map(|it| it.as_str().trim_end_matches('?'));
         let url = format!("{}{}", self.base_url(), path.unwrap_or_default());
         let mut list =
@@ -79,14 +79,14 @@ impl Cluster {
         key: &str,
         kind: &str,
         found: impl IntoIterator<Item = Value>,
-    ) -> Answer {
+    ) -> HandlerResult {
         match self.find(key) {
             Some(_) => ok(found.into_iter().next().ok_or_else(|| self.missing(key))?),
             None => self.list(kind, found),
         }
     }
 
-    pub(super) fn missing(&self, key: &str) -> Refusal {
+    pub(super) fn missing(&self, key: &str) -> RestError {
         Code::NotFound.with(format!("the {key} {} cannot be found", self.name(key)))
     }
 

@@ -13,8 +13,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::records::send;
 use super::reports::Pending;
 use super::resource::Cluster;
-use crate::error::{Code, Refusal};
-use crate::http::{Answer, parse, reserve_space, respond};
+use crate::error::{Code, RestError};
+use crate::http::{HandlerResult, parse, reserve_space, respond};
 use crate::json_text::{NoObject, Splitter};
 use crate::produce::Sent;
 
@@ -23,33 +23,33 @@ const MAX_GROUP: usize = 500;
 /// Maximum groups waiting for the brokers or the client before backpressure applies.
 const MAX_GROUPS: usize = 16;
 
-pub(super) async fn produce(cluster: Cluster, body: Body) -> Answer {
+pub(super) async fn produce(cluster: Cluster, body: Body) -> HandlerResult {
     let (cluster, chunks) = (Arc::new(cluster), body.into_data_stream());
-    let (room, running) = (reserve_space(&cluster.app, 0)?, cluster.app.streams.token());
+    let (memory, running) = (reserve_space(&cluster.app, 0)?, cluster.app.streams.token());
     let mut reader = Reader {
         cluster: Arc::clone(&cluster),
         chunks,
         buffer: BytesMut::new(),
         splitter: Splitter::default(),
-        room,
+        memory,
         has_failed: false,
     };
     // Read before responding, because the client may be waiting for `100 Continue`.
     let first =
         reader.next().await.ok_or_else(|| Code::InvalidPayload.with("the body has no record"))?;
     let rest = stream::unfold(reader, async |mut reader| Some((reader.next().await?, reader)));
-    let answers = stream::iter([first]).chain(rest).map(move |(pending, room): Group| {
+    let responses = stream::iter([first]).chain(rest).map(move |(pending, memory): Group| {
         let cluster = Arc::clone(&cluster);
         async move {
-            let _room = room;
+            let _memory = memory;
             pending.stream_report(&cluster).await
         }
     });
-    let answers = answers.buffered(MAX_GROUPS).map(move |lines| {
+    let responses = responses.buffered(MAX_GROUPS).map(move |lines| {
         let _running = &running;
         Ok::<_, Infallible>(lines)
     });
-    Ok(respond(200, Body::from_stream(answers)))
+    Ok(respond(200, Body::from_stream(responses)))
 }
 
 /// Pending records and their memory reservation.
@@ -61,7 +61,7 @@ struct Reader {
     buffer: BytesMut,
     splitter: Splitter,
     /// Memory reservation for the buffer.
-    room: OwnedSemaphorePermit,
+    memory: OwnedSemaphorePermit,
     has_failed: bool,
 }
 
@@ -76,17 +76,17 @@ impl Reader {
                 let starts = std::iter::once(0).chain(ends.iter().copied());
                 let entries =
                     starts.zip(&ends).map(|(start, end)| parse(&bytes[start..*end])).collect();
-                Some((send(&self.cluster, &bytes, entries).await, self.room.split(bytes.len())))
+                Some((send(&self.cluster, &bytes, entries).await, self.memory.split(bytes.len())))
             }
-            Err(why) => {
+            Err(error) => {
                 self.has_failed = true;
-                Some((Pending { shapes: vec![Err(why)], sent: Sent::default() }, None))
+                Some((Pending { data_infos: vec![Err(error)], sent: Sent::default() }, None))
             }
         }
     }
 
     /// Returns complete objects and their end positions, or `None` at the end of the body.
-    async fn objects(&mut self) -> Result<Option<(Bytes, Vec<usize>)>, Refusal> {
+    async fn objects(&mut self) -> Result<Option<(Bytes, Vec<usize>)>, RestError> {
         let (app, request) = (&self.cluster.app, &self.cluster.request);
         request.extensions.get::<BodyDeadline>().inspect(|deadline| deadline.renew());
         loop {
@@ -95,8 +95,8 @@ impl Reader {
                 match self.splitter.first(&self.buffer[end..]) {
                     Ok(Some(length)) => end += length,
                     Err(NoObject) if ends.is_empty() => {
-                        let why = "the body must be JSON objects, one after another";
-                        return Err(Code::BadRequest.with(why));
+                        let error = "the body must be JSON objects, one after another";
+                        return Err(Code::BadRequest.with(error));
                     }
                     _ => break,
                 }
@@ -113,11 +113,11 @@ impl Reader {
             }
             let chunk = app.stopping.run_until_cancelled(self.chunks.next()).await;
             match chunk.ok_or_else(|| {
-                Code::Stopping.with("the proxy is stopping; resend the remaining records")
+                Code::ShuttingDown.with("the proxy is stopping; resend the remaining records")
             })? {
                 Some(chunk) => {
-                    let chunk = chunk.map_err(|why| Code::BadRequest.with(why))?;
-                    self.room.merge(reserve_space(app, chunk.len())?);
+                    let chunk = chunk.map_err(|error| Code::BadRequest.with(error))?;
+                    self.memory.merge(reserve_space(app, chunk.len())?);
                     self.buffer.extend_from_slice(&chunk);
                 }
                 None if self.splitter.is_inside_object() => {

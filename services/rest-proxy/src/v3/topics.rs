@@ -7,17 +7,17 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::resource::{Cluster, constant_of};
-use crate::error::Refusal;
-use crate::http::{Answer, Lenient, Small, no_content, ok, segment};
+use crate::error::RestError;
+use crate::http::{HandlerResult, JsonBody, Lenient, no_content, ok, segment};
 use crate::produce;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Growth {
+pub(super) struct UpdatePartitionsRequest {
     partitions_count: Lenient<i32>,
 }
 
-pub(super) async fn named(cluster: &Cluster) -> Result<TopicDescription, Refusal> {
+pub(super) async fn from_path(cluster: &Cluster) -> Result<TopicDescription, RestError> {
     produce::describe(&cluster.session, cluster.name("topic")).await
 }
 
@@ -25,7 +25,7 @@ pub(super) async fn named(cluster: &Cluster) -> Result<TopicDescription, Refusal
 pub(super) async fn all(
     cluster: &Cluster,
     with_internal: bool,
-) -> Result<Vec<TopicDescription>, Refusal> {
+) -> Result<Vec<TopicDescription>, RestError> {
     let listed = cluster.admin().list_topics().await?.into_iter();
     let names: Vec<_> =
         listed.filter(|it| with_internal || !it.is_internal).map(|it| it.name).collect();
@@ -34,7 +34,7 @@ pub(super) async fn all(
     Ok(topics)
 }
 
-pub(super) async fn list(cluster: Cluster) -> Answer {
+pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     let topics = all(&cluster, false).await?;
     cluster.list(
         "KafkaTopic",
@@ -42,8 +42,8 @@ pub(super) async fn list(cluster: Cluster) -> Answer {
     )
 }
 
-pub(super) async fn one(cluster: Cluster) -> Answer {
-    let topic = [named(&cluster).await?];
+pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+    let topic = [from_path(&cluster).await?];
     let found = with_operations(&cluster, "include_authorized_operations", &topic).await?;
     cluster.one_or_list("topic", "KafkaTopic", found)
 }
@@ -53,33 +53,36 @@ async fn with_operations(
     cluster: &Cluster,
     flag: &str,
     topics: &[TopicDescription],
-) -> Result<Vec<Value>, Refusal> {
+) -> Result<Vec<Value>, RestError> {
     let mut granted = HashMap::new();
     if cluster.parsed(flag)? == Some(true) {
         let query = TopicQuery::by_names(topics.iter().map(|topic| &topic.name));
         granted = cluster.admin().authorized_topic_operations(query).await?;
     }
     let one = |topic: &TopicDescription| {
-        let mut shown = described(cluster, topic);
+        let mut json = described(cluster, topic);
         let allowed = granted.get(&topic.name).into_iter().flatten();
-        shown["authorized_operations"] = allowed.map(constant_of).collect();
-        shown
+        json["authorized_operations"] = allowed.map(constant_of).collect();
+        json
     };
     Ok(topics.iter().map(one).collect())
 }
 
-pub(super) async fn grow(cluster: Cluster, Small(given): Small<Growth>) -> Answer {
-    let (topic, count) = (named(&cluster).await?, given.partitions_count.0);
+pub(super) async fn add_partitions(
+    cluster: Cluster,
+    JsonBody(body): JsonBody<UpdatePartitionsRequest>,
+) -> HandlerResult {
+    let (topic, count) = (from_path(&cluster).await?, body.partitions_count.0);
     for (_, outcome) in cluster.admin().create_partitions(&[(topic.name.clone(), count)]).await? {
         outcome?;
     }
     cluster.session.client.refresh_topics(&[(&topic.name).into()]).await;
-    let mut shown = described(&cluster, &topic);
-    shown["partitions_count"] = count.into();
-    ok(shown)
+    let mut json = described(&cluster, &topic);
+    json["partitions_count"] = count.into();
+    ok(json)
 }
 
-pub(super) async fn delete(cluster: Cluster) -> Answer {
+pub(super) async fn delete(cluster: Cluster) -> HandlerResult {
     let name = cluster.name("topic").to_owned();
     for (_, outcome) in cluster.admin().delete_topics(std::slice::from_ref(&name)).await? {
         outcome?;
@@ -90,14 +93,14 @@ pub(super) async fn delete(cluster: Cluster) -> Answer {
 
 fn described(cluster: &Cluster, topic: &TopicDescription) -> Value {
     let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
-    let mut shown = shown(cluster, &topic.name, topic.partitions.len() as i64, replicas as i64);
-    shown["is_internal"] = topic.is_internal.into();
-    shown
+    let mut json = to_json(cluster, &topic.name, topic.partitions.len() as i64, replicas as i64);
+    json["is_internal"] = topic.is_internal.into();
+    json
 }
 
-pub(super) fn shown(cluster: &Cluster, name: &str, partitions: i64, replicas: i64) -> Value {
+pub(super) fn to_json(cluster: &Cluster, name: &str, partitions: i64, replicas: i64) -> Value {
     let path = format!("/topics/{}", segment(name));
-    let members = json!({
+    let fields = json!({
         "topic_name": name,
         "is_internal": false,
         "replication_factor": replicas,
@@ -107,5 +110,5 @@ pub(super) fn shown(cluster: &Cluster, name: &str, partitions: i64, replicas: i6
         "partition_reassignments": cluster.related(&format!("{path}/partitions/-/reassignment")),
         "authorized_operations": [],
     });
-    cluster.resource("KafkaTopic", &path, &format!("/topic={}", segment(name)), members)
+    cluster.resource("KafkaTopic", &path, &format!("/topic={}", segment(name)), fields)
 }

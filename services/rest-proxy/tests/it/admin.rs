@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::support::{Api, column, start};
 
-pub(crate) async fn value(api: &Api, path: &str, wanted: &str) {
-    api.until(path, |config| config["value"] == wanted).await;
+pub(crate) async fn value(api: &Api, path: &str, expected: &str) {
+    api.until(path, |config| config["value"] == expected).await;
 }
 
 #[tokio::test]
@@ -17,15 +17,15 @@ async fn creates_alters_and_deletes_topics() {
     let (cluster, id) = (api.cluster().await, api.get("/brokers").await["brokers"][0].clone());
     let (create, topic) = (format!("POST {cluster}/topics"), format!("{cluster}/topics/t"));
     assert_eq!(api.send(&create, json!({ "topic_name": "t", "validate_only": true })).await.0, 200);
-    api.refused(&format!("GET {topic}"), Value::Null, 40403).await;
-    api.refused("GET /topics/t", Value::Null, 40401).await;
-    let wanted = json!({
+    api.expect_error(&format!("GET {topic}"), Value::Null, 40403).await;
+    api.expect_error("GET /topics/t", Value::Null, 40401).await;
+    let expected = json!({
         "topic_name": "t",
         "replicas_assignments": [{ "partition_id": 0, "broker_ids": [id] }],
         "configs": [{ "name": "cleanup.policy", "value": "compact" }],
     });
-    assert_eq!(api.send(&create, wanted.clone()).await.0, 201);
-    api.refused(&create, wanted, 40002).await;
+    assert_eq!(api.send(&create, expected.clone()).await.0, 201);
+    api.expect_error(&create, expected, 40002).await;
     api.until("/topics/t", |it| it["configs"]["cleanup.policy"] == "compact").await;
     api.ok(&format!("PATCH {topic}"), json!({ "partitions_count": " 2" })).await;
     let second = api.until("/topics/t/partitions/1/", |it| it["leader"] == id).await;
@@ -34,7 +34,7 @@ async fn creates_alters_and_deletes_topics() {
         api.get("/topics/t/partitions/1/offsets").await,
         json!({ "beginning_offset": 0, "end_offset": 0 })
     );
-    api.refused("GET /topics/t/partitions/2", Value::Null, 40402).await;
+    api.expect_error("GET /topics/t/partitions/2", Value::Null, 40402).await;
 
     let alter = format!("POST {topic}/configs:alter");
     let changes = json!([{ "name": "cleanup.policy", "operation": "DELETE" }, { "name": "retention.ms", "value": "5000000" }]);
@@ -44,17 +44,21 @@ async fn creates_alters_and_deletes_topics() {
     value(&api, &format!("{topic}/configs/cleanup.policy"), "delete").await;
     api.ok(&format!("DELETE {topic}/configs/retention.ms"), Value::Null).await;
     api.until(&format!("{topic}/configs/retention.ms"), |it| it["is_default"] == true).await;
-    api.refused(&format!("PUT {topic}/configs/retention.ms"), json!({ "value": "soon" }), 40002)
-        .await;
+    api.expect_error(
+        &format!("PUT {topic}/configs/retention.ms"),
+        json!({ "value": "soon" }),
+        40002,
+    )
+    .await;
     let change = |name| json!({ "topic_name": name, "configs": [{ "name": "retention.ms", "value": 6_000_000 }] });
     let alter = format!("POST {cluster}/topics/-/configs:alter");
     assert_eq!(
         api.send(&alter, json!({ "data": [change("t")], "validate_only": true })).await.0,
         204
     );
-    let (status, answer) =
+    let (status, response) =
         api.send(&alter, json!({ "data": [change("missing"), change("t")] })).await;
-    let failures = answer["failures"].as_array().unwrap();
+    let failures = response["failures"].as_array().unwrap();
     assert_eq!((status, column(failures, "topic_name")), (207, json!(["missing"])));
     value(&api, &format!("{topic}/configs/retention.ms"), "6000000").await;
     let of_broker = format!("{cluster}/brokers/{id}/configs/log.retention.ms");
@@ -68,6 +72,6 @@ async fn creates_alters_and_deletes_topics() {
         format!("{cluster}/brokers/77"),
         format!("{cluster}/consumer-groups/none"),
     ] {
-        api.refused(&format!("GET {missing}"), Value::Null, 404).await;
+        api.expect_error(&format!("GET {missing}"), Value::Null, 404).await;
     }
 }

@@ -58,21 +58,21 @@ async fn assigned_instance_can_seek_past_undecodable_records() {
     api.create_topic("t", 1).await;
     api.ok("POST /topics/t binary", records(["MA==", "Pw==", "Mg=="])).await;
     api.ok("POST /consumers/g", json!({ "name": "a", "format": "JSON" })).await;
-    api.refused("POST /consumers/g", json!({ "name": "a" }), 40902).await;
-    api.refused("POST /consumers/g", json!({ "format": "xml" }), 42204).await;
+    api.expect_error("POST /consumers/g", json!({ "name": "a" }), 40902).await;
+    api.expect_error("POST /consumers/g", json!({ "format": "xml" }), 42204).await;
     let a = "/consumers/g/instances/a";
-    api.refused(&format!("GET {a}/records"), Value::Null, 40903).await;
-    api.refused(&format!("POST {a}/positions/end"), first_partition(), 40903).await;
+    api.expect_error(&format!("GET {a}/records"), Value::Null, 40903).await;
+    api.expect_error(&format!("POST {a}/positions/end"), first_partition(), 40903).await;
     api.ok(&format!("POST {a}/assignments"), first_partition()).await;
     assert_eq!(api.get(&format!("{a}/assignments")).await, first_partition());
-    api.refused(&format!("POST {a}/subscription"), json!({ "topics": ["t"] }), 40903).await;
-    api.refused(&format!("GET {a}/records avro"), Value::Null, 40601).await;
+    api.expect_error(&format!("POST {a}/subscription"), json!({ "topics": ["t"] }), 40903).await;
+    api.expect_error(&format!("GET {a}/records avro"), Value::Null, 40601).await;
 
     api.ok(&format!("POST {a}/positions/beginning"), first_partition()).await;
     assert_eq!(column(&api.read(a, 1).await, "value"), json!([0]));
-    let refusal = api.until(&format!("{a}/records"), |it| *it != json!([])).await;
-    assert_eq!(refusal["error_code"], 50002);
-    let message = refusal["message"].as_str().unwrap();
+    let rejection = api.until(&format!("{a}/records"), |it| *it != json!([])).await;
+    assert_eq!(rejection["error_code"], 50002);
+    let message = rejection["message"].as_str().unwrap();
     assert!(message.starts_with("the value at offset 1 of t-0"), "{message}");
     api.ok(
         &format!("POST {a}/positions"),
@@ -86,5 +86,5 @@ async fn assigned_instance_can_seek_past_undecodable_records() {
         assert_eq!(commit(&api, a).await, offset);
     }
     api.ok(&format!("DELETE {a}"), Value::Null).await;
-    api.refused(&format!("GET {a}/records"), Value::Null, 40403).await;
+    api.expect_error(&format!("GET {a}/records"), Value::Null, 40403).await;
 }

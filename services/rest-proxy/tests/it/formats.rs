@@ -29,7 +29,7 @@ async fn records_with_schemas_round_trip() {
     let protobuf = "syntax = 'proto3'; package shop; message Order { int64 n = 1; }";
     let json_schema =
         r#"{"title": "shop.Order", "type": "object", "properties": {"n": {"minimum": 1}}}"#;
-    for (format, schema, value, wrong) in [
+    for (format, schema, value, invalid) in [
         ("avro", avro, json!({ "n": { "int": 5 } }), json!({ "n": 5 })),
         ("protobuf", protobuf, json!({ "n": "5" }), json!({ "n": "five" })),
         ("jsonschema", json_schema, json!({ "n": 5 }), json!({ "n": 0 })),
@@ -44,10 +44,11 @@ async fn records_with_schemas_round_trip() {
         let id = api.ok(&v2, with("value_schema", schema.into(), &value)).await["value_schema_id"]
             .clone();
         api.ok(&v2, with("value_schema_id", id.clone(), &value)).await;
-        let message = api.refused(&v2, with("value_schema_id", id.clone(), &wrong), 42203).await;
+        let message =
+            api.expect_error(&v2, with("value_schema_id", id.clone(), &invalid), 42203).await;
         assert!(message.starts_with("records[0].value: field \"n\""), "{message}");
-        api.refused(&v2, with("value_schema", "{".into(), &value), 42205).await;
-        api.refused(&v2, with("value_schema_id", 999.into(), &value), 42205).await;
+        api.expect_error(&v2, with("value_schema", "{".into(), &value), 42205).await;
+        api.expect_error(&v2, with("value_schema_id", 999.into(), &value), 42205).await;
 
         for (mut data, subject) in [
             (json!({}), "value"),
@@ -59,12 +60,12 @@ async fn records_with_schemas_round_trip() {
             ),
         ] {
             data["data"] = value.clone();
-            let answer = api.ok(&format!("POST {v3}/records"), json!({ "value": data })).await;
+            let response = api.ok(&format!("POST {v3}/records"), json!({ "value": data })).await;
             let expected = json!({
                 "type": format.to_uppercase(), "subject": format!("{format}-{subject}"), "schema_id": id, "schema_version": 1,
-                "size": answer["value"]["size"],
+                "size": response["value"]["size"],
             });
-            assert_eq!(answer["value"], expected, "{answer}");
+            assert_eq!(response["value"], expected, "{response}");
         }
         let read = api.read(&api.subscribe(format, format, format).await, 6).await;
         assert_eq!(column(&read, "value"), json!(vec![value; 6]));
@@ -77,7 +78,7 @@ async fn records_with_schemas_round_trip() {
 }
 
 #[tokio::test]
-async fn a_key_has_the_same_bytes_in_each_request() {
+async fn key_encoding_is_deterministic() {
     let broker = TestBroker::start(&[]).await;
     let (_registry, url) = registry(&broker).await;
     let (_proxy, api) =
@@ -91,9 +92,9 @@ async fn a_key_has_the_same_bytes_in_each_request() {
         api.create_topic(format, 1).await;
         for key in keys {
             let body = format!(r#"{{"key_schema": "{schema}", "records": [{{"key": {key}}}]}}"#);
-            let (status, answer) =
+            let (status, response) =
                 api.try_send(&format!("POST /topics/{format} {format}"), body).await.unwrap();
-            assert_eq!(status, 200, "{answer}");
+            assert_eq!(status, 200, "{response}");
         }
         let read = api.read(&api.subscribe(format, "binary", format).await, 2).await;
         assert_eq!(read[0]["key"], read[1]["key"], "{format}");

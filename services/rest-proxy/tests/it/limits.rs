@@ -13,11 +13,11 @@ async fn instances_and_their_subscriptions_are_limited() {
     let (_proxy, api) =
         start(&broker.bootstrap(), properties(&[("consumer.instances.max", "1")])).await;
     api.ok("POST /consumers/g", json!({ "name": "a" })).await;
-    api.refused("POST /consumers/g", Value::Null, 429).await;
+    api.expect_error("POST /consumers/g", Value::Null, 429).await;
     for long in
         [json!({ "topics": vec!["t"; 10_001] }), json!({ "topic_pattern": "t".repeat(16_385) })]
     {
-        api.refused("POST /consumers/g/instances/a/subscription", long, 422).await;
+        api.expect_error("POST /consumers/g/instances/a/subscription", long, 422).await;
     }
 }
 
@@ -27,8 +27,8 @@ async fn idle_instance_frees_its_slot() {
     let broker = TestBroker::start(&[]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&keys)).await;
     api.ok("POST /consumers/g", json!({ "name": "a" })).await;
-    api.until_done("POST /consumers/g", &json!({ "name": "b" })).await;
-    api.refused("GET /consumers/g/instances/a/subscription", Value::Null, 40403).await;
+    api.retry_until_ok("POST /consumers/g", &json!({ "name": "b" })).await;
+    api.expect_error("GET /consumers/g/instances/a/subscription", Value::Null, 40403).await;
 }
 
 #[tokio::test]
@@ -49,6 +49,6 @@ async fn schema_defaults_count_toward_request_limit() {
         body["value_schema"] = schema.to_string().into();
         body
     };
-    api.refused("POST /topics/t avro", body(15), 429).await;
+    api.expect_error("POST /topics/t avro", body(15), 429).await;
     assert_eq!(api.ok("POST /topics/t avro", body(5)).await["offsets"][0]["offset"], 0);
 }

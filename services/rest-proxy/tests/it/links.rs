@@ -19,7 +19,7 @@ fn links(json: &Value, found: &mut Vec<String>) {
 }
 
 #[tokio::test]
-async fn every_link_of_v3_leads_to_a_resource() {
+async fn every_v3_link_resolves() {
     let broker = TestBroker::start(&[]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     let (cluster, topic) = (api.cluster().await, api.create_topic("orders", 1).await);
@@ -58,19 +58,25 @@ async fn every_link_of_v3_leads_to_a_resource() {
             seen.insert(url, resource);
         }
     }
-    let of = |kind: &str| {
+    let resource_type = |kind: &str| {
         seen.values().find(|it| it["kind"] == kind).unwrap_or_else(|| panic!("{kind}"))
     };
-    assert_eq!(of("KafkaConsumerGroup")["consumer_group_id"], "a/b ?ž");
-    assert_eq!(of("KafkaConsumerGroup")["state"], "STABLE");
-    assert_eq!(of("KafkaConsumerGroup")["type"], "CONSUMER");
-    assert_eq!(of("KafkaConsumerGroup")["is_mixed_consumer_group"], false);
-    assert_eq!(of("KafkaConsumerAssignment")["topic_name"], "orders");
-    assert_eq!(of("KafkaConsumerLag")["consumer_id"], of("KafkaConsumer")["consumer_id"]);
-    assert_eq!(of("KafkaConsumerGroupLagSummary")["total_lag"], 2);
-    assert_eq!(of("KafkaPartitionWithOffsets")["latest_offset"], 3);
-    assert_eq!(of("KafkaReplica")["is_leader"], true);
-    assert_eq!(of("KafkaClusterConfig")["source"], "DYNAMIC_DEFAULT_BROKER_CONFIG");
-    assert_eq!(of("KafkaBrokerConfig")["broker_id"], of("KafkaBroker")["broker_id"]);
-    assert_eq!(of("KafkaReassignmentList")["data"], json!([]));
+    assert_eq!(resource_type("KafkaConsumerGroup")["consumer_group_id"], "a/b ?ž");
+    assert_eq!(resource_type("KafkaConsumerGroup")["state"], "STABLE");
+    assert_eq!(resource_type("KafkaConsumerGroup")["type"], "CONSUMER");
+    assert_eq!(resource_type("KafkaConsumerGroup")["is_mixed_consumer_group"], false);
+    assert_eq!(resource_type("KafkaConsumerAssignment")["topic_name"], "orders");
+    assert_eq!(
+        resource_type("KafkaConsumerLag")["consumer_id"],
+        resource_type("KafkaConsumer")["consumer_id"]
+    );
+    assert_eq!(resource_type("KafkaConsumerGroupLagSummary")["total_lag"], 2);
+    assert_eq!(resource_type("KafkaPartitionWithOffsets")["latest_offset"], 3);
+    assert_eq!(resource_type("KafkaReplica")["is_leader"], true);
+    assert_eq!(resource_type("KafkaClusterConfig")["source"], "DYNAMIC_DEFAULT_BROKER_CONFIG");
+    assert_eq!(
+        resource_type("KafkaBrokerConfig")["broker_id"],
+        resource_type("KafkaBroker")["broker_id"]
+    );
+    assert_eq!(resource_type("KafkaReassignmentList")["data"], json!([]));
 }

@@ -1,15 +1,15 @@
 //! The proxy, a broker and a registry in one process.
 
 mod admin;
+mod authentication;
 mod consumers;
 mod formats;
 mod groups;
 mod limits;
 mod links;
-mod logins;
 mod new_topic;
-mod patience;
 mod produce;
+mod retry;
 mod secured;
 mod stream;
 mod support;

@@ -13,20 +13,20 @@ async fn v2_writes_all_records_or_reports_error() {
     let (_proxy, api) = start(&broker.bootstrap(), properties(&keys)).await;
     api.create_topic("t", 2).await;
     let body = "\u{feff}{\"records\": [{\"key\": { \"a b\" : 1 }, \"value\": 1.10, \"partition\": \"1\"}]}\r\n";
-    let (_, answer) =
+    let (_, response) =
         api.try_send("POST /topics/t/partitions/0 JSON", body.to_owned()).await.unwrap();
     assert_eq!(
-        answer["offsets"],
+        response["offsets"],
         json!([{ "partition": 1, "offset": 0, "error_code": null, "error": null }])
     );
-    let answer = api
+    let response = api
         .ok("POST /topics/t/partitions/1 binary", records(["YQ==", &"A".repeat(2000), "Yg\n"]))
         .await;
-    assert_eq!(column(answer["offsets"].as_array().unwrap(), "offset"), json!([1, null, 2]));
-    assert_eq!(answer["offsets"][1]["error_code"], 50002);
+    assert_eq!(column(response["offsets"].as_array().unwrap(), "offset"), json!([1, null, 2]));
+    assert_eq!(response["offsets"][1]["error_code"], 50002);
 
     let message =
-        api.refused("POST /topics/t/partitions/1 binary", records(["YQ==", "?"]), 422).await;
+        api.expect_error("POST /topics/t/partitions/1 binary", records(["YQ==", "?"]), 422).await;
     assert!(message.starts_with("records[1].value"), "{message}");
     for (request, body, code) in [
         ("POST /topics/t json", json!({ "records": [{ "vaule": 1 }] }), 422),
@@ -37,7 +37,7 @@ async fn v2_writes_all_records_or_reports_error() {
         ("POST /topics/missing json", records([1]), 40401),
         ("POST /topics/t avro", records([1]), 42202),
     ] {
-        api.refused(request, body, code).await;
+        api.expect_error(request, body, code).await;
     }
     let read = api.read(&api.subscribe("g", "binary", "t").await, 3).await;
     assert_eq!(column(&read, "key"), json!(["eyJhIGIiOjF9", null, null]));
@@ -45,22 +45,22 @@ async fn v2_writes_all_records_or_reports_error() {
 }
 
 #[tokio::test]
-async fn a_record_that_no_broker_has_acknowledged_gets_no_offset() {
+async fn unacknowledged_record_has_no_offset() {
     let mut broker = TestBroker::start(&[]).await;
     let keys = [("producer.delivery.timeout.ms", "1500"), ("metadata.max.age.ms", "600000")];
     let (_proxy, api) = start(&broker.bootstrap(), properties(&keys)).await;
     api.create_topic("t", 1).await;
     api.ok("POST /topics/t json", records([1])).await;
     broker.stop().await;
-    let answer = api.ok("POST /topics/t json", records([2])).await;
+    let response = api.ok("POST /topics/t json", records([2])).await;
     assert_eq!(
-        (&answer["offsets"][0]["offset"], &answer["offsets"][0]["error_code"]),
+        (&response["offsets"][0]["offset"], &response["offsets"][0]["error_code"]),
         (&Value::Null, &json!(50003))
     );
 }
 
 #[tokio::test]
-async fn each_entry_of_a_batch_has_its_outcome() {
+async fn batch_reports_outcome_of_each_entry() {
     let broker = TestBroker::start(&[]).await;
     let (_proxy, api) = start(&broker.bootstrap(), properties(&[])).await;
     let request = format!("POST {}/records:batch", api.create_topic("t", 1).await);
@@ -70,9 +70,9 @@ async fn each_entry_of_a_batch_has_its_outcome() {
         { "id": "c", "value": { "type": "JSON", "schema_id": 1 } },
         { "id": "d", "value": { "type": "JSON", "data": [1] } },
     ]);
-    let (status, answer) = api.send(&request, json!({ "entries": entries })).await;
+    let (status, response) = api.send(&request, json!({ "entries": entries })).await;
     let (successes, failures) =
-        (answer["successes"].as_array().unwrap(), answer["failures"].as_array().unwrap());
+        (response["successes"].as_array().unwrap(), response["failures"].as_array().unwrap());
     assert_eq!(
         (status, column(successes, "id"), column(successes, "offset")),
         (207, json!(["a", "d"]), json!([0, 1]))
@@ -80,7 +80,7 @@ async fn each_entry_of_a_batch_has_its_outcome() {
     assert_eq!(successes[0]["key"], json!({ "type": "STRING", "size": 3 }));
     assert_eq!(successes[0]["timestamp"], "2026-01-31T12:00:00.5Z");
     assert_eq!(column(failures, "error_code"), json!([40402, 400]));
-    api.refused(&request, json!({ "entries": [{ "id": "a" }, { "id": "a" }] }), 42208).await;
+    api.expect_error(&request, json!({ "entries": [{ "id": "a" }, { "id": "a" }] }), 42208).await;
 
     let client = client::Client::new(client::ClientConfig::new(&broker.bootstrap()));
     let (consumer, id) =

@@ -59,9 +59,9 @@ impl Api {
 
     /// Asserts success and returns the response body.
     pub(crate) async fn ok(&self, request: &str, body: Value) -> Value {
-        let (status, answer) = self.send(request, body).await;
-        assert!((200..300).contains(&status), "{request}: {status} {answer}");
-        answer
+        let (status, response) = self.send(request, body).await;
+        assert!((200..300).contains(&status), "{request}: {status} {response}");
+        response
     }
 
     pub(crate) async fn get(&self, path: &str) -> Value {
@@ -69,22 +69,22 @@ impl Api {
     }
 
     /// Asserts the `error_code` and returns the message.
-    pub(crate) async fn refused(&self, request: &str, body: Value, code: u16) -> String {
-        let (status, answer) = self.send(request, body).await;
-        assert_eq!(answer["error_code"], code, "{request}: {answer}");
+    pub(crate) async fn expect_error(&self, request: &str, body: Value, code: u16) -> String {
+        let (status, response) = self.send(request, body).await;
+        assert_eq!(response["error_code"], code, "{request}: {response}");
         assert!(code.to_string().starts_with(&status.to_string()), "{request}: {status}");
-        answer["message"].as_str().unwrap().to_owned()
+        response["message"].as_str().unwrap().to_owned()
     }
 
-    /// Polls until the response satisfies `wanted`.
-    pub(crate) async fn until(&self, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
+    /// Polls until the response satisfies `expected`.
+    pub(crate) async fn until(&self, path: &str, expected: impl Fn(&Value) -> bool) -> Value {
         let deadline = Instant::now() + TIMEOUT;
         loop {
-            let (_, answer) = self.send(&format!("GET {path}"), Value::Null).await;
-            if wanted(&answer) {
-                return answer;
+            let (_, response) = self.send(&format!("GET {path}"), Value::Null).await;
+            if expected(&response) {
+                return response;
             }
-            assert!(Instant::now() < deadline, "{path}: {answer}");
+            assert!(Instant::now() < deadline, "{path}: {response}");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::support::{Api, TIMEOUT, records};
 
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 /// Records that are acknowledged, and read, between two kills.
 const STEP: usize = 2_000;
 const KEYS: &str = "consumer.session.timeout.ms=6000\nconsumer.auto.offset.reset=earliest\nconsumer.enable.auto.commit=false\n";
@@ -21,7 +21,7 @@ const KEYS: &str = "consumer.session.timeout.ms=6000\nconsumer.auto.offset.reset
 /// Values by partition and offset.
 type Seen = Arc<Mutex<BTreeMap<(i64, i64), Value>>>;
 
-fn place(record: &Value) -> Option<(i64, i64)> {
+fn position(record: &Value) -> Option<(i64, i64)> {
     record["partition"].as_i64().zip(record["offset"].as_i64())
 }
 
@@ -29,15 +29,15 @@ fn place(record: &Value) -> Option<(i64, i64)> {
 async fn write(api: Api, acknowledged: Seen) {
     for first in (0..).step_by(100) {
         let request = format!("POST /topics/t/partitions/{} json", first / 100 % 3);
-        if let Ok((200, answer)) =
+        if let Ok((200, response)) =
             api.try_send(&request, records(first..first + 100).to_string()).await
         {
-            let offsets = answer["offsets"].as_array().unwrap().iter().zip(first..);
+            let offsets = response["offsets"].as_array().unwrap().iter().zip(first..);
             acknowledged
                 .lock()
-                .extend(offsets.filter_map(|(it, value)| Some((place(it)?, json!(value)))));
+                .extend(offsets.filter_map(|(it, value)| Some((position(it)?, json!(value)))));
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
@@ -56,17 +56,17 @@ async fn read(api: Api, seen: Seen) {
                     .as_array()
                     .unwrap()
                     .iter()
-                    .map(|it| (place(it).unwrap(), it["value"].clone())),
+                    .map(|it| (position(it).unwrap(), it["value"].clone())),
             );
             send("POST /consumers/g/instances/a/offsets", json!({})).await;
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
 #[test]
 fn every_acknowledged_record_is_read_at_its_offset() -> Result<()> {
-    let (dir, port, began) = (tempfile::tempdir()?, free_ports(2)?, Instant::now());
+    let (dir, port, started) = (tempfile::tempdir()?, free_ports(2)?, Instant::now());
     let (kafka, rest) = (([127, 0, 0, 1], port).into(), ([127, 0, 0, 1], port + 1).into());
     std::fs::write(
         dir.path().join("rest.properties"),
@@ -86,10 +86,10 @@ fn every_acknowledged_record_is_read_at_its_offset() -> Result<()> {
     );
     runtime.spawn(read(api, Arc::clone(&seen)));
     let progress = || {
-        let wanted = acknowledged.lock().len() + STEP;
+        let expected = acknowledged.lock().len() + STEP;
         wait::until("records to be written and read", TIMEOUT, || {
             let counts = (acknowledged.lock().len(), seen.lock().len());
-            ensure!(counts.0.min(counts.1) >= wanted, "{counts:?} of {wanted}");
+            ensure!(counts.0.min(counts.1) >= expected, "{counts:?} of {expected}");
             Ok(())
         })
     };
@@ -106,7 +106,8 @@ fn every_acknowledged_record_is_read_at_its_offset() -> Result<()> {
     runtime.block_on(writer)?;
     wait::until("all acknowledged records to be read", TIMEOUT, || {
         let (acknowledged, seen) = (acknowledged.lock(), seen.lock());
-        let missing = acknowledged.iter().find(|(place, value)| seen.get(place) != Some(value));
+        let missing =
+            acknowledged.iter().find(|(position, value)| seen.get(position) != Some(value));
         ensure!(missing.is_none(), "{missing:?} is missing");
         Ok(())
     })?;
@@ -117,7 +118,7 @@ fn every_acknowledged_record_is_read_at_its_offset() -> Result<()> {
         "{} records acknowledged, {} read, in {:?}",
         acknowledged.lock().len(),
         seen.len(),
-        began.elapsed()
+        started.elapsed()
     );
     proxy.terminate()
 }

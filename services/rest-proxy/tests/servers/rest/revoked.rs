@@ -11,7 +11,7 @@ async fn old_password_loses_access_to_client_and_instances() {
     old.create_topic("t", 1).await;
     let instance = format!("{}/subscription", old.subscribe("g", "json", "t").await);
     secured.set_password("admin", "new").await;
-    old.until("/topics", |answer| answer["error_code"] == 40101).await;
-    old.refused(&format!("GET {instance}"), Value::Null, 40101).await;
+    old.until("/topics", |response| response["error_code"] == 40101).await;
+    old.expect_error(&format!("GET {instance}"), Value::Null, 40101).await;
     assert_eq!(secured.api("admin", "new").get(&instance).await["topics"][0], "t");
 }

@@ -9,7 +9,7 @@ const QUOTAS: &str = "the proxy limits no rate; give its users quotas on the bro
 const ENDPOINTS: &str =
     "single endpoints cannot be turned off; use ACLs, or api.v2.enable and api.v3.enable";
 const NULL: &str = "null is written as no key or no value, also with a schema";
-const OWN_NAME: &str = "all callers would share it";
+const INSTANCE_NAME: &str = "all callers would share it";
 
 /// Each entry has a key, its no-op values and the reason for rejecting other values.
 const REJECTED: [(&str, &[&str], &str); 18] = [
@@ -29,8 +29,8 @@ const REJECTED: [(&str, &[&str], &str); 18] = [
     ("api.v3.produce.request.size.limit.max.bytes", &["0"], "write request.max.bytes"),
     ("access.control.allow.origin", &[], "pages of other origins cannot use this API"),
     ("null.request.body.always.publishes.empty.record", &["true"], NULL),
-    ("transactional.id", &[], OWN_NAME),
-    ("group.instance.id", &[], OWN_NAME),
+    ("transactional.id", &[], INSTANCE_NAME),
+    ("group.instance.id", &[], INSTANCE_NAME),
 ];
 
 pub(super) fn check(properties: &Properties) -> Result<(), SettingsError> {
@@ -41,16 +41,16 @@ pub(super) fn check(properties: &Properties) -> Result<(), SettingsError> {
         let bare = of_one.or(key.strip_prefix("client.")).unwrap_or(key);
         let found = REJECTED
             .iter()
-            .find(|(name, harmless, _)| *name == bare && !harmless.contains(&&*value));
-        let why = match found {
+            .find(|(name, no_op_values, _)| *name == bare && !no_op_values.contains(&&*value));
+        let error = match found {
             _ if value.is_empty() => continue,
-            Some((_, _, why)) => why,
+            Some((_, _, error)) => error,
             None if of_one.is_some_and(ClientSecurity::is_key) => {
                 "producer, consumers and admin share their connections; write it with the prefix client."
             }
             None => continue,
         };
-        return Err(SettingsError::new(key, why));
+        return Err(SettingsError::new(key, error));
     }
     Ok(())
 }

@@ -5,48 +5,48 @@ use protocol::Str;
 use protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Config;
 use serde_json::{Value, json};
 
-use crate::error::Refusal;
+use crate::error::RestError;
 use crate::http::segment;
-use crate::v3::clusters::named_broker;
+use crate::v3::clusters::broker_from_path;
 use crate::v3::resource::Cluster;
 
-pub(super) enum Owner {
+pub(super) enum ConfigResource {
     Topic(String),
     Broker(i32),
     /// The defaults of all brokers.
     Cluster,
 }
 
-impl Owner {
+impl ConfigResource {
     /// Resolves the resource from the request path.
-    pub(super) async fn named(cluster: &Cluster) -> Result<Owner, Refusal> {
+    pub(super) async fn from_path(cluster: &Cluster) -> Result<ConfigResource, RestError> {
         Ok(match (cluster.find("topic"), cluster.find("broker")) {
-            (Some(topic), _) => Owner::Topic(topic.to_owned()),
-            (_, Some(_)) => Owner::Broker(named_broker(cluster).await?.id),
-            _ => Owner::Cluster,
+            (Some(topic), _) => ConfigResource::Topic(topic.to_owned()),
+            (_, Some(_)) => ConfigResource::Broker(broker_from_path(cluster).await?.id),
+            _ => ConfigResource::Cluster,
         })
     }
 
     pub(super) fn kind(&self) -> &'static str {
         match self {
-            Owner::Topic(_) => "KafkaTopicConfig",
-            Owner::Broker(_) => "KafkaBrokerConfig",
-            Owner::Cluster => "KafkaClusterConfig",
+            ConfigResource::Topic(_) => "KafkaTopicConfig",
+            ConfigResource::Broker(_) => "KafkaBrokerConfig",
+            ConfigResource::Cluster => "KafkaClusterConfig",
         }
     }
 
     /// Returns the Kafka resource type, the resource name and the broker to query.
-    pub(super) fn in_kafka(&self) -> (ConfigResourceType, String, Option<i32>) {
+    pub(super) fn to_kafka(&self) -> (ConfigResourceType, String, Option<i32>) {
         match self {
-            Owner::Topic(name) => (ConfigResourceType::Topic, name.clone(), None),
-            Owner::Broker(id) => (ConfigResourceType::Broker, id.to_string(), Some(*id)),
-            Owner::Cluster => (ConfigResourceType::Broker, String::new(), None),
+            ConfigResource::Topic(name) => (ConfigResourceType::Topic, name.clone(), None),
+            ConfigResource::Broker(id) => (ConfigResourceType::Broker, id.to_string(), Some(*id)),
+            ConfigResource::Cluster => (ConfigResourceType::Broker, String::new(), None),
         }
     }
 
     /// Returns the configs sorted by name.
-    pub(super) async fn configs(&self, cluster: &Cluster) -> Result<Vec<Value>, Refusal> {
-        let (resource_type, name, broker) = self.in_kafka();
+    pub(super) async fn configs(&self, cluster: &Cluster) -> Result<Vec<Value>, RestError> {
+        let (resource_type, name, broker) = self.to_kafka();
         let options = DescribeConfigsOptions::default().broker(broker).include_synonyms();
         let mut configs = Vec::new();
         for (_, result) in
@@ -55,10 +55,10 @@ impl Owner {
             configs.extend(result?);
         }
         configs.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(configs.iter().map(|config| self.shown(cluster, config)).collect())
+        Ok(configs.iter().map(|config| self.to_json(cluster, config)).collect())
     }
 
-    fn shown(&self, cluster: &Cluster, config: &Config) -> Value {
+    fn to_json(&self, cluster: &Cluster, config: &Config) -> Value {
         let source = config_source_name(config.config_source);
         let value = |value: &Option<Str>| json!(value.as_deref().filter(|_| !config.is_sensitive));
         let synonyms = config.synonyms.iter().map(|it| {
@@ -68,7 +68,7 @@ impl Owner {
                 "source": config_source_name(it.source),
             })
         });
-        let mut members = json!({
+        let mut fields = json!({
             "name": config.name.as_str(),
             "value": value(&config.value),
             "is_default": source == "DEFAULT_CONFIG",
@@ -77,8 +77,8 @@ impl Owner {
             "source": source,
             "synonyms": synonyms.collect::<Value>(),
         });
-        let (path, name, (key, owner)) = match self {
-            Owner::Topic(topic) => {
+        let (path, name, (key, resource)) = match self {
+            ConfigResource::Topic(topic) => {
                 let name = segment(topic);
                 (
                     format!("/topics/{name}/configs"),
@@ -86,24 +86,24 @@ impl Owner {
                     ("topic_name", json!(topic)),
                 )
             }
-            Owner::Broker(id) => (
+            ConfigResource::Broker(id) => (
                 format!("/brokers/{id}/configs"),
                 format!("/broker={id}/config"),
                 ("broker_id", json!(id)),
             ),
-            Owner::Cluster => (
+            ConfigResource::Cluster => (
                 "/broker-configs".to_owned(),
                 "/broker-config".to_owned(),
                 ("config_type", json!("BROKER")),
             ),
         };
-        members[key] = owner;
+        fields[key] = resource;
         let config = segment(&config.name);
         cluster.resource(
             self.kind(),
             &format!("{path}/{config}"),
             &format!("{name}={config}"),
-            members,
+            fields,
         )
     }
 }

@@ -4,27 +4,27 @@ use client::{ApiError, ClientError, CommitError, ConsumeError, GroupError, Produ
 use connect_formats::registry::RegistryError;
 use protocol::ErrorCode;
 
-use super::{Code, Refusal};
+use super::{Code, RestError};
 
-fn of_kafka(code: ErrorCode) -> Code {
+fn from_kafka(code: ErrorCode) -> Code {
     match code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID => Code::NoResource,
         ErrorCode::GROUP_ID_NOT_FOUND => Code::NotFound,
         ErrorCode::UNKNOWN_SERVER_ERROR => Code::Kafka,
         _ if code.name().ends_with("AUTHORIZATION_FAILED") => Code::Unauthorized,
         _ if code.is_retriable() => Code::Retriable,
-        _ => Code::RefusedByKafka,
+        _ => Code::RejectedByKafka,
     }
 }
 
-impl From<ApiError> for Refusal {
-    fn from(error: ApiError) -> Refusal {
-        of_kafka(error.code).with(error)
+impl From<ApiError> for RestError {
+    fn from(error: ApiError) -> RestError {
+        from_kafka(error.code).with(error)
     }
 }
 
-impl From<ClientError> for Refusal {
-    fn from(error: ClientError) -> Refusal {
+impl From<ClientError> for RestError {
+    fn from(error: ClientError) -> RestError {
         match error {
             ClientError::Api(error) => error.into(),
             _ if error.is_authentication() => Code::Unauthenticated.with(error),
@@ -34,11 +34,11 @@ impl From<ClientError> for Refusal {
     }
 }
 
-impl From<ProduceError> for Refusal {
-    fn from(error: ProduceError) -> Refusal {
+impl From<ProduceError> for RestError {
+    fn from(error: ProduceError) -> RestError {
         let code = match &error {
             ProduceError::Metadata(error) => return error.clone().into(),
-            ProduceError::Refused { error, .. } => of_kafka(error.code),
+            ProduceError::Refused { error, .. } => from_kafka(error.code),
             ProduceError::UnknownPartition(_) => Code::NoPartition,
             ProduceError::RecordTooLarge { .. } => Code::TooLarge,
             ProduceError::Records(_) => Code::Kafka,
@@ -48,14 +48,14 @@ impl From<ProduceError> for Refusal {
     }
 }
 
-impl From<ConsumeError> for Refusal {
-    fn from(error: ConsumeError) -> Refusal {
+impl From<ConsumeError> for RestError {
+    fn from(error: ConsumeError) -> RestError {
         let code = match &error {
             ConsumeError::Client(error) | ConsumeError::Group(GroupError::Client { error, .. }) => {
                 return error.clone().into();
             }
             ConsumeError::Refused { error, .. }
-            | ConsumeError::Group(GroupError::Refused { error, .. }) => of_kafka(error.code),
+            | ConsumeError::Group(GroupError::Refused { error, .. }) => from_kafka(error.code),
             ConsumeError::NotAssigned(_) => Code::IllegalState,
             _ => Code::Kafka,
         };
@@ -63,8 +63,8 @@ impl From<ConsumeError> for Refusal {
     }
 }
 
-impl From<CommitError> for Refusal {
-    fn from(error: CommitError) -> Refusal {
+impl From<CommitError> for RestError {
+    fn from(error: CommitError) -> RestError {
         match error {
             CommitError::Client(error) => error.into(),
             _ => Code::IllegalState.with(error),
@@ -72,8 +72,8 @@ impl From<CommitError> for Refusal {
     }
 }
 
-impl From<RegistryError> for Refusal {
-    fn from(error: RegistryError) -> Refusal {
+impl From<RegistryError> for RestError {
+    fn from(error: RegistryError) -> RestError {
         match error {
             RegistryError::Refused { status: 403, .. } => Code::Unauthorized.with(error),
             RegistryError::Unavailable { .. } => Code::Retriable.with(error),

@@ -13,7 +13,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use security::Principal;
 
 use crate::app::App;
-use crate::error::{Code, Refusal};
+use crate::error::{Code, RestError};
 use crate::sessions::Session;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
@@ -25,7 +25,7 @@ pub(crate) fn segment(name: &str) -> impl Display {
 }
 
 /// Does not implement `Debug`, because the headers contain a password.
-pub(crate) struct Call {
+pub(crate) struct RequestContext {
     pub(crate) app: Arc<App>,
     pub(crate) user: Option<Principal>,
     pub(crate) session: Arc<Session>,
@@ -33,23 +33,26 @@ pub(crate) struct Call {
     names: RawPathParams,
 }
 
-impl FromRequestParts<Arc<App>> for Call {
-    type Rejection = Refusal;
+impl FromRequestParts<Arc<App>> for RequestContext {
+    type Rejection = RestError;
 
-    async fn from_request_parts(request: &mut Parts, app: &Arc<App>) -> Result<Call, Refusal> {
+    async fn from_request_parts(
+        request: &mut Parts,
+        app: &Arc<App>,
+    ) -> Result<RequestContext, RestError> {
         let (user, session) = app.sessions.of(request).await?;
         let names = RawPathParams::from_request_parts(request, app).await;
-        let names = names.map_err(|why| Code::BadRequest.with(why))?;
+        let names = names.map_err(|error| Code::BadRequest.with(error))?;
         if let Some((key, _)) = names.iter().find(|(_, name)| name.len() > MAX_NAME_BYTES) {
             return Err(
                 Code::BadRequest.with(format!("the {key} has more than {MAX_NAME_BYTES} bytes"))
             );
         }
-        Ok(Call { app: Arc::clone(app), user, session, request: request.clone(), names })
+        Ok(RequestContext { app: Arc::clone(app), user, session, request: request.clone(), names })
     }
 }
 
-impl Call {
+impl RequestContext {
     pub(crate) fn admin(&self) -> Admin {
         self.session.client.admin()
     }
@@ -63,23 +66,26 @@ impl Call {
     }
 
     /// The number of a partition or broker in the path, if the route has it.
-    pub(crate) fn number(&self, key: &str) -> Result<Option<i32>, Refusal> {
+    pub(crate) fn number(&self, key: &str) -> Result<Option<i32>, RestError> {
         let number = self.find(key).map(|text| text.trim().parse()).transpose();
         number.map_err(|_| Code::NotFound.with(format!("the {key} in the path must be a number")))
     }
 
     /// A parameter of the query, unless it is empty.
-    pub(crate) fn query(&self, key: &str) -> Result<Option<String>, Refusal> {
+    pub(crate) fn query(&self, key: &str) -> Result<Option<String>, RestError> {
         let pairs = Query::<Vec<(String, String)>>::try_from_uri(&self.request.uri);
-        let mut pairs = pairs.map_err(|why| Code::BadRequest.with(why))?.0.into_iter();
+        let mut pairs = pairs.map_err(|error| Code::BadRequest.with(error))?.0.into_iter();
         Ok(pairs.find_map(|(known, value)| (known == key && !value.is_empty()).then_some(value)))
     }
 
     /// Parses a query parameter as a number or boolean.
-    pub(crate) fn parsed<T: FromStr<Err: Display>>(&self, key: &str) -> Result<Option<T>, Refusal> {
+    pub(crate) fn parsed<T: FromStr<Err: Display>>(
+        &self,
+        key: &str,
+    ) -> Result<Option<T>, RestError> {
         let parsed =
             self.query(key)?.map(|text| text.trim().to_ascii_lowercase().parse()).transpose();
-        parsed.map_err(|why| Code::BadRequest.with(format!("{key}: {why}")))
+        parsed.map_err(|error| Code::BadRequest.with(format!("{key}: {error}")))
     }
 
     pub(crate) fn header(&self, name: HeaderName) -> &str {
