@@ -11,15 +11,15 @@ use serde::Serialize;
 use url::Url;
 
 use crate::auth::Session;
+use crate::browser_request::BrowserRequest;
 use crate::paging::Listing;
 use crate::upstream::Upstream;
-use crate::visit::Visit;
 use crate::{CompileFilter, Error, Params, Resource, Resources, Result, ui};
 
 /// A request of an authenticated user. It is an extractor, and cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Context {
-    visit: Arc<Visit>,
+    browser: Arc<BrowserRequest>,
     session: Arc<Session>,
 }
 
@@ -46,11 +46,11 @@ impl Context {
     /// Ends the sessions of a user whose password was revoked. They would otherwise last until
     /// their next credential check.
     pub(crate) fn log_out_user(&self, name: &str) {
-        self.visit.shared.auth.log_out_user(name);
+        self.browser.shared.auth.log_out_user(name);
     }
 
     pub(crate) fn query(&self) -> &Params {
-        &self.visit.query
+        &self.browser.query
     }
 
     pub(crate) fn listing(&self) -> Listing {
@@ -58,26 +58,26 @@ impl Context {
     }
 
     pub(crate) fn compile_filter(&self) -> Option<CompileFilter> {
-        self.visit.shared.config.compile_filter
+        self.browser.shared.config.compile_filter
     }
 
     pub(crate) fn resources(&self) -> &Resources {
-        &self.visit.shared.config.resources
+        &self.browser.shared.config.resources
     }
 
     pub(crate) fn connects(&self) -> Vec<Upstream> {
-        let urls = self.visit.shared.config.connects.iter();
+        let urls = self.browser.shared.config.connects.iter();
         urls.map(|url| self.upstream(None, url)).chain(self.apis_of("Connect")).collect()
     }
 
     pub(crate) fn registry(&self) -> Option<Upstream> {
-        let url = self.visit.shared.config.registry.as_ref();
+        let url = self.browser.shared.config.registry.as_ref();
         url.map(|url| self.upstream(None, url)).or_else(|| self.apis_of("SchemaRegistry").next())
     }
 
     /// Returns the APIs of the apps that have an address.
     pub(crate) fn apps(&self) -> Vec<Upstream> {
-        let apps = self.visit.shared.config.apps.iter();
+        let apps = self.browser.shared.config.apps.iter();
         let configured = apps.map(|(name, url)| self.upstream(Some(name), url));
         configured.chain(self.apis_of("StreamsApp")).collect()
     }
@@ -94,24 +94,24 @@ impl Context {
 
     /// Returns the API at `url`, which must not come from the request.
     pub(crate) fn upstream(&self, name: Option<&str>, url: &Url) -> Upstream {
-        let http = self.visit.shared.http.clone();
+        let http = self.browser.shared.http.clone();
         Upstream::new(name, url.clone(), http, self.session.credentials.as_ref())
     }
 
     /// Renders a page or a fragment. The template sees the fields of `view`, and `request`.
     pub(crate) fn render(&self, template: &str, view: &impl Serialize) -> Result<Response> {
-        self.visit.render(template, Value::from(Serde(view)))
+        self.browser.render(template, Value::from(Serde(view)))
     }
 
     /// Completes a change: the browser loads `url` and shows `notice`.
     pub(crate) fn done(&self, url: &str, notice: &str) -> Response {
-        ([("vltava-notice", ui::segment(notice))], self.visit.redirect(url)).into_response()
+        ([("vltava-notice", ui::segment(notice))], self.browser.redirect(url)).into_response()
     }
 
     /// Responds to a form with the fields to set in the `spec` of a managed resource.
     pub(crate) fn propose(&self, resource: &Resource, spec: serde_json::Value) -> Result<Response> {
         let change = Value::from(Serde(resource.change(spec)?));
-        self.visit.render("ui/change.html", minijinja::context! { change })
+        self.browser.render("ui/change.html", minijinja::context! { change })
     }
 }
 
@@ -119,8 +119,8 @@ impl FromRequestParts<()> for Context {
     type Rejection = Error;
 
     async fn from_request_parts(parts: &mut Parts, (): &()) -> Result<Self> {
-        let context = parts.extensions.get::<Arc<Visit>>().and_then(|visit| {
-            Some(Self { visit: Arc::clone(visit), session: visit.session.clone()? })
+        let context = parts.extensions.get::<Arc<BrowserRequest>>().and_then(|browser| {
+            Some(Self { browser: Arc::clone(browser), session: browser.session.clone()? })
         });
         context.ok_or_else(|| Error::forbidden("This page requires a login."))
     }

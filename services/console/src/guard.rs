@@ -13,8 +13,8 @@ use http_server::login::{User, is_plain};
 use subtle::ConstantTimeEq as _;
 
 use crate::auth::{self, LOGIN_PATH, LOGOUT_PATH};
+use crate::browser_request::BrowserRequest;
 use crate::server::Shared;
-use crate::visit::Visit;
 use crate::{Error, Result};
 
 pub(crate) const HEALTH_PATH: &str = "/healthz";
@@ -53,25 +53,25 @@ async fn respond(shared: Arc<Shared>, request: Request, next: Next) -> Response 
     if let Err(error) = check_sender(&shared, &parts) {
         return (error.status, error.message).into_response();
     }
-    let visit = Arc::new(Visit::new(shared, &parts).await);
+    let browser = Arc::new(BrowserRequest::new(shared, &parts).await);
     let path = parts.uri.path();
-    if visit.session.is_none() && path != LOGIN_PATH && !path.starts_with("/assets/") {
-        return auth::require_login(&visit);
+    if browser.session.is_none() && path != LOGIN_PATH && !path.starts_with("/assets/") {
+        return auth::require_login(&browser);
     }
     if !parts.method.is_safe()
-        && let Err(error) = check_change(&visit, &parts)
+        && let Err(error) = check_change(&browser, &parts)
     {
-        return visit.render_error(&error);
+        return browser.render_error(&error);
     }
-    parts.extensions.insert(Arc::clone(&visit));
+    parts.extensions.insert(Arc::clone(&browser));
     let handler = next.run(Request::from_parts(parts, body));
-    let Some(response) = visit.shared.shutdown.run_until_cancelled(handler).await else {
-        return visit.render_error(&Error::unavailable("The console is shutting down."));
+    let Some(response) = browser.shared.shutdown.run_until_cancelled(handler).await else {
+        return browser.render_error(&Error::unavailable("The console is shutting down."));
     };
     match response.extensions().get::<Error>() {
-        Some(error) => visit.render_error(error),
+        Some(error) => browser.render_error(error),
         None if response.status() == StatusCode::NOT_FOUND => {
-            visit.render_error(&Error::not_found("There is no page at this address."))
+            browser.render_error(&Error::not_found("There is no page at this address."))
         }
         None => response,
     }
@@ -91,13 +91,13 @@ fn check_sender(shared: &Shared, request: &Parts) -> Result<()> {
     guard.check(&request.method, &request.headers).map_err(Error::forbidden)
 }
 
-fn check_change(visit: &Visit, request: &Parts) -> Result<()> {
+fn check_change(browser: &BrowserRequest, request: &Parts) -> Result<()> {
     let token = request.headers.get("x-csrf-token").map(HeaderValue::as_bytes).unwrap_or_default();
-    if !bool::from(token.ct_eq(visit.csrf_token().as_bytes())) {
+    if !bool::from(token.ct_eq(browser.csrf_token().as_bytes())) {
         return Err(Error::forbidden("The page's CSRF token is missing or has expired.")
             .with_remedy("Reload the page and try again."));
     }
-    if visit.shared.config.read_only && ![LOGIN_PATH, LOGOUT_PATH].contains(&request.uri.path()) {
+    if browser.shared.config.read_only && ![LOGIN_PATH, LOGOUT_PATH].contains(&request.uri.path()) {
         return Err(Error::forbidden("This console is read-only."));
     }
     Ok(())

@@ -19,6 +19,7 @@
 mod apps;
 mod auth;
 mod brokers;
+mod browser_request;
 mod config;
 mod connectors;
 mod context;
@@ -37,7 +38,6 @@ mod topics;
 mod ui;
 mod upstream;
 mod users;
-mod visit;
 
 pub use config::{ConsoleConfig, StartError};
 pub use records::filter::{CompileFilter, Filter, FilterError, FilterInput, FilterValue};

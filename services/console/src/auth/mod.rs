@@ -18,7 +18,7 @@ pub(crate) use authenticator::Authenticator;
 pub(crate) use cookie::Cookie;
 pub(crate) use session::Session;
 
-use crate::visit::Visit;
+use crate::browser_request::BrowserRequest;
 use crate::{Error, Params, Result, Section, files, ui};
 
 pub(crate) const LOGIN_PATH: &str = "/login";
@@ -32,22 +32,25 @@ fn routes() -> Router {
 }
 
 /// Sends the browser to the login form, which then returns to the current page.
-pub(crate) fn require_login(visit: &Visit) -> Response {
-    if visit.is_htmx {
+pub(crate) fn require_login(browser: &BrowserRequest) -> Response {
+    if browser.is_htmx {
         return (StatusCode::UNAUTHORIZED, [("hx-refresh", "true")]).into_response();
     }
-    visit.redirect(&format!("{LOGIN_PATH}?next={}", ui::segment(visit.url())))
+    browser.redirect(&format!("{LOGIN_PATH}?next={}", ui::segment(browser.url())))
 }
 
-async fn form(Extension(visit): Extension<Arc<Visit>>) -> Result<Response> {
-    if visit.session.is_some() {
-        return Ok(visit.redirect(local_url(visit.query.get("next"))));
+async fn form(Extension(browser): Extension<Arc<BrowserRequest>>) -> Result<Response> {
+    if browser.session.is_some() {
+        return Ok(browser.redirect(local_url(browser.query.get("next"))));
     }
-    let uses_token = visit.shared.auth.mechanism() == Some(Mechanism::OauthBearer);
-    visit.render("auth/login.html", context! { uses_token })
+    let uses_token = browser.shared.auth.mechanism() == Some(Mechanism::OauthBearer);
+    browser.render("auth/login.html", context! { uses_token })
 }
 
-async fn log_in(Extension(visit): Extension<Arc<Visit>>, form: Params) -> Result<Response> {
+async fn log_in(
+    Extension(browser): Extension<Arc<BrowserRequest>>,
+    form: Params,
+) -> Result<Response> {
     let field = |name| match form.required(name)? {
         // SASL uses control characters as separators.
         text if text.len() > MAX_CREDENTIAL_BYTES || text.contains(char::is_control) => {
@@ -55,18 +58,18 @@ async fn log_in(Extension(visit): Extension<Arc<Visit>>, form: Params) -> Result
         }
         text => Ok(text.to_owned()),
     };
-    let credentials = match visit.shared.auth.mechanism() {
+    let credentials = match browser.shared.auth.mechanism() {
         Some(Mechanism::OauthBearer) => Credentials::Bearer { token: field("token")? },
         _ => Credentials::Basic { user: field("user")?, password: field("password")? },
     };
-    let id = visit.shared.auth.log_in(credentials).await?;
-    let next = visit.redirect(local_url(visit.query.get("next")));
-    Ok(([(header::SET_COOKIE, visit.cookie.set(&id))], next).into_response())
+    let id = browser.shared.auth.log_in(credentials).await?;
+    let next = browser.redirect(local_url(browser.query.get("next")));
+    Ok(([(header::SET_COOKIE, browser.cookie.set(&id))], next).into_response())
 }
 
-async fn log_out(Extension(visit): Extension<Arc<Visit>>) -> Response {
-    visit.shared.auth.log_out(visit.cookie.value());
-    ([(header::SET_COOKIE, visit.cookie.clear())], visit.redirect(LOGIN_PATH)).into_response()
+async fn log_out(Extension(browser): Extension<Arc<BrowserRequest>>) -> Response {
+    browser.shared.auth.log_out(browser.cookie.value());
+    ([(header::SET_COOKIE, browser.cookie.clear())], browser.redirect(LOGIN_PATH)).into_response()
 }
 
 /// Returns `url` if a browser resolves it to this site, or else the home page.

@@ -12,7 +12,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use super::disks::{Disk, LogDirs};
-use super::safety::{Replication, Verdict};
+use super::safety::{Replication, SafetyCheck};
 use crate::Result;
 use crate::topics::metadata::{self, Topic};
 
@@ -38,7 +38,7 @@ pub(super) struct Broker {
     out_of_sync: usize,
     log_bytes: Option<i64>,
     disks: Option<Vec<Disk>>,
-    verdict: Verdict,
+    safety: SafetyCheck,
 }
 
 impl Cluster {
@@ -82,7 +82,7 @@ impl Cluster {
             out_of_sync: replicas.clone().filter(|partition| !partition.isr.contains(&id)).count(),
             replicas: replicas.count(),
             log_bytes: disks.as_ref().map(|disks| disks.iter().map(|disk| disk.log_bytes).sum()),
-            verdict: self.replication.verdict(id, stored),
+            safety: self.replication.check_stop(id, stored),
             disks,
         }
     }

@@ -25,17 +25,18 @@ pub(super) async fn list(client: &Client, cluster: &Cluster) -> Result<Vec<Reass
         .await
         .map_err(|_| Error::unavailable("The controller did not respond."))?
         .map_err(|error| error.code().map_or_else(|| error.into(), Error::from))?;
-    let reassignments = BTreeMap::from_iter(listed).into_iter().map(|(id, moving)| {
+    let reassignments = BTreeMap::from_iter(listed).into_iter().map(|(id, reassignment)| {
         let size = |broker: &i32| cluster.log_dirs.size(&id, *broker);
-        let sources = moving.replicas.iter().filter(|id| !moving.adding_replicas.contains(id));
+        let sources =
+            reassignment.replicas.iter().filter(|id| !reassignment.adding_replicas.contains(id));
         let complete = sources.filter_map(size).max();
         Reassignment {
             topic: id.topic.to_string(),
             partition: id.partition,
-            copied_bytes: moving.adding_replicas.iter().filter_map(size).sum(),
-            total_bytes: complete.map(|bytes| bytes * moving.adding_replicas.len() as i64),
-            adding: moving.adding_replicas,
-            removing: moving.removing_replicas,
+            copied_bytes: reassignment.adding_replicas.iter().filter_map(size).sum(),
+            total_bytes: complete.map(|bytes| bytes * reassignment.adding_replicas.len() as i64),
+            adding: reassignment.adding_replicas,
+            removing: reassignment.removing_replicas,
         }
     });
     Ok(reassignments.collect())

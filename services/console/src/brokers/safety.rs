@@ -31,14 +31,14 @@ pub(super) enum Level {
 }
 
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Verdict {
+pub(super) struct SafetyCheck {
     level: Level,
     /// The first reasons for the level.
     reasons: Vec<String>,
     omitted: usize,
 }
 
-impl Verdict {
+impl SafetyCheck {
     fn add(&mut self, level: Level, reason: std::fmt::Arguments<'_>) {
         if level > self.level {
             *self = Self { level, ..Self::default() };
@@ -62,12 +62,14 @@ pub(super) struct Replication {
 
 impl Replication {
     /// Evaluates stopping `broker`, whose disks hold `stored_replicas`.
-    pub(super) fn verdict(&self, broker: i32, stored_replicas: Option<usize>) -> Verdict {
-        let mut verdict = Verdict::default();
+    pub(super) fn check_stop(&self, broker: i32, stored_replicas: Option<usize>) -> SafetyCheck {
+        let mut safety = SafetyCheck::default();
         match &self.quorum {
-            Some(quorum) => check_quorum(quorum, broker, &mut verdict),
-            None => verdict
-                .add(Level::Unknown, format_args!("The metadata quorum cannot be described.")),
+            Some(quorum) => check_quorum(quorum, broker, &mut safety),
+            None => {
+                safety
+                    .add(Level::Unknown, format_args!("The metadata quorum cannot be described."));
+            }
         }
         let mut visible_replicas = 0;
         for Topic { name, partitions, .. } in &self.topics {
@@ -76,21 +78,20 @@ impl Replication {
                 visible_replicas += 1;
                 let (index, replicas) = (partition.id, partition.replicas.len());
                 let remains = |id: &&i32| **id != broker && !partition.offline.contains(id);
-                let left = partition.isr.iter().filter(remains).count();
+                let remaining = partition.isr.iter().filter(remains).count();
                 let needed = min_isr.unwrap_or(1).min(replicas);
                 if replicas == 1 {
-                    verdict
-                        .add(Level::Outage, format_args!("{name}-{index} has no other replica."));
-                } else if left < needed {
-                    let level = if left + 1 < replicas { Level::Wait } else { Level::Outage };
-                    verdict.add(
+                    safety.add(Level::Outage, format_args!("{name}-{index} has no other replica."));
+                } else if remaining < needed {
+                    let level = if remaining + 1 < replicas { Level::Wait } else { Level::Outage };
+                    safety.add(
                         level,
                         format_args!(
-                            "{name}-{index} needs {needed} in sync and would have {left}."
+                            "{name}-{index} needs {needed} in sync and would have {remaining}."
                         ),
                     );
                 } else if min_isr.is_none() {
-                    verdict.add(
+                    safety.add(
                         Level::Unknown,
                         format_args!("The minimum ISR of {name}-{index} cannot be read."),
                     );
@@ -98,16 +99,16 @@ impl Replication {
             }
         }
         if stored_replicas.is_none_or(|stored| stored > visible_replicas) {
-            verdict.add(
+            safety.add(
                 Level::Unknown,
                 format_args!("The broker may hold topics that you cannot describe."),
             );
         }
-        verdict
+        safety
     }
 }
 
-fn check_quorum(quorum: &Quorum, broker: i32, verdict: &mut Verdict) {
+fn check_quorum(quorum: &Quorum, broker: i32, safety: &mut SafetyCheck) {
     let voters = &quorum.current_voters;
     let now_ms = voters.iter().map(|voter| voter.last_fetch_timestamp).max().unwrap_or(0);
     let remains = |voter: &&ReplicaState| {
@@ -115,12 +116,14 @@ fn check_quorum(quorum: &Quorum, broker: i32, verdict: &mut Verdict) {
             && voter.log_end_offset >= (quorum.high_watermark - MAX_VOTER_LAG).max(0)
             && voter.last_fetch_timestamp >= now_ms - MAX_VOTER_SILENCE_MS
     };
-    let (left, needed) = (voters.iter().filter(remains).count(), voters.len() / 2 + 1);
-    if left < needed && voters.iter().any(|voter| voter.replica_id == broker) {
+    let (remaining, needed) = (voters.iter().filter(remains).count(), voters.len() / 2 + 1);
+    if remaining < needed && voters.iter().any(|voter| voter.replica_id == broker) {
         let level = if voters.len() > needed { Level::Wait } else { Level::Outage };
-        verdict.add(
+        safety.add(
             level,
-            format_args!("The metadata quorum needs {needed} of its voters and would have {left}."),
+            format_args!(
+                "The metadata quorum needs {needed} of its voters and would have {remaining}."
+            ),
         );
     }
 }
@@ -168,7 +171,7 @@ mod tests {
             (cluster(&[1, 2], &[1, 2], 2), Level::Outage),
             (cluster(&[1], &[1], 2), Level::Outage),
         ] {
-            assert_eq!(cluster.verdict(1, Some(1)).level, level, "{cluster:?}");
+            assert_eq!(cluster.check_stop(1, Some(1)).level, level, "{cluster:?}");
         }
     }
 
@@ -176,8 +179,8 @@ mod tests {
     fn waits_for_a_silent_voter() {
         let mut cluster = cluster(&[1, 2, 3], &[1, 2, 3], 2);
         cluster.quorum.as_mut().unwrap().current_voters[2].last_fetch_timestamp = 0;
-        assert_eq!(cluster.verdict(1, Some(1)).level, Level::Wait);
-        assert_eq!(cluster.verdict(3, Some(1)).level, Level::Safe);
+        assert_eq!(cluster.check_stop(1, Some(1)).level, Level::Wait);
+        assert_eq!(cluster.check_stop(3, Some(1)).level, Level::Safe);
     }
 
     #[test]
@@ -189,7 +192,7 @@ mod tests {
             (Replication { quorum: None, ..healthy() }, Some(1)),
             (Replication { min_isr: HashMap::new(), ..healthy() }, Some(1)),
         ] {
-            assert_eq!(cluster.verdict(1, stored).level, Level::Unknown);
+            assert_eq!(cluster.check_stop(1, stored).level, Level::Unknown);
         }
     }
 }

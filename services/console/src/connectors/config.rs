@@ -132,8 +132,8 @@ mod tests {
 
     #[test]
     fn redacts_secrets_by_type_name_and_content() {
-        let shown = format!("{:?}", config().redacted());
-        assert!(!shown.contains("s3c") && shown.contains("${env:TOKEN}"), "{shown}");
+        let redacted = format!("{:?}", config().redacted());
+        assert!(!redacted.contains("s3c") && redacted.contains("${env:TOKEN}"), "{redacted}");
         assert_eq!(config().redact_text("s3cret-too or s3cond"), "[hidden] or [hidden]");
     }
 

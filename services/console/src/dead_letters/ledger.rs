@@ -9,7 +9,7 @@ use std::time::Duration;
 use client::{Client, Isolation, NewTopic, ProducerRecord};
 use protocol::ErrorCode;
 
-use super::scan::{Scan, extent};
+use super::scan::{Scan, offset_ranges};
 use super::survey::Entry;
 use crate::topics::metadata;
 use crate::{Error, Result};
@@ -58,20 +58,20 @@ impl<'a> Ledger<'a> {
     }
 
     /// Removes the fingerprints of replayed records from `pending`.
-    pub(super) async fn subtract(&self, pending: &mut HashSet<u128>) -> Result<()> {
+    pub(super) async fn remove_replayed(&self, pending: &mut HashSet<u128>) -> Result<()> {
         for _ in 0..RETRIES {
-            match self.try_subtract(pending).await {
+            match self.try_remove_replayed(pending).await {
                 Err(error) if !error.is_forbidden() => tokio::time::sleep(RETRY_DELAY).await,
                 result => return result,
             }
         }
-        self.try_subtract(pending).await
+        self.try_remove_replayed(pending).await
     }
 
-    async fn try_subtract(&self, pending: &mut HashSet<u128>) -> Result<()> {
+    async fn try_remove_replayed(&self, pending: &mut HashSet<u128>) -> Result<()> {
         let topic = metadata::topic(self.client, &self.name).await?;
         // The last stable offset could precede a transaction that has just been committed.
-        let all = extent(self.client, &topic, Isolation::ReadUncommitted).await?;
+        let all = offset_ranges(self.client, &topic, Isolation::ReadUncommitted).await?;
         let mut scan = Scan::new(self.client, &topic, &all);
         while let Some((_, record)) = scan.next().await? {
             let key = String::from_utf8_lossy(record.key.as_deref().unwrap_or_default());

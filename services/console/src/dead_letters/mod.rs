@@ -4,8 +4,8 @@
 //! in that range back to their topic, and enters them in the `ledger` in the same transaction.
 //! Dead letters are never deleted.
 
+mod dead_letter;
 mod ledger;
-mod letter;
 mod list;
 mod pages;
 mod replay;

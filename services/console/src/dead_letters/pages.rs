@@ -11,10 +11,10 @@ use axum::response::Response;
 use client::Isolation;
 use serde::Serialize;
 
+use super::dead_letter::{Cause, DeadLetter, Origin};
 use super::ledger::Ledger;
-use super::letter::{Cause, Letter, Origin};
 use super::replay;
-use super::scan::{Scan, extent};
+use super::scan::{Scan, offset_ranges};
 use super::survey::{Group, Survey, span};
 use crate::paging::Pager;
 use crate::records::cursor::Cursor;
@@ -60,7 +60,7 @@ async fn survey(cx: &Context, name: &str) -> Result<(Topic, Survey)> {
     let cursor = match cx.query().get("offsets") {
         Some(text) => Cursor::parse(text)
             .ok_or_else(|| Error::invalid("The offsets in the address are invalid."))?,
-        None => extent(cx.client(), &topic, Isolation::ReadCommitted).await?,
+        None => offset_ranges(cx.client(), &topic, Isolation::ReadCommitted).await?,
     };
     let survey = Survey::read(cx.client(), &topic, cursor).await?;
     Ok((topic, survey))
@@ -70,7 +70,7 @@ async fn pending(cx: &Context, topic: &str, groups: &[Group]) -> Result<HashSet<
     let mut pending = groups.iter().flat_map(Group::fingerprints).collect();
     let ledger = Ledger::of(cx.client(), topic);
     if !groups.is_empty() && ledger.exists().await? {
-        ledger.subtract(&mut pending).await?;
+        ledger.remove_replayed(&mut pending).await?;
     }
     Ok(pending)
 }
@@ -129,7 +129,7 @@ pub(super) async fn cause(
     let pager = cx.listing().page(&mut group.entries);
     let (mut scan, mut rows) = (Scan::new(cx.client(), &topic, &span(&group.entries)), Vec::new());
     while let Some((partition, record)) = scan.next().await? {
-        let (letter, offset) = (Letter::new(&record), record.offset);
+        let (letter, offset) = (DeadLetter::new(&record), record.offset);
         let entry =
             group.entries.iter().find(|it| (it.partition, it.offset) == (partition, offset));
         rows.extend(entry.map(|entry| Row {

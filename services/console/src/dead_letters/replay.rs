@@ -9,8 +9,8 @@ use client::{
 };
 use tokio::sync::Mutex;
 
+use super::dead_letter::DeadLetter;
 use super::ledger::Ledger;
-use super::letter::Letter;
 use super::scan::Scan;
 use super::survey::{Entry, Group, span};
 use crate::topics::metadata::{self, Topic};
@@ -25,7 +25,7 @@ const MAX_REQUEST_BYTES: usize = 32 << 20;
 const TIMEOUT_MS: u32 = 20_000;
 
 /// Replays in this process take turns, since fencing would abort a transaction.
-static TURN: Mutex<()> = Mutex::const_new(());
+static REPLAY_LOCK: Mutex<()> = Mutex::const_new(());
 
 /// Replays the records of `group` that are not in the ledger, and returns their number.
 pub(super) async fn run(client: Client, topic: Topic, group: Group) -> Result<u64> {
@@ -34,7 +34,7 @@ pub(super) async fn run(client: Client, topic: Topic, group: Group) -> Result<u6
     }
     // The producer could create a deleted topic, which nothing would read.
     let target = metadata::topic(&client, group.cause.topic.as_deref().unwrap_or_default()).await?;
-    let _turn = TURN.lock().await;
+    let _guard = REPLAY_LOCK.lock().await;
     let ledger = Ledger::of(&client, &topic.name);
     let config = ProducerConfig {
         max_request_bytes: MAX_REQUEST_BYTES,
@@ -83,9 +83,9 @@ impl Replay<'_> {
         self.producer.init_transactions().await?;
         self.ledger.create_if_missing().await?;
         let mut pending = group.fingerprints();
-        self.ledger.subtract(&mut pending).await?;
+        self.ledger.remove_replayed(&mut pending).await?;
         while let Some((partition, record)) = scan.next().await? {
-            let letter = Letter::new(&record);
+            let letter = DeadLetter::new(&record);
             let entry =
                 Entry { partition, offset: record.offset, fingerprint: letter.fingerprint() };
             if letter.cause() == group.cause && pending.remove(&entry.fingerprint) {

@@ -3,8 +3,8 @@ use client::{ClientConfig, ConfigOp, Isolation, NewTopic, Producer};
 use protocol::records::Record;
 
 use super::*;
-use crate::dead_letters::letter::tests::letter;
-use crate::dead_letters::scan::extent;
+use crate::dead_letters::dead_letter::tests::dead_letter;
+use crate::dead_letters::scan::offset_ranges;
 use crate::dead_letters::survey::Survey;
 
 /// Starts a broker with the given dead letters, whose original topic accepts 100 kB.
@@ -27,7 +27,7 @@ async fn start(letters: impl IntoIterator<Item = Record>) -> (TestBroker, Client
 
 async fn survey(client: &Client) -> (Topic, Survey) {
     let topic = metadata::topic(client, "letters").await.unwrap();
-    let all = extent(client, &topic, Isolation::ReadCommitted).await.unwrap();
+    let all = offset_ranges(client, &topic, Isolation::ReadCommitted).await.unwrap();
     let survey = Survey::read(client, &topic, all).await.unwrap();
     (topic, survey)
 }
@@ -40,7 +40,7 @@ async fn replay(client: &Client, cause: usize) -> Result<u64> {
 /// Returns the partition of each committed record in the original topic.
 async fn replayed(client: &Client) -> Vec<i32> {
     let topic = metadata::topic(client, "orders").await.unwrap();
-    let all = extent(client, &topic, Isolation::ReadCommitted).await.unwrap();
+    let all = offset_ranges(client, &topic, Isolation::ReadCommitted).await.unwrap();
     let (mut scan, mut partitions) = (Scan::new(client, &topic, &all), Vec::new());
     while let Some((partition, _)) = scan.next().await.unwrap() {
         partitions.push(partition);
@@ -51,8 +51,13 @@ async fn replayed(client: &Client) -> Vec<i32> {
 #[tokio::test]
 async fn replays_a_record_once_despite_duplicate_letters_and_requests() {
     let other = [("step", "other")];
-    let letters =
-        [letter(0, &[]), letter(5, &other), letter(1, &[]), letter(1, &[]), letter(1, &other)];
+    let letters = [
+        dead_letter(0, &[]),
+        dead_letter(5, &other),
+        dead_letter(1, &[]),
+        dead_letter(1, &[]),
+        dead_letter(1, &other),
+    ];
     let (_broker, client) = start(letters).await;
     let (first, second) = tokio::join!(replay(&client, 0), replay(&client, 0));
     assert_eq!(first.unwrap() + second.unwrap(), 2);
@@ -63,7 +68,7 @@ async fn replays_a_record_once_despite_duplicate_letters_and_requests() {
 
 #[tokio::test]
 async fn continues_after_a_rejected_record() {
-    let mut letters: Vec<_> = (0..250).map(|offset| letter(offset, &[])).collect();
+    let mut letters: Vec<_> = (0..250).map(|offset| dead_letter(offset, &[])).collect();
     letters[230].value = Some(vec![0; 200_000].into());
     let (_broker, client) = start(letters).await;
     let remedy = replay(&client, 0).await.unwrap_err().remedy.unwrap();
@@ -78,7 +83,7 @@ async fn continues_after_a_rejected_record() {
 
 #[tokio::test]
 async fn takes_over_from_a_console_that_stalled_in_a_transaction() {
-    let (_broker, client) = start([letter(0, &[])]).await;
+    let (_broker, client) = start([dead_letter(0, &[])]).await;
     let ledger = Ledger::of(&client, "letters");
     ledger.create_if_missing().await.unwrap();
     let stalled = TransactionalProducer::new(
@@ -98,14 +103,14 @@ async fn takes_over_from_a_console_that_stalled_in_a_transaction() {
 
 #[tokio::test]
 async fn does_not_recreate_a_deleted_topic() {
-    let (_broker, client) = start([letter(0, &[("topic", "deleted")])]).await;
+    let (_broker, client) = start([dead_letter(0, &[("topic", "deleted")])]).await;
     assert!(replay(&client, 0).await.unwrap_err().is_not_found());
 }
 
 #[tokio::test]
 async fn a_full_survey_names_the_remaining_offsets() {
     let (_broker, client) =
-        start((0..130).map(|it| letter(it, &[("step", &it.to_string())]))).await;
+        start((0..130).map(|it| dead_letter(it, &[("step", &it.to_string())]))).await;
     let (topic, first) = survey(&client).await;
     let second = Survey::read(&client, &topic, first.rest.unwrap()).await.unwrap();
     assert_eq!((first.groups.len(), second.groups.len(), second.rest), (100, 30, None));

@@ -12,7 +12,11 @@ use crate::topics::metadata::{self, Log, Topic};
 use crate::{Error, Result};
 
 /// Returns the offsets of all partitions.
-pub(super) async fn extent(client: &Client, topic: &Topic, isolation: Isolation) -> Result<Cursor> {
+pub(super) async fn offset_ranges(
+    client: &Client,
+    topic: &Topic,
+    isolation: Isolation,
+) -> Result<Cursor> {
     let logs = topic.logs();
     let mut ranges = metadata::ranges(client, &logs, isolation).await;
     let range = |Log { id, .. }: &Log| match ranges.remove(id) {

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use client::Client;
 use protocol::records::Record;
 
-use super::letter::{Cause, Letter};
+use super::dead_letter::{Cause, DeadLetter};
 use super::scan::Scan;
 use crate::records::cursor::Cursor;
 use crate::topics::metadata::Topic;
@@ -77,7 +77,7 @@ impl Survey {
         }
         self.letters += 1;
         self.value_bytes += record.value.as_deref().unwrap_or_default().len();
-        let letter = Letter::new(record);
+        let letter = DeadLetter::new(record);
         let (cause, latest_ms) = (letter.cause(), record.timestamp);
         let entry = Entry { partition, offset: record.offset, fingerprint: letter.fingerprint() };
         match self.groups.iter_mut().find(|group| group.cause == cause) {

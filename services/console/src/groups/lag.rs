@@ -116,12 +116,12 @@ pub(crate) async fn measure(
     prober: &Prober,
     groups: &[&Committed],
 ) -> Result<Vec<Vec<PartitionLag>>, ClientError> {
-    let wanted: BTreeSet<_> = groups.iter().flat_map(|committed| committed.keys()).collect();
-    let mut names: Vec<_> = wanted.iter().map(|id| id.topic.clone()).collect();
+    let partitions: BTreeSet<_> = groups.iter().flat_map(|committed| committed.keys()).collect();
+    let mut names: Vec<_> = partitions.iter().map(|id| id.topic.clone()).collect();
     names.dedup();
     let mut logs: Vec<_> =
         metadata::topics(client, Some(&names)).await?.iter().flat_map(Topic::logs).collect();
-    logs.retain(|log| wanted.contains(&log.id));
+    logs.retain(|log| partitions.contains(&log.id));
     let ranges = metadata::ranges(client, &logs, Isolation::ReadUncommitted).await;
 
     let logs: HashMap<_, _> = logs.iter().map(|log| (&log.id, log)).collect();

@@ -81,13 +81,13 @@ pub(super) async fn page(cx: Context) -> Result<Response> {
         })
     });
     let (pager, mut rows) = (listing.page(&mut groups), Vec::new());
-    let (shown, prober) = (Vec::from_iter(&groups), cx.state::<Prober>());
+    let (page_groups, prober) = (Vec::from_iter(&groups), cx.state::<Prober>());
     let active: Vec<_> = groups.iter().filter(|group| group.state != "Empty").collect();
     let (mut lags, members) = tokio::join!(
-        lag::of_groups(cx.client(), &prober, &shown),
+        lag::of_groups(cx.client(), &prober, &page_groups),
         batch::fetch::<Members>(cx.client(), &active)
     );
-    for group in shown {
+    for group in page_groups {
         let count = members.get(&group.name).map_or(Some(0), |it| Some(it.as_ref().ok()?.count));
         rows.extend(lags.remove(&group.name).map(|lags| row(&cx, group, count, lags)));
     }

@@ -80,7 +80,7 @@ impl Prober {
     ) {
         let mut by_leader = self.resolve_cached(ranges, now);
         for brokers in by_leader.chunks_mut(CONCURRENT_BROKERS) {
-            join_all(brokers.iter_mut().map(|probes| self.ask_leader(client, probes, now))).await;
+            join_all(brokers.iter_mut().map(|probes| self.probe_leader(client, probes, now))).await;
         }
     }
 
@@ -113,7 +113,7 @@ impl Prober {
         by_leader.into_values().collect()
     }
 
-    async fn ask_leader(&self, client: &Client, pending: &mut Vec<Probe<'_>>, now: Instant) {
+    async fn probe_leader(&self, client: &Client, pending: &mut Vec<Probe<'_>>, now: Instant) {
         let mut bytes = MIN_PARTITION_BYTES;
         for _ in 0..MAX_FETCHES_PER_BROKER {
             // A fetch can name a partition only once.
@@ -133,7 +133,7 @@ impl Prober {
                 if data.is_some_and(|data| probe.unread.observe(data)) {
                     pending.push(probe);
                 } else {
-                    self.remember(probe, now);
+                    self.cache_result(probe, now);
                 }
             }
             pending.sort_by_key(|probe| probe.rank);
@@ -143,7 +143,7 @@ impl Prober {
         }
     }
 
-    fn remember(&self, Probe { unread, origin, .. }: Probe<'_>, found_at: Instant) {
+    fn cache_result(&self, Probe { unread, origin, .. }: Probe<'_>, found_at: Instant) {
         let mut cache = self.0.lock();
         if let Some(timestamp_ms) = unread.timestamp_ms
             && cache.len() < MAX_CACHED

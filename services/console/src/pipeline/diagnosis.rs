@@ -45,7 +45,7 @@ pub(super) fn of_stage(stage: &Stage, now: Instant) -> Option<Problem> {
     let age = stage.lag.seconds.unwrap_or(0) as f64;
     let stuck = stage.head.as_ref().filter(|head| head.waited(now) >= MAX_HEALTHY_DELAY);
     let group_url = stage.group.as_ref().map(|group| format!("/groups/{}", segment(group)));
-    let if_running = |next_step| match stage.assigns_itself {
+    let if_running = |next_step| match stage.is_manually_assigned {
         true => "Check that its consumers are running. They commit without joining the group.",
         false => next_step,
     };
@@ -185,12 +185,13 @@ mod tests {
     }
 
     #[test]
-    fn asks_to_check_consumers_that_do_not_join_their_group() {
+    fn suggests_checking_manually_assigned_consumers() {
         let lag = Lag { records: Some(1), seconds: Some(600), is_partial: false };
-        for assigns_itself in [false, true] {
-            let stage = Stage { state: State::Running, lag, assigns_itself, ..Stage::default() };
+        for is_manually_assigned in [false, true] {
+            let stage =
+                Stage { state: State::Running, lag, is_manually_assigned, ..Stage::default() };
             let next_step = of_stage(&stage, Instant::now()).unwrap().next_step;
-            assert_eq!(next_step.contains("consumers are running"), assigns_itself);
+            assert_eq!(next_step.contains("consumers are running"), is_manually_assigned);
         }
     }
 

@@ -219,9 +219,9 @@ fn describe_group(snapshot: &Snapshot, group: &Group, stage: &mut Stage) -> Resu
     for topic in &members.topics {
         stage.add_input(topic.clone());
     }
-    stage.assigns_itself = members.group_state == "Empty" && group.protocol_type.is_empty();
+    stage.is_manually_assigned = members.group_state == "Empty" && group.protocol_type.is_empty();
     stage.state = match members.group_state.as_str() {
-        _ if stage.assigns_itself => State::Running,
+        _ if stage.is_manually_assigned => State::Running,
         "Empty" | "Dead" => State::Empty,
         "Stable" => State::Running,
         _ => State::Starting,

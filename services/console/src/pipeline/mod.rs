@@ -146,8 +146,8 @@ fn stalled_resources(cx: &Context, candidates: &[Candidate]) -> Vec<Problem> {
     let filter = cx.listing();
     let problems = cx.resources().all().into_iter().filter_map(|resource| {
         let cause = resource.problem().filter(|_| filter.matches(resource.name()))?;
-        let mut namesakes = candidates.iter().filter(|it| it.stage.name == resource.name());
-        let has_stage = namesakes.any(|it| {
+        let mut same_name = candidates.iter().filter(|it| it.stage.name == resource.name());
+        let has_stage = same_name.any(|it| {
             matches!(
                 (resource.kind(), it.stage.kind),
                 ("StreamsApp", Kind::App) | ("Connector", Kind::Source | Kind::Sink)

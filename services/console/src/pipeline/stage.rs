@@ -71,7 +71,7 @@ pub(super) struct Stage {
     /// A partition whose committed offset is past the end of its log.
     pub(super) past_end: Option<TopicPartition>,
     /// Whether the group commits without joining, so that its consumers are invisible.
-    pub(super) assigns_itself: bool,
+    pub(super) is_manually_assigned: bool,
     /// Records read per second.
     pub(super) rate: Option<f64>,
 }

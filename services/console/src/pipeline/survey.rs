@@ -12,8 +12,8 @@ use crate::paging::Listing;
 
 const MAX_DRAWN: usize = 20;
 const BATCH: usize = 20;
-const MAX_REMEMBERED: usize = 2000;
-const MAX_REMEMBERED_TOPICS: usize = 32;
+const MAX_CACHED_STAGES: usize = 2000;
+const MAX_CACHED_TOPICS: usize = 32;
 
 /// The last inspection of each stage, by URL.
 #[derive(Default)]
@@ -28,7 +28,7 @@ impl Survey {
         now: Instant,
     ) -> HashSet<String> {
         listed.sort_by_cached_key(|stage| !filter.matches(&stage.name));
-        listed.truncate(MAX_REMEMBERED);
+        listed.truncate(MAX_CACHED_STAGES);
         let urls: HashSet<_> = listed.iter().map(|stage| &stage.url).collect();
         self.0.retain(|url, _| urls.contains(url));
 
@@ -44,7 +44,7 @@ impl Survey {
         if let Some((_, previous)) = self.0.get(&stage.url) {
             stage.follow(previous);
         }
-        stage.limit_topics(MAX_REMEMBERED_TOPICS, &|topic| filter.matches(topic));
+        stage.limit_topics(MAX_CACHED_TOPICS, &|topic| filter.matches(topic));
         self.0.insert(stage.url.clone(), (now, stage.clone()));
     }
 

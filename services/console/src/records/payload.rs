@@ -129,16 +129,16 @@ fn check_json(text: &str) -> serde_json::Result<IgnoredAny> {
 
 /// Spells out the characters that a browser would hide or that would reorder the text.
 pub(crate) fn visible(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
+    let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
         let is_hidden = matches!(c, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
         if is_hidden || (c.is_control() && !matches!(c, '\n' | '\t')) {
-            let _ = write!(shown, "‹U+{:04X}›", u32::from(c));
+            let _ = write!(escaped, "‹U+{:04X}›", u32::from(c));
         } else {
-            shown.push(c);
+            escaped.push(c);
         }
     }
-    shown
+    escaped
 }
 
 /// Indents valid JSON, and stops after `limit` bytes. Parsing it instead would round numbers and

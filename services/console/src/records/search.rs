@@ -74,16 +74,16 @@ impl Search {
         self.decoder.prepare(&records).await;
         let (search, partition) = (Arc::clone(self), partition.clone());
         super::blocking(move || {
-            let (mut kept, mut records) = (Vec::new(), records.into_iter());
+            let (mut matches, mut records) = (Vec::new(), records.into_iter());
             for record in records.by_ref() {
-                kept.extend(
+                matches.extend(
                     search.test(&partition, record).map(|found| keep(partition.partition, found)),
                 );
                 if Instant::now() >= deadline {
                     break;
                 }
             }
-            (kept, records.collect())
+            (matches, records.collect())
         })
         .await
     }
@@ -103,7 +103,7 @@ impl Search {
             payload
         };
         let key = decode(Part::Key);
-        if self.key.as_ref().is_some_and(|wanted| *wanted != key.text) {
+        if self.key.as_ref().is_some_and(|expected| *expected != key.text) {
             return None;
         }
         let value = decode(Part::Value);

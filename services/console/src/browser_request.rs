@@ -1,4 +1,4 @@
-//! [`Visit`]: a request from a browser, whose user may not have logged in.
+//! [`BrowserRequest`]: a request from a browser, whose user may not have logged in.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::auth::{Cookie, Session};
 use crate::server::Shared;
 use crate::{Error, Params, Result};
 
-pub(crate) struct Visit {
+pub(crate) struct BrowserRequest {
     pub(crate) shared: Arc<Shared>,
     pub(crate) session: Option<Arc<Session>>,
     pub(crate) cookie: Cookie,
@@ -38,7 +38,7 @@ struct RequestView<'a> {
     csrf_token: &'a str,
 }
 
-impl Visit {
+impl BrowserRequest {
     pub(crate) async fn new(shared: Arc<Shared>, request: &Parts) -> Self {
         let cookie = Cookie::new(request);
         Self {

@@ -82,19 +82,19 @@ pub(super) struct Origin {
     pub offset: i64,
 }
 
-pub(super) struct Letter<'a> {
+pub(super) struct DeadLetter<'a> {
     record: &'a Record,
     prefix: &'static str,
 }
 
-impl<'a> Letter<'a> {
-    pub(super) fn new(record: &'a Record) -> Letter<'a> {
+impl<'a> DeadLetter<'a> {
+    pub(super) fn new(record: &'a Record) -> DeadLetter<'a> {
         // A record that failed repeatedly has several sets of headers, the latest one last.
         let mut names = record.headers.iter().rev().map(|(name, _)| name);
         let prefix = names.find_map(|name| {
             [CONNECT, STREAMS].into_iter().find(|prefix| name.starts_with(prefix))
         });
-        Letter { record, prefix: prefix.unwrap_or(CONNECT) }
+        DeadLetter { record, prefix: prefix.unwrap_or(CONNECT) }
     }
 
     fn header(&self, suffix: &str) -> Option<String> {
@@ -219,7 +219,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns a Streams dead letter of `orders-2` at `offset`. `extra` headers take precedence.
-    pub(crate) fn letter(offset: i64, extra: &[(&str, &str)]) -> Record {
+    pub(crate) fn dead_letter(offset: i64, extra: &[(&str, &str)]) -> Record {
         let position = offset.to_string();
         let usual = [
             ("message", "failed"),
@@ -241,10 +241,10 @@ pub(super) mod tests {
 
     #[test]
     fn restores_the_record_without_error_and_delivery_headers() {
-        let mut record = letter(7, &[("timestamp", "5")]);
+        let mut record = dead_letter(7, &[("timestamp", "5")]);
         record.headers.extend([("trace".into(), None), ("vltava.origin".into(), None)]);
         record.key = Some("orders-2@7".into());
-        let restored = Letter::new(&record).restore().unwrap();
+        let restored = DeadLetter::new(&record).restore().unwrap();
         assert_eq!((restored.topic.as_str(), restored.partition), ("orders", Some(2)));
         assert_eq!((restored.key, restored.value), (None, record.value));
         assert_eq!(restored.timestamp_ms, Some(5));
@@ -264,15 +264,18 @@ pub(super) mod tests {
                 RestoreError::Intermediate,
             ),
         ] {
-            assert_eq!(Letter::new(&letter(0, &[header])).cause().obstacle, Some(obstacle));
+            assert_eq!(
+                DeadLetter::new(&dead_letter(0, &[header])).cause().obstacle,
+                Some(obstacle)
+            );
         }
     }
 
     #[test]
     fn fingerprint_is_stable_and_independent_of_the_error() {
-        for record in [letter(7, &[]), letter(7, &[("step", "other")])] {
+        for record in [dead_letter(7, &[]), dead_letter(7, &[("step", "other")])] {
             assert_eq!(
-                Letter::new(&record).fingerprint(),
+                DeadLetter::new(&record).fingerprint(),
                 0x3ff8_e619_a14c_506a_e1fe_bd3e_fc55_446b
             );
         }
