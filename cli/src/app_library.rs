@@ -48,9 +48,9 @@ impl AppLibrary for Library {
             let mut partitions = topology.describe_partitions(admin, application_id).await?;
             let sources = topology.source_topics();
             partitions.retain(|topic, _| keeps_state || sources.contains(topic.as_str()));
-            let refused = topology.check_partitions(application_id, &partitions).err();
+            let rejected = topology.check_partitions(application_id, &partitions).err();
             let problem = |message| AppProblem { path: "pipelines".to_owned(), message };
-            Ok(Vec::from_iter(refused.map(|error| problem(error.to_string()))))
+            Ok(Vec::from_iter(rejected.map(|error| problem(error.to_string()))))
         })
     }
 
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn an_app_is_checked_as_its_worker_would() {
+    fn validates_app_like_its_worker() {
         assert_eq!(check_app(&app("string", "value != ''")), []);
         let problems = check_app(&app("string", "valeu != ''"));
         assert_eq!(problems[0].path, "pipelines[0].steps[0].filter.where");
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_is_checked_against_the_state() {
+    fn validates_edit_against_existing_state() {
         let running = app("string", "true");
         assert_eq!(Library.check_edit(&running, &app("string", "false")), Ok(Vec::new()));
         let problems = Library.check_edit(&running, &app("long", "true")).expect_err("refused");

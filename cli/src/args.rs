@@ -127,8 +127,8 @@ pub(crate) fn parse(arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
         && crate::aliases::CONNECT_SCRIPTS.iter().any(|script| command == script)
         && flag == "-daemon"
     {
-        let why = "-daemon is not supported: the worker runs in the foreground; start it with a service manager or nohup";
-        return Err(Cli::command().error(ErrorKind::UnknownArgument, why));
+        let reason = "-daemon is not supported: the worker runs in the foreground; start it with a service manager or nohup";
+        return Err(Cli::command().error(ErrorKind::UnknownArgument, reason));
     }
     Cli::try_parse_from(arguments)
 }
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_well_formed() {
+    fn clap_definition_is_valid() {
         Cli::command().debug_assert();
     }
 

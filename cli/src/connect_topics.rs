@@ -6,7 +6,7 @@ use connect::WorkerConfig;
 ///
 /// # Errors
 /// If a numeric setting is invalid.
-pub(crate) fn take(config: &mut WorkerConfig) -> anyhow::Result<()> {
+pub(crate) fn apply(config: &mut WorkerConfig) -> anyhow::Result<()> {
     for key in config.take_uniform_topics().map_err(|problem| anyhow::anyhow!(problem.message))? {
         tracing::warn!(
             "{key} has no effect: only vltava connect-distributed supports per-topic settings"

@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn formats_round_trip() {
-        for (format, text, shown) in [
+        for (format, text, decoded) in [
             (Format::String, "žluťoučký", "žluťoučký"),
             (Format::Int, "-2147483648", "-2147483648"),
             (Format::Long, "-42", "-42"),
@@ -93,7 +93,7 @@ mod tests {
             (Format::Hex, "00ffA0", "00ffa0"),
         ] {
             let bytes = format.encode(text).expect("valid");
-            assert_eq!(format.decode(Some(&bytes)), shown);
+            assert_eq!(format.decode(Some(&bytes)), decoded);
         }
         assert_eq!(Format::Long.encode("1").expect("valid").as_ref(), [0, 0, 0, 0, 0, 0, 0, 1]);
     }

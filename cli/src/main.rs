@@ -11,6 +11,7 @@ mod app_library;
 mod args;
 mod commands;
 mod connect_topics;
+mod escape;
 mod format;
 mod input;
 #[cfg(feature = "kubernetes")]
@@ -27,7 +28,6 @@ mod terminal;
 #[cfg(feature = "tools")]
 mod tools;
 mod up;
-mod visible;
 mod yaml;
 
 use std::process::ExitCode;

@@ -39,8 +39,8 @@ pub(crate) async fn list(
     partitions: impl IntoIterator<Item = &TopicPartition>,
     spec: OffsetSpec,
 ) -> Result<Offsets, ClientError> {
-    let wanted: Vec<_> = partitions.into_iter().map(|id| (id.clone(), spec)).collect();
-    let listed = admin.list_offsets(&wanted).await;
+    let specs: Vec<_> = partitions.into_iter().map(|id| (id.clone(), spec)).collect();
+    let listed = admin.list_offsets(&specs).await;
     listed.into_iter().map(|(id, listed)| Ok((id, listed?.offset))).collect()
 }
 
@@ -50,12 +50,12 @@ pub(crate) async fn list(
 /// If a topic cannot be described or a lookup fails.
 pub(crate) async fn list_online(
     admin: &Admin,
-    wanted: &[TopicPartition],
+    specs: &[TopicPartition],
     spec: OffsetSpec,
 ) -> anyhow::Result<Offsets> {
-    let topics: Vec<_> = wanted.iter().map(|id| id.topic.to_string()).collect();
+    let topics: Vec<_> = specs.iter().map(|id| id.topic.to_string()).collect();
     let known = partitions(admin, &topics).await?;
-    let mut online = wanted.to_vec();
+    let mut online = specs.to_vec();
     online.retain(|id| known.get(id).is_some_and(|info| info.leader >= 0));
     Ok(list(admin, &online, spec).await?)
 }

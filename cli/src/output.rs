@@ -2,7 +2,7 @@
 
 use std::io::{self, BufWriter, StdoutLock, Write};
 
-use crate::visible;
+use crate::escape;
 
 /// A table with aligned columns. Control characters are escaped to keep each row on one line.
 #[derive(Debug, Default)]
@@ -16,7 +16,7 @@ impl Table {
     }
 
     pub(crate) fn row<const N: usize>(&mut self, cells: [String; N]) {
-        self.rows.push(cells.iter().map(|cell| visible::line(cell).into_owned()).collect());
+        self.rows.push(cells.iter().map(|cell| escape::line(cell).into_owned()).collect());
     }
 
     /// # Errors
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_line_up_without_trailing_blanks() {
+    fn aligns_columns_without_trailing_spaces() {
         let mut table = Table::new(["TOPIC", "PARTITIONS"]);
         table.row(["word-counts".into(), "3".into()]);
         table.row(["a\nb".into(), "1".into()]);
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_pipe_is_recognised_through_its_context() {
+    fn detects_closed_pipe_in_error_chain() {
         let closed =
             anyhow::Error::from(io::Error::from(io::ErrorKind::BrokenPipe)).context("cannot write");
         assert!(is_closed_pipe(&closed));

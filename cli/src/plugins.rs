@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_feature_adds_the_classes_that_are_listed_for_it() {
+    fn each_feature_adds_its_listed_classes() {
         let is_on = [
             cfg!(feature = "cdc"),
             cfg!(feature = "elasticsearch"),

@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pair_needs_an_equals_sign() {
+    fn pair_requires_equals_sign() {
         assert_eq!(parse_pair("retention.ms = 5").unwrap(), ("retention.ms".into(), "5".into()));
         assert_eq!(
             parse_pair("retention.ms").unwrap_err().to_string(),
@@ -46,7 +46,7 @@ mod tests {
     proptest! {
         /// As in the ConfigMaps of brokers and workers on Kubernetes.
         #[test]
-        fn reads_back_what_the_operator_writes(values in prop::collection::vec("[ \t\u{c}\\\\=:#!a-zé]{0,6}|[^\r\n]*", 1..4)) {
+        fn operator_properties_round_trip(values in prop::collection::vec("[ \t\u{c}\\\\=:#!a-zé]{0,6}|[^\r\n]*", 1..4)) {
             let keys = ["a", "b.c", "d-e"].map(str::to_owned);
             let config: BTreeMap<String, String> = keys.into_iter().zip(values).collect();
             prop_assert_eq!(parse(operator::properties_text(&config).into()).unwrap(), config);

@@ -15,17 +15,17 @@ const ZONE: &str = "topology.kubernetes.io/zone";
 /// on every scheduled pod, empty if there is no zone. However, the operator may still be starting,
 /// and a busy kubelet takes up to 90 s to update the file.
 const TIMEOUT: Duration = Duration::from_secs(120);
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reads the rack from a downward API `metadata.labels` file. Returns `None` if no zone is known.
 ///
 /// # Errors
 /// When the file cannot be read.
-pub(crate) async fn of_labels(file: &Path) -> anyhow::Result<Option<String>> {
-    within(TIMEOUT, file).await
+pub(crate) async fn from_labels(file: &Path) -> anyhow::Result<Option<String>> {
+    wait_for(TIMEOUT, file).await
 }
 
-async fn within(max_wait: Duration, file: &Path) -> anyhow::Result<Option<String>> {
+async fn wait_for(max_wait: Duration, file: &Path) -> anyhow::Result<Option<String>> {
     let labelled = async {
         let mut waits = false;
         loop {
@@ -37,7 +37,7 @@ async fn within(max_wait: Duration, file: &Path) -> anyhow::Result<Option<String
                     "waiting for the operator to label the pod with {ZONE}, the broker's rack"
                 );
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
     let zone = match tokio::time::timeout(max_wait, labelled).await {
@@ -70,11 +70,11 @@ mod tests {
     async fn rack(labels: &str) -> Option<String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), labels).unwrap();
-        within(2 * POLL, file.path()).await.unwrap()
+        wait_for(2 * POLL_INTERVAL, file.path()).await.unwrap()
     }
 
     #[tokio::test]
-    async fn the_zone_is_the_rack_and_an_empty_one_is_none() {
+    async fn uses_non_empty_zone_as_rack() {
         let others = "app=\"x\"\ntopology.kubernetes.io/zone-of-old=\"b\"\n";
         let zone = |zone: &str| format!("{others}topology.kubernetes.io/zone=\"{zone}\"");
         assert_eq!(rack(&zone("eu-1.a")).await.as_deref(), Some("eu-1.a"));
@@ -86,16 +86,16 @@ mod tests {
     async fn waits_for_late_label() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let later = async {
-            tokio::time::sleep(POLL / 2).await;
+            tokio::time::sleep(POLL_INTERVAL / 2).await;
             std::fs::write(file.path(), format!("{ZONE}=\"a\"\n")).unwrap();
         };
-        let (rack, ()) = tokio::join!(of_labels(file.path()), later);
+        let (rack, ()) = tokio::join!(from_labels(file.path()), later);
         assert_eq!(rack.unwrap().as_deref(), Some("a"));
     }
 
     #[tokio::test]
     async fn error_names_missing_file() {
-        let error = of_labels(Path::new("no/labels")).await.unwrap_err();
+        let error = from_labels(Path::new("no/labels")).await.unwrap_err();
         assert!(format!("{error:#}").contains("no/labels"), "{error:#}");
     }
 }

@@ -4,7 +4,7 @@
 use std::io::{self, IsTerminal, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::visible;
+use crate::escape;
 
 /// Fallback if the terminal does not report its size.
 const DEFAULT_COLUMNS: usize = 100;
@@ -20,7 +20,7 @@ pub(crate) struct Terminal {
 #[derive(Debug)]
 struct Inner {
     /// Lines of the live area that are on the screen.
-    shown: usize,
+    visible_lines: usize,
     live: Vec<String>,
 }
 
@@ -28,7 +28,7 @@ impl Terminal {
     pub(crate) fn new() -> Self {
         let terminal = io::stderr().is_terminal()
             && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
-        Self { inner: Arc::new(Mutex::new(Inner { shown: 0, live: Vec::new() })), terminal }
+        Self { inner: Arc::new(Mutex::new(Inner { visible_lines: 0, live: Vec::new() })), terminal }
     }
 
     /// Returns whether standard error is a terminal.
@@ -38,18 +38,18 @@ impl Terminal {
 
     /// Prints a permanent line.
     pub(crate) fn line(&self, text: &str) {
-        self.write(&visible::lines(text));
+        self.write(&escape::lines(text));
     }
 
     /// Prints a log event, preserving its colours.
     pub(crate) fn log(&self, text: &str) {
-        self.write(&visible::log(text));
+        self.write(&escape::log(text));
     }
 
     /// Prints `error: …`, in red if colour is enabled.
     pub(crate) fn error(&self, text: &str) {
         let label = if self.terminal { "\x1b[1;31merror:\x1b[0m" } else { "error:" };
-        self.write(&format!("{label} {}", visible::lines(text)));
+        self.write(&format!("{label} {}", escape::lines(text)));
     }
 
     /// Replaces the live area, on a terminal only. Untrusted text in `lines` must already be
@@ -69,7 +69,7 @@ impl Terminal {
     pub(crate) fn release(&self) {
         let mut inner = self.lock();
         inner.live.clear();
-        inner.shown = 0;
+        inner.visible_lines = 0;
     }
 
     fn write(&self, text: &str) {
@@ -86,8 +86,8 @@ impl Inner {
     /// errors are ignored because there is nowhere to report them.
     fn draw(&mut self, permanent: &str) {
         let mut out = String::new();
-        if self.shown > 0 {
-            out.push_str(&format!("\x1b[{}A\r\x1b[J", self.shown));
+        if self.visible_lines > 0 {
+            out.push_str(&format!("\x1b[{}A\r\x1b[J", self.visible_lines));
         }
         out.push_str(permanent);
         let (width, height) = size();
@@ -96,7 +96,7 @@ impl Inner {
             out.push_str(&clip(line, width));
             out.push_str("\x1b[0m\n");
         }
-        self.shown = lines.len();
+        self.visible_lines = lines.len();
         let _ = io::stderr().lock().write_all(out.as_bytes());
     }
 }
@@ -118,9 +118,9 @@ fn fit(lines: &[String], rows: usize) -> Vec<String> {
     if lines.len() <= rows {
         return lines.to_vec();
     }
-    let shown = rows.saturating_sub(1);
-    let mut fitting = lines[..shown].to_vec();
-    fitting.push(format!("… and {} more", lines.len() - shown));
+    let visible_lines = rows.saturating_sub(1);
+    let mut fitting = lines[..visible_lines].to_vec();
+    fitting.push(format!("… and {} more", lines.len() - visible_lines));
     fitting
 }
 
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_small_screen_shows_the_first_lines_and_how_many_more() {
+    fn truncates_live_area_to_screen_height() {
         let lines: Vec<String> = ["a", "b", "c"].map(str::to_owned).into();
         assert_eq!(fit(&lines, 3), lines);
         assert_eq!(fit(&lines, 2), ["a", "… and 2 more"]);

@@ -9,10 +9,10 @@ use anyhow::Context;
 use clap::{Args, Subcommand};
 
 use super::cluster::ClusterArgs;
+use crate::escape;
 use crate::output;
 use crate::terminal::Terminal;
 use crate::up::apps::{self, Apps, DesiredApp};
-use crate::visible;
 
 const EXAMPLES: &str = "Examples:
   vltava app test examples/wordcount/app.yaml
@@ -72,34 +72,34 @@ pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<Ex
             return reset(&file, dry_run, &cluster).await;
         }
     };
-    let Apps { apps, refusals, in_images } = apps::read(files);
-    for refusal in &refusals {
-        terminal.error(refusal);
+    let Apps { apps, errors, in_images } = apps::read(files);
+    for error in &errors {
+        terminal.error(error);
     }
-    if apps.is_empty() && refusals.is_empty() && in_images.is_empty() {
+    if apps.is_empty() && errors.is_empty() && in_images.is_empty() {
         anyhow::bail!("there is no StreamsApp in these files");
     }
-    let mut well = refusals.is_empty();
+    let mut is_ok = errors.is_empty();
     let mut out = output::stdout();
     for name in &in_images {
         writeln!(out, "{name}: not checked, its topology is in its image")?;
     }
     for app in &apps {
         if with_tests {
-            well &= test(app, &mut out)?;
+            is_ok &= test(app, &mut out)?;
             continue;
         }
         let problems = ::streams::app::check_app(&app.spec, &crate::plugins::APP_FORMATS);
         for problem in &problems {
-            terminal.error(&format!("{}: {}", app.place(&problem.path), problem.message));
-            well = false;
+            terminal.error(&format!("{}: {}", app.location(&problem.path), problem.message));
+            is_ok = false;
         }
         if problems.is_empty() {
             writeln!(out, "{}: well typed", app.declared.name)?;
         }
     }
     out.flush()?;
-    Ok(if well { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if is_ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 fn graph(file: &Path) -> anyhow::Result<ExitCode> {
@@ -133,18 +133,18 @@ fn test(app: &DesiredApp, out: &mut impl Write) -> anyhow::Result<bool> {
     let report = ::streams::app::test_app_with(&app.spec, &crate::plugins::APP_FORMATS);
     writeln!(out, "{}", app.declared.name)?;
     for test in &report.tests {
-        let name = visible::line(&test.name);
+        let name = escape::line(&test.name);
         if test.passed() {
             writeln!(out, "  ok      {name}")?;
         } else {
-            let place = app.place(&test.path).to_string();
-            writeln!(out, "  FAILED  {name} ({})", visible::line(&place))?;
+            let location = app.location(&test.path).to_string();
+            writeln!(out, "  FAILED  {name} ({})", escape::line(&location))?;
         }
         for failure in &test.failures {
-            writeln!(out, "          {}", visible::lines(failure))?;
+            writeln!(out, "          {}", escape::lines(failure))?;
         }
         for note in &test.notes {
-            writeln!(out, "          note: {}", visible::lines(note))?;
+            writeln!(out, "          note: {}", escape::lines(note))?;
         }
     }
     let failed = report.tests.iter().filter(|test| !test.passed()).count();

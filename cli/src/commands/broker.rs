@@ -25,10 +25,10 @@ Examples:
 const INITIAL_USERS: &str = "sasl.scram.initial.users";
 
 /// The broker setting that [`BrokerArgs::join_only`] turns off.
-const FOUND: &str = "controller.quorum.found.enable";
+const BOOTSTRAP_SETTING: &str = "controller.quorum.found.enable";
 
 /// Default address if neither `--listen` nor `listeners` is set.
-const LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9092);
+const DEFAULT_LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 9092);
 
 /// Run a broker
 #[derive(Debug, Args)]
@@ -49,7 +49,7 @@ pub(crate) struct BrokerArgs {
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddr>,
     /// Address advertised to clients, if different from the listen address
-    #[arg(long, value_name = "HOST:PORT", value_parser = host_and_port)]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_host_port)]
     advertise: Option<(String, u16)>,
     /// Address for /livez, /readyz, /metrics and the /safety/ maintenance API. Disabled by default
     #[arg(long, value_name = "IP:PORT")]
@@ -66,7 +66,7 @@ pub(crate) struct BrokerArgs {
     add_scram: Vec<String>,
     /// Join an existing cluster and never bootstrap a new one, e.g. after replacing a lost disk.
     /// Equivalent to controller.quorum.found.enable=false. No effect if the broker has metadata
-    #[arg(long, env = "VLTAVA_JOIN_ONLY", action = ArgAction::SetTrue, value_parser = true_or_false)]
+    #[arg(long, env = "VLTAVA_JOIN_ONLY", action = ArgAction::SetTrue, value_parser = parse_bool)]
     join_only: bool,
     /// Pod labels file (Kubernetes downward API); sets broker.rack from topology.kubernetes.io/zone
     #[arg(long, value_name = "FILE")]
@@ -79,7 +79,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
         args.config.as_deref().map(properties::read).transpose()?.unwrap_or_default();
     if let Some(labels) = &args.rack_from {
         let rack = tokio::select! {
-            rack = rack::of_labels(labels) => rack?,
+            rack = rack::from_labels(labels) => rack?,
             () = stop.cancelled() => return Ok(ExitCode::SUCCESS),
         };
         settings.extend(rack.map(|rack| ("broker.rack".to_owned(), rack)));
@@ -92,14 +92,14 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     }
     ::broker::add_jaas_file(&mut settings, &std::env::var("KAFKA_OPTS").unwrap_or_default())?;
     if args.join_only {
-        settings.insert(FOUND.to_owned(), "false".to_owned());
+        settings.insert(BOOTSTRAP_SETTING.to_owned(), "false".to_owned());
     }
-    let is_by_settings = args.data_dir.is_none();
+    let has_listeners = args.data_dir.is_none();
     let data_dir = match args.data_dir {
         Some(dir) => dir,
         None => first_log_dir(&settings)?,
     };
-    if is_by_settings {
+    if has_listeners {
         settings
             .entry("plaintext.listeners.enable".to_owned())
             .or_insert_with(|| "true".to_owned());
@@ -107,12 +107,12 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     ::broker::config::check_broker_configs(&settings)?;
     let listed = ::broker::listen_address(&settings).await?;
     // The first release read neither from the settings, and a data directory is tied to one id.
-    let node_id = settings.get("node.id").filter(|_| is_by_settings || listed.is_some());
+    let node_id = settings.get("node.id").filter(|_| has_listeners || listed.is_some());
     let node_id = node_id.and_then(|id| id.trim().parse().ok());
     let config = BrokerConfig {
         node_id: args.node_id.or(node_id).unwrap_or(0),
         cluster_id: args.cluster_id,
-        listen: args.listen.or(listed).unwrap_or(LISTEN),
+        listen: args.listen.or(listed).unwrap_or(DEFAULT_LISTEN),
         advertised: args.advertise,
         admin_listen: args.admin_listen,
         data_dir,
@@ -128,9 +128,9 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     tracing::info!(address = %broker.addr(), cluster = %broker.cluster_id(), "the broker serves");
     tokio::select! {
         () = stop.cancelled() => {}
-        why = broker.failed() => {
+        reason = broker.failed() => {
             broker.give_up().await;
-            anyhow::bail!("the broker failed: {why}");
+            anyhow::bail!("the broker failed: {reason}");
         }
     }
     broker.shutdown().await?;
@@ -145,7 +145,7 @@ fn first_log_dir(settings: &BTreeMap<String, String>) -> anyhow::Result<PathBuf>
 }
 
 /// Parses a boolean. A variable from a ConfigMap may be set but empty.
-fn true_or_false(text: &str) -> anyhow::Result<bool> {
+fn parse_bool(text: &str) -> anyhow::Result<bool> {
     match text.trim() {
         "true" => Ok(true),
         "false" | "" => Ok(false),
@@ -153,12 +153,12 @@ fn true_or_false(text: &str) -> anyhow::Result<bool> {
     }
 }
 
-fn host_and_port(text: &str) -> anyhow::Result<(String, u16)> {
-    let wrong = || anyhow!("'{text}' is not HOST:PORT");
-    let (host, port) = text.rsplit_once(':').ok_or_else(wrong)?;
+fn parse_host_port(text: &str) -> anyhow::Result<(String, u16)> {
+    let invalid = || anyhow!("'{text}' is not HOST:PORT");
+    let (host, port) = text.rsplit_once(':').ok_or_else(invalid)?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
-    let port = port.parse().map_err(|_| wrong())?;
-    if host.is_empty() { Err(wrong()) } else { Ok((host.to_owned(), port)) }
+    let port = port.parse().map_err(|_| invalid())?;
+    if host.is_empty() { Err(invalid()) } else { Ok((host.to_owned(), port)) }
 }
 
 #[cfg(test)]
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[derive(Debug, Parser)]
-    struct Line {
+    struct TestCli {
         #[command(flatten)]
         broker: BrokerArgs,
     }
@@ -177,26 +177,26 @@ mod tests {
     fn broker_may_bootstrap_cluster_unless_join_only() {
         let parse = |args: &[&str]| {
             let line = [&["broker", "--data-dir", "d"], args].concat();
-            Line::try_parse_from(line).map(|line| line.broker.join_only)
+            TestCli::try_parse_from(line).map(|line| line.broker.join_only)
         };
         assert!(!parse(&[]).unwrap());
         assert!(parse(&["--join-only"]).unwrap());
     }
 
     #[test]
-    fn the_variable_is_true_false_or_empty() {
-        assert!(true_or_false("true").unwrap());
-        assert!(!true_or_false("false").unwrap());
-        assert!(!true_or_false("").unwrap());
-        assert!(true_or_false("yes").is_err());
+    fn parses_empty_value_as_false() {
+        assert!(parse_bool("true").unwrap());
+        assert!(!parse_bool("false").unwrap());
+        assert!(!parse_bool("").unwrap());
+        assert!(parse_bool("yes").is_err());
     }
 
     #[test]
-    fn an_advertised_address_may_be_a_name_or_an_address() {
-        assert_eq!(host_and_port("a.example:9092").unwrap(), ("a.example".into(), 9092));
-        assert_eq!(host_and_port("[::1]:1").unwrap(), ("::1".into(), 1));
-        assert!(host_and_port("a.example").is_err());
-        assert!(host_and_port(":9092").is_err());
-        assert!(host_and_port("a:99999").is_err());
+    fn parses_host_name_or_ip_address() {
+        assert_eq!(parse_host_port("a.example:9092").unwrap(), ("a.example".into(), 9092));
+        assert_eq!(parse_host_port("[::1]:1").unwrap(), ("::1".into(), 1));
+        assert!(parse_host_port("a.example").is_err());
+        assert!(parse_host_port(":9092").is_err());
+        assert!(parse_host_port("a:99999").is_err());
     }
 }

@@ -55,7 +55,7 @@ impl ClusterArgs {
     ///
     /// # Errors
     /// If the addresses or the `--command-config` file are invalid.
-    pub(crate) fn patient_client(&self, retry_timeout_ms: u32) -> anyhow::Result<Client> {
+    pub(crate) fn retrying_client(&self, retry_timeout_ms: u32) -> anyhow::Result<Client> {
         let (config, security) = self.settings(retry_timeout_ms)?;
         let client = Client::with_security(config, security);
         warn_if_unreachable(&client);

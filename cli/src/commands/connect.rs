@@ -81,7 +81,7 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
         plugins: plugins::all(),
         ..WorkerConfig::local(args.cluster.brokers.bootstrap(&client), args.files.dir())
     };
-    connect_topics::take(&mut config)?;
+    connect_topics::apply(&mut config)?;
     if let Some(group) = args.group_id {
         config.group_id = group;
     }

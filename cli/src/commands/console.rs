@@ -43,13 +43,13 @@ pub(crate) struct ConsoleArgs {
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     tls_key: Option<PathBuf>,
     /// REST API of a Connect cluster; may be repeated
-    #[arg(long, value_name = "URL", value_parser = http_url)]
+    #[arg(long, value_name = "URL", value_parser = parse_http_url)]
     connect: Vec<Url>,
     /// REST API of the schema registry
-    #[arg(long, value_name = "URL", value_parser = http_url)]
+    #[arg(long, value_name = "URL", value_parser = parse_http_url)]
     registry: Option<Url>,
     /// Application id and admin port of a Streams worker; repeat it for each worker
-    #[arg(long, value_name = "NAME=URL", value_parser = named_url)]
+    #[arg(long, value_name = "NAME=URL", value_parser = parse_named_url)]
     app: Vec<(String, Url)>,
     /// Manifests of managed resources. The console shows changes to them as YAML instead of
     /// applying them
@@ -93,13 +93,13 @@ fn reload(files: &mut Files, resources: &Resources) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn http_url(text: &str) -> anyhow::Result<Url> {
+fn parse_http_url(text: &str) -> anyhow::Result<Url> {
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     url.context("expected a URL that starts with http:// or https://")
 }
 
-fn named_url(text: &str) -> anyhow::Result<(String, Url)> {
+fn parse_named_url(text: &str) -> anyhow::Result<(String, Url)> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
     let (name, url) = pair.context("expected NAME=URL")?;
-    Ok((name.to_owned(), http_url(url)?))
+    Ok((name.to_owned(), parse_http_url(url)?))
 }

@@ -16,10 +16,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster::ClusterArgs;
 use crate::format::Format;
-use crate::{offsets, output, shutdown, visible};
+use crate::{escape, offsets, output, shutdown};
 
 /// Poll timeout, kept short so that signals are handled promptly.
-const POLL: Duration = Duration::from_millis(250);
+const POLL_TIMEOUT: Duration = Duration::from_millis(250);
 
 const EXAMPLES: &str = "Examples:
   vltava consume lines                                   read new records until Ctrl-C
@@ -132,15 +132,15 @@ async fn read(
     mut ends: BTreeMap<TopicPartition, i64>,
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
-    let mut left = args.max.unwrap_or(u64::MAX);
+    let mut remaining = args.max.unwrap_or(u64::MAX);
     let mut last_record = Instant::now();
-    while !stop.is_cancelled() && left > 0 {
+    while !stop.is_cancelled() && remaining > 0 {
         if args.exit && ends.is_empty() {
             break;
         }
         let records = tokio::select! {
             () = stop.cancelled() => break,
-            records = consumer.poll(POLL) => records.context("cannot read")?,
+            records = consumer.poll(POLL_TIMEOUT) => records.context("cannot read")?,
         };
         if records.is_empty() {
             if args.timeout_ms.is_some_and(|ms| last_record.elapsed() >= Duration::from_millis(ms))
@@ -148,20 +148,20 @@ async fn read(
                 break;
             }
             // The last record may be hidden from consumers, such as a transaction marker.
-            pass_markers(consumer, &mut ends);
+            skip_transaction_markers(consumer, &mut ends);
             continue;
         }
         last_record = Instant::now();
-        let taken: Vec<_> =
-            records.into_iter().take(usize::try_from(left).unwrap_or(usize::MAX)).collect();
-        left -= taken.len() as u64;
-        write(args, &taken)?;
-        commit(args, consumer, &taken, &mut ends).await?;
+        let accepted: Vec<_> =
+            records.into_iter().take(usize::try_from(remaining).unwrap_or(usize::MAX)).collect();
+        remaining -= accepted.len() as u64;
+        write(args, &accepted)?;
+        commit(args, consumer, &accepted, &mut ends).await?;
     }
     Ok(())
 }
 
-fn pass_markers(consumer: &Consumer, ends: &mut BTreeMap<TopicPartition, i64>) {
+fn skip_transaction_markers(consumer: &Consumer, ends: &mut BTreeMap<TopicPartition, i64>) {
     // With read_committed, the lag reaches zero at the first open transaction.
     ends.retain(|partition, end| {
         consumer.position(partition).is_none_or(|position| position < *end)
@@ -189,17 +189,17 @@ async fn commit(
 
 fn write(args: &ConsumeArgs, records: &[ConsumerRecord]) -> anyhow::Result<()> {
     let is_terminal = io::stdout().is_terminal();
-    let shown = |format: Format, part: Option<&Bytes>| {
+    let render = |format: Format, part: Option<&Bytes>| {
         let text = format.decode(part.map(AsRef::as_ref));
         // Escape only for a terminal, which would interpret control sequences.
-        if is_terminal { visible::record(&text).into_owned() } else { text }
+        if is_terminal { escape::record(&text).into_owned() } else { text }
     };
     let mut out = output::stdout();
     for record in records {
         if args.keys {
-            write!(out, "{}{}", shown(args.key_format, record.key.as_ref()), args.separator)?;
+            write!(out, "{}{}", render(args.key_format, record.key.as_ref()), args.separator)?;
         }
-        writeln!(out, "{}", shown(args.value_format, record.value.as_ref()))?;
+        writeln!(out, "{}", render(args.value_format, record.value.as_ref()))?;
     }
     out.flush()?;
     Ok(())

@@ -38,14 +38,14 @@ enum FileCommand {
 pub(crate) fn run(args: &FileArgs) -> anyhow::Result<ExitCode> {
     match &args.command {
         FileCommand::Append { path } => {
-            let wrong = || format!("cannot append to {}", path.display());
-            if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
-                std::fs::create_dir_all(folder).with_context(wrong)?;
+            let context = || format!("cannot append to {}", path.display());
+            if let Some(dir) = path.parent().filter(|dir| !dir.as_os_str().is_empty()) {
+                std::fs::create_dir_all(dir).with_context(context)?;
             }
             let mut file =
-                OpenOptions::new().append(true).create(true).open(path).with_context(wrong)?;
-            io::copy(&mut io::stdin().lock(), &mut file).with_context(wrong)?;
-            file.sync_all().with_context(wrong)?;
+                OpenOptions::new().append(true).create(true).open(path).with_context(context)?;
+            io::copy(&mut io::stdin().lock(), &mut file).with_context(context)?;
+            file.sync_all().with_context(context)?;
         }
         FileCommand::Cat { path } => {
             let mut file =

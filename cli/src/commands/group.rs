@@ -9,7 +9,7 @@ use client::{Admin, OffsetSpec};
 
 use super::cluster::ClusterArgs;
 use crate::output::{self, Table};
-use crate::{offsets, visible};
+use crate::{escape, offsets};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -83,7 +83,7 @@ async fn describe(admin: &Admin, group: &str) -> anyhow::Result<()> {
     let partitions: Vec<_> = committed.keys().cloned().collect();
     let ends = offsets::list_online(admin, &partitions, OffsetSpec::Latest).await?;
     let mut out = output::stdout();
-    let (group, state) = (visible::line(group), visible::line(&found.state));
+    let (group, state) = (escape::line(group), escape::line(&found.state));
     writeln!(out, "group {group}  state {state}  {} members", found.members.len())?;
     if !found.members.is_empty() {
         let mut members = Table::new(["MEMBER", "CLIENT", "HOST"]);

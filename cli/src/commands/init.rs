@@ -92,23 +92,23 @@ const EXAMPLES: &[Example] = embed! {
 };
 
 pub(crate) fn run(InitArgs { dir, example }: &InitArgs) -> anyhow::Result<ExitCode> {
-    let shown = dir.display();
-    fs::create_dir_all(dir).with_context(|| format!("cannot create directory {shown}"))?;
+    let display = dir.display();
+    fs::create_dir_all(dir).with_context(|| format!("cannot create directory {display}"))?;
     // `vltava up` applies every manifest in the directory, so existing ones would run too.
-    for entry in fs::read_dir(dir).with_context(|| format!("cannot read {shown}"))? {
+    for entry in fs::read_dir(dir).with_context(|| format!("cannot read {display}"))? {
         let is_hidden = entry?.file_name().as_encoded_bytes().starts_with(b".");
-        ensure!(is_hidden, "directory {shown} is not empty; choose a new or empty directory");
+        ensure!(is_hidden, "directory {display} is not empty; choose a new or empty directory");
     }
     for (name, content) in example.files {
         let path = dir.join(name);
         create(&path, content).with_context(|| format!("cannot write {}", path.display()))?;
     }
     let mut out = output::stdout();
-    writeln!(out, "Wrote the {} example to {shown}.", example.name)?;
+    writeln!(out, "Wrote the {} example to {display}.", example.name)?;
     if example.files.iter().any(|(name, _)| *name == "setup.sql") {
         writeln!(out, "It needs a PostgreSQL database: see setup.sql and source.yaml.")?;
     }
-    writeln!(out, "Run it with: vltava up -f {}", shell_word(&dir.to_string_lossy()))?;
+    writeln!(out, "Run it with: vltava up -f {}", shell_quote(&dir.to_string_lossy()))?;
     if Path::new(up::DEFAULT_DATA_DIR).exists() {
         // Connectors and apps with the same names would resume from their old positions.
         writeln!(
@@ -131,7 +131,7 @@ fn create(path: &Path, content: &str) -> io::Result<()> {
         .write_all(content.as_bytes())
 }
 
-fn shell_word(text: &str) -> String {
+fn shell_quote(text: &str) -> String {
     if text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c)) {
         text.to_owned()
     } else {
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn quotes_the_directory_in_the_suggested_command() {
-        assert_eq!(shell_word("./demo-1"), "./demo-1");
-        assert_eq!(shell_word("it's $HOME"), r"'it'\''s $HOME'");
+        assert_eq!(shell_quote("./demo-1"), "./demo-1");
+        assert_eq!(shell_quote("it's $HOME"), r"'it'\''s $HOME'");
     }
 }

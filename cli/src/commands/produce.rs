@@ -71,23 +71,23 @@ pub(crate) async fn run(args: ProduceArgs) -> anyhow::Result<ExitCode> {
         ProducerConfig { compression: args.compression.into(), ..ProducerConfig::default() };
     let producer = Producer::new(&client, config);
     let mut input = Lines::stdin();
-    let mut on_their_way = std::collections::VecDeque::new();
+    let mut in_flight = std::collections::VecDeque::new();
     while let Some((number, line)) = input.read().await? {
         let record = record(&args, line).with_context(|| format!("line {number}"))?;
-        on_their_way.push_back(producer.send(record).await?);
-        if on_their_way.len() > MAX_IN_FLIGHT {
-            arrived(on_their_way.pop_front(), &args.topic).await?;
+        in_flight.push_back(producer.send(record).await?);
+        if in_flight.len() > MAX_IN_FLIGHT {
+            await_delivery(in_flight.pop_front(), &args.topic).await?;
         }
     }
     producer.flush().await?;
-    while let Some(delivery) = on_their_way.pop_front() {
-        arrived(Some(delivery), &args.topic).await?;
+    while let Some(delivery) = in_flight.pop_front() {
+        await_delivery(Some(delivery), &args.topic).await?;
     }
     producer.close().await?;
     Ok(ExitCode::SUCCESS)
 }
 
-async fn arrived(delivery: Option<Delivery>, topic: &str) -> anyhow::Result<()> {
+async fn await_delivery(delivery: Option<Delivery>, topic: &str) -> anyhow::Result<()> {
     if let Some(delivery) = delivery {
         delivery.await.with_context(|| format!("cannot write to topic '{topic}'"))?;
     }
@@ -99,8 +99,8 @@ fn record(args: &ProduceArgs, line: &[u8]) -> anyhow::Result<ProducerRecord> {
     Ok(ProducerRecord {
         topic: args.topic.clone().into(),
         partition: args.partition,
-        key: key.map(|key| typed(key, args.key_format)).transpose()?,
-        value: Some(typed(value, args.value_format)?),
+        key: key.map(|key| encode(key, args.key_format)).transpose()?,
+        value: Some(encode(value, args.value_format)?),
         headers: Vec::new(),
         timestamp_ms: None,
     })
@@ -120,7 +120,7 @@ fn split<'a>(
 }
 
 /// Encodes a key or value. Strings pass through unchanged, which preserves invalid UTF-8.
-fn typed(part: &[u8], format: Format) -> anyhow::Result<Bytes> {
+fn encode(part: &[u8], format: Format) -> anyhow::Result<Bytes> {
     match format {
         Format::String => Ok(Bytes::copy_from_slice(part)),
         _ => Ok(format.encode(&String::from_utf8_lossy(part))?),
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_split_at_the_first_separator() {
+    fn splits_line_at_first_separator() {
         assert_eq!(split(b"a:b:c", Some(":")).expect("split"), (Some(&b"a"[..]), &b"b:c"[..]));
         assert_eq!(split(b"a=>b", Some("=>")).expect("split"), (Some(&b"a"[..]), &b"b"[..]));
         assert_eq!(split(b"a:b", None).expect("whole"), (None, &b"a:b"[..]));

@@ -10,7 +10,7 @@ use client::{Admin, ApiError, ConfigOp, NewTopic, OffsetSpec, TopicPartition};
 
 use super::cluster::ClusterArgs;
 use crate::output::{self, Table};
-use crate::{offsets, properties, visible};
+use crate::{escape, offsets, properties};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -140,8 +140,8 @@ async fn alter(admin: &Admin, args: AlterArgs) -> anyhow::Result<()> {
     let ops: Vec<_> =
         sets.chain(args.resets.into_iter().map(|key| (key, ConfigOp::Delete))).collect();
     if !ops.is_empty() {
-        let wrong = || format!("cannot change topic '{}'", args.topic);
-        admin.alter_topic_configs(&args.topic, ops).await.with_context(wrong)?;
+        let context = || format!("cannot change topic '{}'", args.topic);
+        admin.alter_topic_configs(&args.topic, ops).await.with_context(context)?;
     }
     Ok(())
 }
@@ -156,21 +156,22 @@ fn report(results: Vec<(String, Result<(), ApiError>)>, verb: &str) -> anyhow::R
 
 async fn describe(admin: &Admin, topic: &str) -> anyhow::Result<()> {
     let names = [topic.to_owned()];
-    let wrong = || format!("cannot describe topic '{topic}'");
-    let found = admin.describe_topics(&names).await.with_context(wrong)?;
-    let found = found.into_iter().next().with_context(wrong)?;
+    let context = || format!("cannot describe topic '{topic}'");
+    let found = admin.describe_topics(&names).await.with_context(context)?;
+    let found = found.into_iter().next().with_context(context)?;
     if let Some(error) = found.error.clone() {
-        return Err(error).with_context(wrong);
+        return Err(error).with_context(context);
     }
     let partitions: Vec<_> =
         found.partitions.iter().map(|p| TopicPartition::new(&found.name, p.id)).collect();
-    let starts =
-        offsets::list_online(admin, &partitions, OffsetSpec::Earliest).await.with_context(wrong)?;
+    let starts = offsets::list_online(admin, &partitions, OffsetSpec::Earliest)
+        .await
+        .with_context(context)?;
     let ends =
-        offsets::list_online(admin, &partitions, OffsetSpec::Latest).await.with_context(wrong)?;
-    let configs = admin.describe_topic_configs(&names).await.with_context(wrong)?;
+        offsets::list_online(admin, &partitions, OffsetSpec::Latest).await.with_context(context)?;
+    let configs = admin.describe_topic_configs(&names).await.with_context(context)?;
     let mut out = output::stdout();
-    writeln!(out, "topic {}  id {}", visible::line(topic), found.topic_id)?;
+    writeln!(out, "topic {}  id {}", escape::line(topic), found.topic_id)?;
     let mut table = Table::new(["PARTITION", "LEADER", "REPLICAS", "IN-SYNC", "START", "END"]);
     for (partition, id) in found.partitions.iter().zip(&partitions) {
         let ids = |ids: &[i32]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
@@ -187,7 +188,7 @@ async fn describe(admin: &Admin, topic: &str) -> anyhow::Result<()> {
     let mut set = Table::new(["SETTING", "VALUE"]);
     let mut any = false;
     for (_, configs) in configs {
-        for entry in configs.with_context(wrong)?.into_iter().filter(|entry| !entry.is_default) {
+        for entry in configs.with_context(context)?.into_iter().filter(|entry| !entry.is_default) {
             any = true;
             set.row([entry.name, entry.value.unwrap_or_else(|| "(secret)".to_owned())]);
         }

@@ -54,7 +54,7 @@ pub(crate) struct VerifyArgs {
 
 pub(crate) async fn run(args: VerifyArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
-    let client = args.cluster.patient_client(RETRY_TIMEOUT_MS)?;
+    let client = args.cluster.retrying_client(RETRY_TIMEOUT_MS)?;
     if let Some(partitions) = args.create_partitions {
         create(&client, &args.topic, partitions).await?;
     }
@@ -64,12 +64,12 @@ pub(crate) async fn run(args: VerifyArgs) -> anyhow::Result<ExitCode> {
     let read = read(&client, &args.topic, &run).await?;
     let report = Report::of(&written, &read);
     writeln!(std::io::stdout().lock(), "{report}")?;
-    Ok(if report.is_well() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if report.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 async fn create(client: &Client, topic: &str, partitions: i32) -> anyhow::Result<()> {
-    let wanted = NewTopic::new(topic).with_partitions(partitions);
-    for (_, created) in client.admin().create_topics(vec![wanted]).await? {
+    let new_topic = NewTopic::new(topic).with_partitions(partitions);
+    for (_, created) in client.admin().create_topics(vec![new_topic]).await? {
         match created {
             Err(error) if error.to_string().contains("already exists") => {}
             other => other.with_context(|| format!("cannot create topic '{topic}'"))?,
@@ -107,7 +107,7 @@ async fn write(
                     last = Instant::now();
                     written.acknowledged.insert(number, at);
                 }
-                Err(why) => written.failed.push(format!("record {number}: {why}")),
+                Err(reason) => written.failed.push(format!("record {number}: {reason}")),
             }
         }
         written
@@ -183,9 +183,9 @@ async fn read(client: &Client, topic: &str, run: &str) -> anyhow::Result<Read> {
 }
 
 async fn ends(client: &Client, partitions: &[TopicPartition]) -> anyhow::Result<HashMap<i32, i64>> {
-    let wanted: Vec<_> = partitions.iter().map(|p| (p.clone(), OffsetSpec::Latest)).collect();
+    let new_topic: Vec<_> = partitions.iter().map(|p| (p.clone(), OffsetSpec::Latest)).collect();
     let mut ends = HashMap::new();
-    for (partition, listed) in client.admin().list_offsets(&wanted).await {
+    for (partition, listed) in client.admin().list_offsets(&new_topic).await {
         ends.insert(partition.partition, listed?.offset);
     }
     Ok(ends)
@@ -232,7 +232,7 @@ impl Report {
         }
     }
 
-    fn is_well(&self) -> bool {
+    fn is_ok(&self) -> bool {
         self.lost.is_empty()
             && self.duplicated.is_empty()
             && self.out_of_order == 0
@@ -254,12 +254,12 @@ impl std::fmt::Display for Report {
             self.out_of_order,
             self.longest_gap.as_millis()
         )?;
-        if let Some(why) = &self.first_failure {
-            write!(f, "\nfirst failure: {}", crate::visible::line(why))?;
+        if let Some(reason) = &self.first_failure {
+            write!(f, "\nfirst failure: {}", crate::escape::line(reason))?;
         }
-        for (what, numbers) in [("lost", &self.lost), ("duplicated", &self.duplicated)] {
+        for (label, numbers) in [("lost", &self.lost), ("duplicated", &self.duplicated)] {
             if let Some(first) = numbers.first() {
-                write!(f, "\nfirst {what}: record {first}")?;
+                write!(f, "\nfirst {label}: record {first}")?;
             }
         }
         Ok(())
@@ -279,12 +279,12 @@ mod tests {
         };
         let read =
             |numbers: &[u64]| Read::from([(0, (0..).zip(numbers.iter().copied()).collect())]);
-        let well = Report::of(&written(&[0, 1, 2]), &read(&[0, 1, 2]));
-        assert!(well.is_well(), "{well}");
+        let clean = Report::of(&written(&[0, 1, 2]), &read(&[0, 1, 2]));
+        assert!(clean.is_ok(), "{clean}");
         assert_eq!(Report::of(&written(&[0, 1]), &read(&[0])).lost, [1]);
         assert_eq!(Report::of(&written(&[0]), &read(&[0, 0])).duplicated, [0]);
         assert_eq!(Report::of(&written(&[0]), &read(&[KEYS, 0])).out_of_order, 1);
         let nothing = Report::of(&written(&[]), &read(&[]));
-        assert!(!nothing.is_well(), "nothing written shows nothing");
+        assert!(!nothing.is_ok(), "nothing written shows nothing");
     }
 }

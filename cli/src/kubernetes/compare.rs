@@ -19,7 +19,7 @@ pub(super) fn outcome(live: Option<&Json>, after: &Json, warnings: Vec<String>) 
     match (live, differs) {
         (None, _) => Outcome::Create(lines),
         (Some(_), true) => Outcome::Change(lines),
-        (Some(_), false) => Outcome::Same,
+        (Some(_), false) => Outcome::Unchanged,
     }
 }
 
@@ -45,16 +45,16 @@ fn changes(path: &str, before: &Json, after: &Json, lines: &mut Vec<String>) {
 }
 
 fn line(path: &str, before: &Json, after: &Json) -> String {
-    let shown = |value: &Json| shown(path, value);
+    let display_value = |value: &Json| display_value(path, value);
     match (before, after) {
-        (Json::Null, after) => format!("{path}: {}", shown(after)),
-        (before, Json::Null) => format!("{path}: {} -> nothing", shown(before)),
-        _ => format!("{path}: {} -> {}", shown(before), shown(after)),
+        (Json::Null, after) => format!("{path}: {}", display_value(after)),
+        (before, Json::Null) => format!("{path}: {} -> nothing", display_value(before)),
+        _ => format!("{path}: {} -> {}", display_value(before), display_value(after)),
     }
 }
 
 /// Formats a value for display. Secrets are redacted because users may share the output.
-fn shown(path: &str, value: &Json) -> String {
+fn display_value(path: &str, value: &Json) -> String {
     let text = match value {
         Json::String(text) => text.clone(),
         other => other.to_string(),
@@ -74,14 +74,14 @@ mod tests {
         let live = json!({"spec": {"brokers": {"replicas": 3}, "config": {"a": "1", "b": "2"}}});
         let after = json!({"spec": {"brokers": {"replicas": 5}, "config": {"a": "1", "c": "3"}}});
         let warnings = vec!["brokers 3, 4 would be added".to_owned()];
-        let told = outcome(Some(&live), &after, warnings);
+        let result = outcome(Some(&live), &after, warnings);
         let lines = [
             "brokers.replicas: 3 -> 5",
             "config.b: 2 -> nothing",
             "config.c: 3",
             "brokers 3, 4 would be added",
         ];
-        assert_eq!(told, Outcome::Change(lines.map(str::to_owned).to_vec()));
+        assert_eq!(result, Outcome::Change(lines.map(str::to_owned).to_vec()));
     }
 
     #[test]
@@ -94,23 +94,23 @@ mod tests {
         let after = spec(12345.into(), "jdbc:x://db?user=me&password=hunter3");
         let changed =
             ["config.db.password: [hidden] -> [hidden]", "config.db.url: [hidden] -> [hidden]"];
-        let told = outcome(Some(&live), &after, Vec::new());
-        assert_eq!(told, Outcome::Change(changed.map(str::to_owned).to_vec()));
+        let result = outcome(Some(&live), &after, Vec::new());
+        assert_eq!(result, Outcome::Change(changed.map(str::to_owned).to_vec()));
         let lines = [
             "class: Jdbc",
             "config.db.password: [hidden]",
             "config.db.pwd: ${env:PWD}",
             "config.db.url: [hidden]",
         ];
-        let told = outcome(None, &after, Vec::new());
-        assert_eq!(told, Outcome::Create(lines.map(str::to_owned).to_vec()));
+        let result = outcome(None, &after, Vec::new());
+        assert_eq!(result, Outcome::Create(lines.map(str::to_owned).to_vec()));
     }
 
     #[test]
     fn ignores_status_when_spec_is_unchanged() {
         let live = json!({"spec": {"a": 1}, "status": {"ready": true}});
         let after = json!({"spec": {"a": 1}});
-        assert_eq!(outcome(Some(&live), &after, vec!["deprecated".to_owned()]), Outcome::Same);
+        assert_eq!(outcome(Some(&live), &after, vec!["deprecated".to_owned()]), Outcome::Unchanged);
     }
 
     #[test]

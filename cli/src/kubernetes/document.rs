@@ -8,12 +8,12 @@ use kube::core::ApiResource;
 use serde_json::Value as Json;
 
 use crate::objects::objects;
-use crate::yaml::{Node, ShapeError, SyntaxError, documents, from_node};
+use crate::yaml::{DeserializeError, Node, SyntaxError, documents, from_node};
 
 #[derive(Debug)]
 pub(super) struct Document {
     /// Start of the document, as `file:line`.
-    pub(super) place: String,
+    pub(super) location: String,
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) namespace: Option<String>,
@@ -34,7 +34,7 @@ pub(super) enum DocumentError {
     #[error("{0}: {1}")]
     Syntax(String, SyntaxError),
     #[error("{0}: {1}")]
-    Shape(String, ShapeError),
+    Deserialize(String, DeserializeError),
     #[error("{0}: '{1}' is missing; every object has one")]
     MissingField(String, &'static str),
     #[error(
@@ -48,33 +48,34 @@ pub(super) enum DocumentError {
 pub(super) fn read(path: &Path, text: &str) -> Vec<Result<Document, DocumentError>> {
     let mut all = Vec::new();
     for document in documents(text) {
-        let place = |line: u32| format!("{}:{line}", path.display());
+        let location = |line: u32| format!("{}:{line}", path.display());
         match document {
-            Err(error) => all.push(Err(DocumentError::Syntax(place(error.at.line), error))),
+            Err(error) => all.push(Err(DocumentError::Syntax(location(error.at.line), error))),
             Ok(document) => {
                 let objects = objects(document.root);
-                all.extend(objects.iter().map(|root| object(root, place(root.at.line))));
+                all.extend(objects.iter().map(|root| object(root, location(root.at.line))));
             }
         }
     }
     all
 }
 
-fn object(root: &Node, place: String) -> Result<Document, DocumentError> {
+fn object(root: &Node, location: String) -> Result<Document, DocumentError> {
     let text = |key: &str| root.get(key).and_then(Node::as_str);
     let meta = |key: &str| root.get("metadata")?.get(key).and_then(Node::as_str);
-    let missing = |key| DocumentError::MissingField(place.clone(), key);
+    let missing = |key| DocumentError::MissingField(location.clone(), key);
     let kind = text("kind").ok_or_else(|| missing("kind"))?.to_owned();
     let api_version = text("apiVersion").ok_or_else(|| missing("apiVersion"))?;
     let name = meta("name").ok_or_else(|| missing("metadata.name"))?.to_owned();
-    let ours = api_version.split('/').next() == Some(crds::GROUP);
-    let resource = if ours { resource(&kind) } else { None };
-    if ours && (resource.is_none() || api_version != crds::API_VERSION) {
-        return Err(DocumentError::UnknownKind(place, kind, api_version.to_owned()));
+    let is_vltava = api_version.split('/').next() == Some(crds::GROUP);
+    let resource = if is_vltava { resource(&kind) } else { None };
+    if is_vltava && (resource.is_none() || api_version != crds::API_VERSION) {
+        return Err(DocumentError::UnknownKind(location, kind, api_version.to_owned()));
     }
     let namespace = meta("namespace").map(str::to_owned);
-    let json = from_node(root).map_err(|error| DocumentError::Shape(place.clone(), error))?;
-    Ok(Document { place, kind, name, namespace, resource, json })
+    let json =
+        from_node(root).map_err(|error| DocumentError::Deserialize(location.clone(), error))?;
+    Ok(Document { location, kind, name, namespace, resource, json })
 }
 
 fn resource(kind: &str) -> Option<ApiResource> {
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn documents_are_read_one_by_one() {
+    fn parses_documents_independently() {
         let text = "apiVersion: vltava.dev/v1alpha1\nkind: Cluster\nmetadata: {name: a, namespace: shop}\nspec: {}\n---\n\
                     kind: Topic\n---\napiVersion: v1\nkind: Secret\nmetadata: {name: s}\n---\n\
                     apiVersion: vltava.dev/v2\nkind: Cluster\nmetadata: {name: b}\n";

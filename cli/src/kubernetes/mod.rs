@@ -41,7 +41,7 @@ pub(crate) async fn preview(
                     let outcome = outcome(&client, &namespace, &document).await?;
                     report.add(document.to_string(), outcome);
                 }
-                Err(error) => report.add_nameless(error.to_string()),
+                Err(error) => report.add_unidentified(error.to_string()),
             }
         }
     }
@@ -57,13 +57,13 @@ async fn outcome(
         return Ok(Outcome::NotCompared("it is not Vltava's; see kubectl diff".to_owned()));
     };
     let namespace = document.namespace.as_deref().unwrap_or(namespace);
-    let place = server::Place { client, resource, namespace, name: &document.name };
-    let live = place.get().await?;
-    Ok(match place.dry_run(&document.json, live.as_ref()).await? {
-        server::Reply::Refused(message) => {
-            Outcome::Refused(format!("{}: {message}", document.place))
+    let location = server::ObjectRef { client, resource, namespace, name: &document.name };
+    let live = location.get().await?;
+    Ok(match location.dry_run(&document.json, live.as_ref()).await? {
+        server::DryRunResult::Rejected(message) => {
+            Outcome::Rejected(format!("{}: {message}", document.location))
         }
-        server::Reply::Accepted { object, warnings } => {
+        server::DryRunResult::Accepted { object, warnings } => {
             compare::outcome(live.as_ref(), &object, warnings)
         }
     })

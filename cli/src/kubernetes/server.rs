@@ -9,10 +9,10 @@ use kube::core::Request;
 use kube::core::request::Error;
 use serde_json::Value as Json;
 
-type Built = Result<http::Request<Vec<u8>>, Error>;
+type BuiltRequest = Result<http::Request<Vec<u8>>, Error>;
 
 /// API location of an object, which may not exist yet.
-pub(super) struct Place<'a> {
+pub(super) struct ObjectRef<'a> {
     pub(super) client: &'a Client,
     pub(super) resource: &'a ApiResource,
     pub(super) namespace: &'a str,
@@ -21,17 +21,17 @@ pub(super) struct Place<'a> {
 
 /// Result of a dry run.
 #[derive(Debug)]
-pub(super) enum Reply {
+pub(super) enum DryRunResult {
     Accepted {
         /// The object with defaults applied.
         object: Json,
         /// Warnings from the API server and the operator.
         warnings: Vec<String>,
     },
-    Refused(String),
+    Rejected(String),
 }
 
-impl Place<'_> {
+impl ObjectRef<'_> {
     /// Fetches the live object.
     pub(super) async fn get(&self) -> anyhow::Result<Option<Json>> {
         let request = self.request().get(self.name, &GetParams::default());
@@ -49,7 +49,7 @@ impl Place<'_> {
         &self,
         described: &Json,
         live: Option<&Json>,
-    ) -> anyhow::Result<Reply> {
+    ) -> anyhow::Result<DryRunResult> {
         let params = PostParams { dry_run: true, ..PostParams::default() };
         let request = match live {
             Some(live) => {
@@ -65,9 +65,9 @@ impl Place<'_> {
         };
         let (code, warnings, body) = self.send(request).await?;
         Ok(match code {
-            200 | 201 => Reply::Accepted { object: body, warnings },
+            200 | 201 => DryRunResult::Accepted { object: body, warnings },
             401 | 500.. => anyhow::bail!("{}", message(&body, code)),
-            _ => Reply::Refused(message(&body, code)),
+            _ => DryRunResult::Rejected(message(&body, code)),
         })
     }
 
@@ -77,13 +77,13 @@ impl Place<'_> {
     }
 
     /// Sends a request and returns the status code, warnings and body.
-    async fn send(&self, request: Built) -> anyhow::Result<(u16, Vec<String>, Json)> {
+    async fn send(&self, request: BuiltRequest) -> anyhow::Result<(u16, Vec<String>, Json)> {
         let request = request.context("cannot build the API server request")?.map(Body::from);
-        let answer = self.client.send(request).await.context("the API server does not answer")?;
-        let code = answer.status().as_u16();
-        let headers = answer.headers().get_all("warning").iter();
+        let response = self.client.send(request).await.context("the API server does not answer")?;
+        let code = response.status().as_u16();
+        let headers = response.headers().get_all("warning").iter();
         let warnings = headers.filter_map(|value| warning(value.to_str().ok()?)).collect();
-        let body = answer.into_body().collect_bytes().await.context("incomplete response")?;
+        let body = response.into_body().collect_bytes().await.context("incomplete response")?;
         let body =
             serde_json::from_slice(&body).context("the API server's response is not JSON")?;
         Ok((code, warnings, body))

@@ -340,9 +340,9 @@ async fn remove(admin: &Admin, selection: &Selection<'_>, force: bool) -> anyhow
         };
         if !force {
             outln!("Are you sure you want to {action} resource filter `{resource}`? (y/n)")?;
-            let (_, answer) =
+            let (_, response) =
                 input.read().await?.context("no answer on standard input; use --force")?;
-            if !answer.eq_ignore_ascii_case(b"y") {
+            if !response.eq_ignore_ascii_case(b"y") {
                 continue;
             }
         }

@@ -31,11 +31,11 @@ struct Entry {
 }
 
 pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
-    let mut wanted = Offsets::new();
+    let mut offsets = Offsets::new();
     for entry in json_file::read::<Entry>(&options.offset_json_file, "partitions")? {
         let id = TopicPartition::new(entry.topic, entry.partition);
         ensure!(
-            wanted.insert(id.clone(), entry.offset).is_none(),
+            offsets.insert(id.clone(), entry.offset).is_none(),
             "--offset-json-file lists {id} twice"
         );
     }
@@ -43,7 +43,7 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     // An unreachable cluster fails once, instead of once per partition.
     admin.describe_cluster().await?;
     outln!("Executing records delete operation\nRecords delete operation completed:")?;
-    for (id, offset) in wanted {
+    for (id, offset) in offsets {
         match delete(&admin, &id, offset).await {
             Ok(start) => outln!("partition: {id}\tlow_watermark: {start}")?,
             Err(error) => outln!("partition: {id}\terror: {}", print::message(error.root_cause()))?,

@@ -64,7 +64,7 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     }
     let admin = options.brokers.admin()?;
     // Kafka sorts by name, which puts partition 10 before partition 2.
-    let mut wanted = BTreeMap::new();
+    let mut selected = BTreeMap::new();
     for (topic, range) in rules {
         let names =
             TopicPattern::any_of(topic)?.names(&admin, options.exclude_internal_topics).await?;
@@ -72,12 +72,12 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
             let is_listed =
                 options.partitions.is_empty() || options.partitions.contains(&id.partition);
             if is_listed && range.contains(&id.partition) {
-                wanted.insert(id.to_string(), (id, OffsetSpec::Timestamp(options.time)));
+                selected.insert(id.to_string(), (id, OffsetSpec::Timestamp(options.time)));
             }
         }
     }
-    ensure!(!wanted.is_empty(), "no partition matches the given topics and partitions");
-    for (id, result) in admin.list_offsets(&Vec::from_iter(wanted.into_values())).await {
+    ensure!(!selected.is_empty(), "no partition matches the given topics and partitions");
+    for (id, result) in admin.list_offsets(&Vec::from_iter(selected.into_values())).await {
         match result {
             Ok(found) if found.offset < 0 => {}
             Ok(found) => outln!("{}:{}:{}", id.topic, id.partition, found.offset)?,

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use client::{ApiError, ClientError};
 
 use super::usage::UsageError;
-use crate::visible;
+use crate::escape;
 
 /// Prints a line with [`text`].
 macro_rules! outln {
@@ -23,7 +23,7 @@ pub(super) use outln;
 /// A closed pipe is not an error, so that `| head` cannot interrupt a change or hide its failure.
 pub(super) fn text(text: &str) -> anyhow::Result<()> {
     let mut out = io::stdout().lock();
-    match out.write_all(visible::record(text).as_bytes()).and_then(|()| out.flush()) {
+    match out.write_all(escape::record(text).as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
         _ => Ok(()),
     }
@@ -32,7 +32,7 @@ pub(super) fn text(text: &str) -> anyhow::Result<()> {
 /// Writes a line to standard error.
 pub(super) fn notice(text: &str) {
     // There is nowhere left to report this failure.
-    let _ = writeln!(io::stderr(), "{}", visible::record(text));
+    let _ = writeln!(io::stderr(), "{}", escape::record(text));
 }
 
 /// Prints a failure on standard output after `prefix`, as several of Kafka's tools do.
@@ -100,7 +100,7 @@ pub(super) fn table<const N: usize>(
     for row in rows() {
         let cells = row.iter().zip(widths).filter_map(|(cell, width)| {
             Some(
-                visible::line(cell).into_owned()
+                escape::line(cell).into_owned()
                     + &" ".repeat(width?.saturating_sub(cell.chars().count())),
             )
         });

@@ -130,12 +130,12 @@ pub(crate) struct Step {
 }
 
 impl Step {
-    pub(crate) fn nothing(status: super::status::Status) -> Self {
+    pub(crate) fn idle(status: super::status::Status) -> Self {
         Self { actions: Vec::new(), status }
     }
 
     /// Creates a step that runs `action` and reports the object as reconciling.
-    pub(crate) fn act(action: Action) -> Self {
+    pub(crate) fn with_action(action: Action) -> Self {
         let status = super::status::Status::reconciling(action.to_string());
         Self { actions: vec![action], status }
     }

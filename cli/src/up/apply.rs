@@ -25,11 +25,11 @@ pub(crate) struct ApplyError {
 }
 
 impl ApplyError {
-    fn lasting(message: impl ToString) -> Self {
+    fn permanent(message: impl ToString) -> Self {
         Self { message: message.to_string(), transient: false, key: None }
     }
 
-    fn passing(message: impl ToString) -> Self {
+    fn transient(message: impl ToString) -> Self {
         Self { message: message.to_string(), transient: true, key: None }
     }
 }
@@ -70,16 +70,16 @@ impl From<HerderError> for ApplyError {
 
 /// Executes `action`. The engine handles `Restart`, which replaces the platform.
 pub(crate) async fn apply(platform: &mut Platform, action: &Action) -> Result<(), ApplyError> {
-    match tokio::time::timeout(ACTION_TIMEOUT, act(platform, action)).await {
+    match tokio::time::timeout(ACTION_TIMEOUT, execute(platform, action)).await {
         Ok(result) => result,
-        Err(_) => Err(ApplyError::passing(format!(
+        Err(_) => Err(ApplyError::transient(format!(
             "{action}: timed out after {} s",
             ACTION_TIMEOUT.as_secs()
         ))),
     }
 }
 
-async fn act(platform: &mut Platform, action: &Action) -> Result<(), ApplyError> {
+async fn execute(platform: &mut Platform, action: &Action) -> Result<(), ApplyError> {
     let admin = platform.client.admin();
     match action {
         Action::Restart { .. } => Ok(()),
@@ -91,28 +91,29 @@ async fn act(platform: &mut Platform, action: &Action) -> Result<(), ApplyError>
                 configs: config.clone(),
             };
             let results = admin.create_topics(vec![new]).await?;
-            let is_there = |error: &client::ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
-            if results.iter().any(|(_, result)| result.as_ref().is_err_and(is_there)) {
+            let exists = |error: &client::ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
+            if results.iter().any(|(_, result)| result.as_ref().is_err_and(exists)) {
                 // Another client may just have created it with other settings. The next plan
                 // compares them.
-                return Err(ApplyError::passing("the topic exists already"));
+                return Err(ApplyError::transient("the topic exists already"));
             }
-            allow(results, ErrorCode::NONE)
+            check_results(results, ErrorCode::NONE)
         }
-        Action::AddPartitions { topic, total } => {
-            allow(admin.create_partitions(&[(topic.clone(), *total)]).await?, ErrorCode::NONE)
-        }
+        Action::AddPartitions { topic, total } => check_results(
+            admin.create_partitions(&[(topic.clone(), *total)]).await?,
+            ErrorCode::NONE,
+        ),
         Action::ConfigureTopic { topic, set, reset } => {
             let sets = set.iter().map(|(key, value)| (key.clone(), ConfigOp::Set(value.clone())));
             let resets = reset.iter().map(|key| (key.clone(), ConfigOp::Delete));
             Ok(admin.alter_topic_configs(topic, sets.chain(resets).collect()).await?)
         }
-        Action::DeleteTopic { topic } => allow(
+        Action::DeleteTopic { topic } => check_results(
             admin.delete_topics(std::slice::from_ref(topic)).await?,
             ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         ),
         Action::StartRegistry { name, config } => {
-            platform.start_registry(name, config).await.map_err(ApplyError::lasting)
+            platform.start_registry(name, config).await.map_err(ApplyError::permanent)
         }
         Action::StopRegistry => {
             platform.stop_registry().await;
@@ -122,14 +123,14 @@ async fn act(platform: &mut Platform, action: &Action) -> Result<(), ApplyError>
             let (herder, target) = (platform.connect.herder(), target(*state));
             let mode = PutMode::CreateOrUpdate;
             herder.put_config(name, config.clone(), mode, Some(target)).await?;
-            platform.put.insert(name.clone(), config.clone());
+            platform.submitted.insert(name.clone(), config.clone());
             Ok(herder.set_target(name, target).await?)
         }
         Action::SetConnectorState { name, state } => {
             Ok(platform.connect.herder().set_target(name, target(*state)).await?)
         }
         Action::DeleteConnector { name } => Ok(platform.connect.herder().delete(name).await?),
-        Action::StartApp { app } => platform.start_app(app).await.map_err(ApplyError::lasting),
+        Action::StartApp { app } => platform.start_app(app).await.map_err(ApplyError::permanent),
         Action::StopApp { name } => {
             platform.stop_app(name).await;
             Ok(())
@@ -137,14 +138,14 @@ async fn act(platform: &mut Platform, action: &Action) -> Result<(), ApplyError>
     }
 }
 
-/// Checks per-topic results. `fine` is the error that means the change was already made.
-fn allow(
+/// Checks per-topic results. `tolerated` is the error that means the change was already made.
+fn check_results(
     results: Vec<(String, Result<(), client::ApiError>)>,
-    fine: ErrorCode,
+    tolerated: ErrorCode,
 ) -> Result<(), ApplyError> {
     for (_, result) in results {
         match result {
-            Err(error) if error.code != fine => return Err(error.into()),
+            Err(error) if error.code != tolerated => return Err(error.into()),
             _ => {}
         }
     }

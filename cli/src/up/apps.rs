@@ -7,26 +7,26 @@ use super::files::Files;
 use super::load::load;
 use super::object::Kind;
 pub(crate) use super::reconcile::streams_app::DesiredApp;
-use super::reconcile::streams_app::OWN_TOPOLOGY;
+use super::reconcile::streams_app::NO_PIPELINES;
 
 #[derive(Debug)]
 pub(crate) struct Apps {
     /// Apps that compile, by name.
     pub(crate) apps: Vec<DesiredApp>,
     /// A `file:line: message` for each invalid app or unreadable document.
-    pub(crate) refusals: Vec<String>,
+    pub(crate) errors: Vec<String>,
     /// Names of apps whose topology is built into their image.
     pub(crate) in_images: Vec<String>,
 }
 
 /// Reads and compiles the only app of `file`.
 pub(crate) fn read_one(file: &Path) -> anyhow::Result<DesiredApp> {
-    let Apps { apps, refusals, in_images } = read(vec![file.to_owned()]);
-    if let Some(refusal) = refusals.first() {
-        anyhow::bail!("{refusal}");
+    let Apps { apps, errors, in_images } = read(vec![file.to_owned()]);
+    if let Some(error) = errors.first() {
+        anyhow::bail!("{error}");
     }
     if !in_images.is_empty() {
-        anyhow::bail!("{}: {OWN_TOPOLOGY}", file.display());
+        anyhow::bail!("{}: {NO_PIPELINES}", file.display());
     }
     match <[DesiredApp; 1]>::try_from(apps) {
         Ok([app]) => Ok(app),
@@ -44,11 +44,11 @@ pub(crate) fn read(paths: Vec<PathBuf>) -> Apps {
     let in_images = loaded.apps.extract_if(.., |app| app.spec.has_own_topology());
     let in_images = in_images.map(|app| app.name).collect();
     let desired = Desired::resolve(loaded);
-    let refused = desired.refused.iter().filter(|(key, _)| key.kind == Kind::StreamsApp);
-    let refusals = refused.map(|(_, refusal)| refusal.to_string());
-    let anonymous = desired.anonymous.iter().map(ToString::to_string);
+    let rejected = desired.rejected.iter().filter(|(key, _)| key.kind == Kind::StreamsApp);
+    let errors = rejected.map(|(_, error)| error.to_string());
+    let unidentified = desired.unidentified.iter().map(ToString::to_string);
     Apps {
-        refusals: refusals.chain(anonymous).collect(),
+        errors: errors.chain(unidentified).collect(),
         apps: desired.apps.into_values().collect(),
         in_images,
     }

@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpListener};
 use anyhow::{Context, anyhow};
 use broker::{Broker, BrokerConfig, BrokerHandle};
 
-use super::founding::{self, Cluster};
-use super::platform::{PlatformError, Site};
-use super::votes;
+use super::bootstrap::{self, Cluster};
+use super::platform::{Environment, PlatformError};
+use super::voters;
 
 /// Maximum number of brokers. More would only waste memory on a laptop.
 pub(crate) const MAX_BROKERS: u16 = 9;
@@ -25,39 +25,39 @@ impl Brokers {
     /// # Errors
     /// If a broker fails to start. The others are stopped.
     pub(crate) async fn start(
-        site: &Site,
+        env: &Environment,
         properties: &BTreeMap<String, String>,
     ) -> Result<Self, PlatformError> {
-        let cluster = founding::find(&site.data_dir, site.brokers)
+        let cluster = bootstrap::find(&env.data_dir, env.brokers)
             .map_err(|error| PlatformError::Broker(error.into()))?;
-        let listens = listens(site).map_err(PlatformError::Broker)?;
+        let listen_addrs = listen_addrs(env).map_err(PlatformError::Broker)?;
         let voters = cluster.voters;
-        let shared = Shared::new(cluster, &listens, properties);
+        let shared = Shared::new(cluster, &listen_addrs, properties);
         let mut brokers = Self { handles: Vec::new() };
-        for (id, listen) in (0..).zip(&listens) {
-            match Broker::start(shared.config(site, id, *listen)).await {
+        for (id, listen) in (0..).zip(&listen_addrs) {
+            match Broker::start(shared.config(env, id, *listen)).await {
                 Ok(handle) => brokers.handles.push(handle),
                 Err(error) => {
-                    brokers.abandon().await;
+                    brokers.abort().await;
                     return Err(PlatformError::Broker(error.into()));
                 }
             }
         }
         for handle in &brokers.handles {
             if let Err(error) = handle.ready().await {
-                brokers.abandon().await;
+                brokers.abort().await;
                 return Err(PlatformError::Broker(error.into()));
             }
         }
         // All brokers run this version, so there is no upgrade to wait for.
         if let Some(first) = brokers.handles.first()
-            && let Err(why) = first.raise_features().await
+            && let Err(reason) = first.raise_features().await
         {
-            tracing::warn!("cannot enable this version's features: {why}");
+            tracing::warn!("cannot enable this version's features: {reason}");
         }
         if brokers.handles.len() > 1 {
             let addrs: Vec<SocketAddr> = brokers.handles.iter().map(BrokerHandle::addr).collect();
-            votes::restore(&site.data_dir, &addrs, voters).await;
+            voters::restore(&env.data_dir, &addrs, voters).await;
         }
         Ok(brokers)
     }
@@ -84,7 +84,7 @@ impl Brokers {
         futures_util::future::join_all(stopping).await.into_iter().for_each(report);
     }
 
-    async fn abandon(self) {
+    async fn abort(self) {
         let ending = self.handles.into_iter().map(BrokerHandle::abort);
         futures_util::future::join_all(ending).await;
     }
@@ -105,21 +105,24 @@ struct Shared {
 impl Shared {
     fn new(
         cluster: Cluster,
-        listens: &[SocketAddr],
+        listen_addrs: &[SocketAddr],
         properties: &BTreeMap<String, String>,
     ) -> Self {
         let mut properties = properties.clone();
         // Local groups have one member, so skip the initial rebalance delay.
         let no_delay = || "0".to_owned();
         properties.entry("group.initial.rebalance.delay.ms".to_owned()).or_insert_with(no_delay);
-        if listens.len() == 1 {
+        if listen_addrs.len() == 1 {
             return Self { cluster, properties };
         }
-        let voters =
-            listens.iter().take(cluster.voters).enumerate().map(|(id, at)| format!("{id}@{at}"));
+        let voters = listen_addrs
+            .iter()
+            .take(cluster.voters)
+            .enumerate()
+            .map(|(id, at)| format!("{id}@{at}"));
         let voters = voters.collect::<Vec<_>>().join(",");
         properties.insert("controller.quorum.voters".to_owned(), voters);
-        let replicas = listens.len().min(3);
+        let replicas = listen_addrs.len().min(3);
         let in_sync = replicas.div_ceil(2);
         for (key, value) in [
             ("default.replication.factor", replicas),
@@ -131,8 +134,8 @@ impl Shared {
         Self { cluster, properties }
     }
 
-    fn config(&self, site: &Site, id: i32, listen: SocketAddr) -> BrokerConfig {
-        let admin = site.admin_port.map(|port| match port {
+    fn config(&self, env: &Environment, id: i32, listen: SocketAddr) -> BrokerConfig {
+        let admin = env.admin_port.map(|port| match port {
             0 => 0,
             port => port.saturating_add(id as u16),
         });
@@ -145,24 +148,24 @@ impl Shared {
             cluster_id: Some(self.cluster.id.clone()),
             listen,
             advertised: None,
-            admin_listen: admin.map(|port| SocketAddr::new(site.bind, port)),
-            data_dir: founding::folder(&site.data_dir, id),
+            admin_listen: admin.map(|port| SocketAddr::new(env.bind, port)),
+            data_dir: bootstrap::broker_dir(&env.data_dir, id),
             properties,
         }
     }
 }
 
 /// Returns an address per broker, on consecutive or free ports.
-fn listens(site: &Site) -> anyhow::Result<Vec<SocketAddr>> {
-    if site.kafka_port != 0 || site.brokers == 1 {
-        let port = |i: u16| site.kafka_port.checked_add(i);
-        let ports: Option<Vec<u16>> = (0..site.brokers).map(port).collect();
+fn listen_addrs(env: &Environment) -> anyhow::Result<Vec<SocketAddr>> {
+    if env.kafka_port != 0 || env.brokers == 1 {
+        let port = |i: u16| env.kafka_port.checked_add(i);
+        let ports: Option<Vec<u16>> = (0..env.brokers).map(port).collect();
         let ports = ports.context("there are not enough ports above --kafka-port")?;
-        return Ok(ports.into_iter().map(|port| SocketAddr::new(site.bind, port)).collect());
+        return Ok(ports.into_iter().map(|port| SocketAddr::new(env.bind, port)).collect());
     }
     // Brokers need each other's ports before starting. Hold all sockets until the last is bound.
-    let any = SocketAddr::new(site.bind, 0);
-    let held: Result<Vec<_>, _> = (0..site.brokers).map(|_| TcpListener::bind(any)).collect();
-    let held = held.map_err(|e| anyhow!("no free port on {}: {e}", site.bind))?;
-    Ok(held.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?)
+    let any = SocketAddr::new(env.bind, 0);
+    let sockets: Result<Vec<_>, _> = (0..env.brokers).map(|_| TcpListener::bind(any)).collect();
+    let sockets = sockets.map_err(|e| anyhow!("no free port on {}: {e}", env.bind))?;
+    Ok(sockets.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::platform::{PlatformError, Site, stop_in_time};
+use super::platform::{Environment, PlatformError, stop_with_timeout};
 use crate::{connect_topics, plugins};
 
 /// Session timeout of sink consumers. The broker's minimum shortens the wait for stale members
@@ -19,23 +19,23 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 /// If the settings are invalid or the worker does not become ready.
 pub(super) async fn start_connect(
-    site: &Site,
+    env: &Environment,
     bootstrap: &str,
     properties: BTreeMap<String, String>,
 ) -> Result<connect::WorkerHandle, PlatformError> {
     let mut config = connect::WorkerConfig {
-        rest_listen: SocketAddr::new(site.bind, site.connect_port),
+        rest_listen: SocketAddr::new(env.bind, env.connect_port),
         properties,
         plugins: plugins::all(),
         // A single local worker does not benefit from more partitions.
         offset_partitions: 1,
         status_partitions: 1,
-        ..connect::WorkerConfig::local(bootstrap, &site.files_dir)
+        ..connect::WorkerConfig::local(bootstrap, &env.files_dir)
     };
-    if site.finished_files {
+    if env.finished_files {
         config.plugins = config.plugins.for_finished_files();
     }
-    connect_topics::take(&mut config).map_err(PlatformError::Connect)?;
+    connect_topics::apply(&mut config).map_err(PlatformError::Connect)?;
     let session = || SESSION_TIMEOUT_MS.to_string();
     config.properties.entry("consumer.session.timeout.ms".to_owned()).or_insert_with(session);
     // The broker is in-process, so any earlier worker has exited, whatever its host and port.
@@ -46,10 +46,13 @@ pub(super) async fn start_connect(
         Ok(Ok(())) => Ok(worker),
         Ok(Err(error)) => Err(PlatformError::Connect(error.into())),
         Err(_) => {
-            let why = worker.herder().connectors().err().map(|e| e.to_string()).unwrap_or_default();
-            stop_in_time("Connect worker", worker.shutdown()).await;
+            let reason =
+                worker.herder().connectors().err().map(|e| e.to_string()).unwrap_or_default();
+            stop_with_timeout("Connect worker", worker.shutdown()).await;
             let seconds = READY_TIMEOUT.as_secs();
-            Err(PlatformError::Connect(anyhow::anyhow!("it is not ready after {seconds} s: {why}")))
+            Err(PlatformError::Connect(anyhow::anyhow!(
+                "it is not ready after {seconds} s: {reason}"
+            )))
         }
     }
 }

@@ -11,9 +11,9 @@ use crds::{SchemaRegistrySpec, TopicSpec};
 
 use super::files::Files;
 use super::load::{Loaded, absolute, load};
-use super::object::{Declared, Kind, ObjectKey, Place, Refusal};
+use super::object::{Declared, Kind, Location, ObjectKey, ValidationError};
 use super::reconcile::streams_app::{self, DesiredApp};
-use super::references::{References, said_twice, twice};
+use super::references::{References, check_unique, duplicate_error};
 
 /// Default name of the cluster and the Connect group.
 pub(crate) const DEFAULT_NAME: &str = "local";
@@ -35,11 +35,11 @@ pub(crate) struct Desired {
     pub(crate) connectors: BTreeMap<String, Declared<ConnectorSpec>>,
     pub(crate) apps: BTreeMap<String, DesiredApp>,
     /// Invalid objects. Their previous versions keep running.
-    pub(crate) refused: BTreeMap<ObjectKey, Refusal>,
+    pub(crate) rejected: BTreeMap<ObjectKey, ValidationError>,
     /// Errors in documents that do not identify an object.
-    pub(crate) anonymous: Vec<Refusal>,
+    pub(crate) unidentified: Vec<ValidationError>,
     /// Files that were not fully readable. Their objects are not treated as removed.
-    pub(crate) broken: BTreeSet<PathBuf>,
+    pub(crate) unreadable: BTreeSet<PathBuf>,
     /// Absolute path of each object's last known file.
     pub(crate) files: BTreeMap<ObjectKey, PathBuf>,
     pub(crate) notes: Vec<String>,
@@ -56,7 +56,7 @@ impl Desired {
     /// Carries over from `before` the locations of objects whose files are now unreadable.
     pub(crate) fn after(mut self, before: Self) -> Self {
         for (key, file) in before.files {
-            if self.broken.iter().any(|path| file.starts_with(path)) {
+            if self.unreadable.iter().any(|path| file.starts_with(path)) {
                 self.files.entry(key).or_insert(file);
             }
         }
@@ -65,15 +65,15 @@ impl Desired {
 
     /// Returns all declared objects, including invalid ones.
     pub(crate) fn keys(&self) -> BTreeSet<ObjectKey> {
-        let of = |kind: Kind| move |name: &String| ObjectKey::new(kind, name.clone());
-        let mut keys: BTreeSet<ObjectKey> = self.refused.keys().cloned().collect();
+        let key_of = |kind: Kind| move |name: &String| ObjectKey::new(kind, name.clone());
+        let mut keys: BTreeSet<ObjectKey> = self.rejected.keys().cloned().collect();
         keys.extend(self.cluster.iter().map(|c| ObjectKey::new(Kind::Cluster, c.name.clone())));
         keys.extend(self.connect.iter().map(|c| ObjectKey::new(Kind::Connect, c.name.clone())));
-        keys.extend(self.registry.iter().map(|r| &r.name).map(of(Kind::SchemaRegistry)));
-        keys.extend(self.users.iter().map(of(Kind::User)));
-        keys.extend(self.topics.keys().map(of(Kind::Topic)));
-        keys.extend(self.connectors.keys().map(of(Kind::Connector)));
-        keys.extend(self.apps.keys().map(of(Kind::StreamsApp)));
+        keys.extend(self.registry.iter().map(|r| &r.name).map(key_of(Kind::SchemaRegistry)));
+        keys.extend(self.users.iter().map(key_of(Kind::User)));
+        keys.extend(self.topics.keys().map(key_of(Kind::Topic)));
+        keys.extend(self.connectors.keys().map(key_of(Kind::Connector)));
+        keys.extend(self.apps.keys().map(key_of(Kind::StreamsApp)));
         keys
     }
 
@@ -83,28 +83,29 @@ impl Desired {
     }
 
     pub(crate) fn resolve(loaded: Loaded) -> Self {
-        let Loaded { broken, files, notes, .. } = loaded;
-        let mut desired = Self { broken, files, notes, ..Self::default() };
-        for (key, refusal) in loaded.refused {
+        let Loaded { unreadable, files, notes, .. } = loaded;
+        let mut desired = Self { unreadable, files, notes, ..Self::default() };
+        for (key, error) in loaded.rejected {
             match key {
-                Some(key) => desired.refuse(key, refusal),
-                None => desired.anonymous.push(refusal),
+                Some(key) => desired.reject(key, error),
+                None => desired.unidentified.push(error),
             }
         }
         let mut names = References::default();
-        desired.cluster = desired.only(Kind::Cluster, loaded.clusters, "cluster");
-        desired.connect = desired.only(Kind::Connect, loaded.connects, "group of Connect workers");
+        desired.cluster = desired.keep_first(Kind::Cluster, loaded.clusters, "cluster");
+        desired.connect =
+            desired.keep_first(Kind::Connect, loaded.connects, "group of Connect workers");
         names.cluster =
             desired.cluster.as_ref().map(|c| (c.name.clone(), c.origin.at(&["metadata", "name"])));
         names.connect =
             desired.connect.as_ref().map(|c| (c.name.clone(), c.origin.at(&["metadata", "name"])));
 
         if let Some(connect) = desired.connect.take() {
-            let place = connect.origin.at(&["spec", "clusterRef", "name"]);
-            match names.cluster(&connect.spec.cluster_ref.name, place) {
+            let location = connect.origin.at(&["spec", "clusterRef", "name"]);
+            match names.cluster(&connect.spec.cluster_ref.name, location) {
                 Ok(()) => desired.connect = Some(connect),
-                Err(refusal) => {
-                    desired.refuse(ObjectKey::new(Kind::Connect, connect.name), refusal);
+                Err(error) => {
+                    desired.reject(ObjectKey::new(Kind::Connect, connect.name), error);
                 }
             }
         }
@@ -116,67 +117,72 @@ impl Desired {
         desired
     }
 
-    fn refuse(&mut self, key: ObjectKey, refusal: Refusal) {
-        self.refused.entry(key).or_insert(refusal);
+    fn reject(&mut self, key: ObjectKey, error: ValidationError) {
+        self.rejected.entry(key).or_insert(error);
     }
 
     /// Returns the first of `all` and rejects the rest, because `up` runs only one.
-    fn only<S>(&mut self, kind: Kind, all: Vec<Declared<S>>, what: &str) -> Option<Declared<S>> {
+    fn keep_first<S>(
+        &mut self,
+        kind: Kind,
+        all: Vec<Declared<S>>,
+        description: &str,
+    ) -> Option<Declared<S>> {
         let mut all = all.into_iter();
         let first = all.next()?;
         for other in all {
-            let place = other.origin.at(&["metadata", "name"]);
+            let location = other.origin.at(&["metadata", "name"]);
             let message = format!(
-                "vltava up runs one {what}, which is {}/{} at {}; remove this one, or run it in another vltava up",
+                "vltava up runs one {description}, which is {}/{} at {}; remove this one, or run it in another vltava up",
                 kind.name(),
                 first.name,
                 first.origin.at(&["metadata", "name"]),
             );
-            let refusal = Refusal::new(place, message);
+            let error = ValidationError::new(location, message);
             if other.name == first.name {
-                self.anonymous.push(refusal);
+                self.unidentified.push(error);
             } else {
-                self.refuse(ObjectKey::new(kind, other.name), refusal);
+                self.reject(ObjectKey::new(kind, other.name), error);
             }
         }
         Some(first)
     }
 
     fn add_registry(&mut self, all: Vec<Declared<SchemaRegistrySpec>>, names: &mut References) {
-        let Some(registry) = self.only(Kind::SchemaRegistry, all, "schema registry") else {
+        let Some(registry) = self.keep_first(Kind::SchemaRegistry, all, "schema registry") else {
             return;
         };
-        let place = registry.origin.at(&["spec", "clusterRef", "name"]);
-        match names.cluster(&registry.spec.cluster_ref.name, place) {
+        let location = registry.origin.at(&["spec", "clusterRef", "name"]);
+        match names.cluster(&registry.spec.cluster_ref.name, location) {
             Ok(()) => self.registry = Some(registry),
-            Err(refusal) => {
-                self.refuse(ObjectKey::new(Kind::SchemaRegistry, registry.name), refusal);
+            Err(error) => {
+                self.reject(ObjectKey::new(Kind::SchemaRegistry, registry.name), error);
             }
         }
     }
 
     fn add_topics(&mut self, topics: Vec<Declared<TopicSpec>>, names: &mut References) {
-        let mut owners: BTreeMap<String, Place> = BTreeMap::new();
+        let mut owners: BTreeMap<String, Location> = BTreeMap::new();
         for topic in topics {
             let key = ObjectKey::new(Kind::Topic, topic.name.clone());
-            let place = topic.origin.at(&["metadata", "name"]);
+            let location = topic.origin.at(&["metadata", "name"]);
             let reference = topic.origin.at(&["spec", "clusterRef", "name"]);
             let kafka_name = kafka_name_of(&topic).to_owned();
-            let checked = twice(Kind::Topic, &topic, &self.topics)
+            let checked = check_unique(Kind::Topic, &topic, &self.topics)
                 .and_then(|()| names.cluster(&topic.spec.cluster_ref.name, reference))
                 .and_then(|()| match owners.get(&kafka_name) {
-                    Some(first) => Err(Refusal::new(
-                        place.clone(),
+                    Some(first) => Err(ValidationError::new(
+                        location.clone(),
                         format!("topic '{kafka_name}' is already described at {first}; keep one of the two"),
                     )),
                     None => Ok(()),
                 });
             match checked {
                 Ok(()) => {
-                    owners.insert(kafka_name, place);
+                    owners.insert(kafka_name, location);
                     self.topics.insert(topic.name.clone(), topic);
                 }
-                Err(refusal) => self.reject_twin(key, refusal),
+                Err(error) => self.reject_duplicate(key, error),
             }
         }
     }
@@ -184,13 +190,13 @@ impl Desired {
     fn add_connectors(&mut self, connectors: Vec<Declared<ConnectorSpec>>, names: &mut References) {
         for connector in connectors {
             let key = ObjectKey::new(Kind::Connector, connector.name.clone());
-            let checked = twice(Kind::Connector, &connector, &self.connectors)
+            let checked = check_unique(Kind::Connector, &connector, &self.connectors)
                 .and_then(|()| names.of_connector(&connector));
             match checked {
                 Ok(()) => {
                     self.connectors.insert(connector.name.clone(), connector);
                 }
-                Err(refusal) => self.reject_twin(key, refusal),
+                Err(error) => self.reject_duplicate(key, error),
             }
         }
     }
@@ -199,12 +205,12 @@ impl Desired {
         for app in apps {
             let key = ObjectKey::new(Kind::StreamsApp, app.name.clone());
             let reference = app.origin.at(&["spec", "clusterRef", "name"]);
-            let twin = self
+            let duplicate = self
                 .apps
                 .get(&app.name)
                 .map(|first| first.declared.origin.at(&["metadata", "name"]));
-            let checked = match twin {
-                Some(first) => Err(said_twice(
+            let checked = match duplicate {
+                Some(first) => Err(duplicate_error(
                     Kind::StreamsApp,
                     &app.name,
                     app.origin.at(&["metadata", "name"]),
@@ -216,23 +222,23 @@ impl Desired {
                 Ok(app) => {
                     self.apps.insert(app.declared.name.clone(), app);
                 }
-                Err(refusal) => self.reject_twin(key, refusal),
+                Err(error) => self.reject_duplicate(key, error),
             }
         }
     }
 
     /// Rejects a document. A valid document with the same name is unaffected.
-    fn reject_twin(&mut self, key: ObjectKey, refusal: Refusal) {
-        let taken = match key.kind {
+    fn reject_duplicate(&mut self, key: ObjectKey, error: ValidationError) {
+        let is_duplicate = match key.kind {
             Kind::Topic => self.topics.contains_key(&key.name),
             Kind::Connector => self.connectors.contains_key(&key.name),
             Kind::StreamsApp => self.apps.contains_key(&key.name),
             _ => false,
         };
-        if taken {
-            self.anonymous.push(refusal);
+        if is_duplicate {
+            self.unidentified.push(error);
         } else {
-            self.refuse(key, refusal);
+            self.reject(key, error);
         }
     }
 }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::object::ObjectKey;
 use super::status::{State, Status};
+use crate::escape;
 use crate::terminal::Terminal;
-use crate::visible;
 
 const BOLD: &str = "\x1b[1m";
 const DIM: &str = "\x1b[2m";
@@ -21,9 +21,9 @@ const LONG_LIST: usize = 20;
 pub(crate) struct Display {
     terminal: Terminal,
     header: String,
-    shown: BTreeMap<ObjectKey, Status>,
-    refused: BTreeSet<String>,
-    noted: BTreeSet<String>,
+    displayed: BTreeMap<ObjectKey, Status>,
+    printed_errors: BTreeSet<String>,
+    printed_notes: BTreeSet<String>,
     all_ready: bool,
 }
 
@@ -32,9 +32,9 @@ impl Display {
         Self {
             terminal,
             header: String::new(),
-            shown: BTreeMap::new(),
-            refused: BTreeSet::new(),
-            noted: BTreeSet::new(),
+            displayed: BTreeMap::new(),
+            printed_errors: BTreeSet::new(),
+            printed_notes: BTreeSet::new(),
             all_ready: false,
         }
     }
@@ -50,61 +50,61 @@ impl Display {
 
     /// Returns the statuses of the last update.
     pub(crate) fn statuses(&self) -> &BTreeMap<ObjectKey, Status> {
-        &self.shown
+        &self.displayed
     }
 
     /// Prints a note once.
     pub(crate) fn note(&mut self, text: &str) {
-        if self.noted.insert(text.to_owned()) {
+        if self.printed_notes.insert(text.to_owned()) {
             self.terminal.line(text);
         }
     }
 
     /// Reports the removal of an object, even if it was never displayed.
     pub(crate) fn report_removal(&mut self, key: &ObjectKey) {
-        self.shown.remove(key);
+        self.displayed.remove(key);
         self.terminal.line(&format!("{key} removed"));
     }
 
     /// Prints each error of an unidentified document once.
-    pub(crate) fn refuse(&mut self, refusals: impl IntoIterator<Item = String>) {
-        let now: BTreeSet<String> = refusals.into_iter().collect();
-        for refusal in now.difference(&self.refused) {
-            self.terminal.error(refusal);
+    pub(crate) fn report_errors(&mut self, errors: impl IntoIterator<Item = String>) {
+        let now: BTreeSet<String> = errors.into_iter().collect();
+        for error in now.difference(&self.printed_errors) {
+            self.terminal.error(error);
         }
-        self.refused = now;
+        self.printed_errors = now;
     }
 
-    /// Updates the statuses. An object without one keeps its last status if a file `may_describe`
+    /// Updates the statuses. An object without one keeps its last status if a file `may_declare`
     /// it.
     pub(crate) fn update(
         &mut self,
         statuses: &BTreeMap<ObjectKey, Status>,
-        may_describe: impl Fn(&ObjectKey) -> bool,
+        may_declare: impl Fn(&ObjectKey) -> bool,
     ) {
         for (key, status) in statuses {
-            let before = self.shown.get(key);
+            let before = self.displayed.get(key);
             match &status.state {
-                State::Stalled(refusal) if before.map(|b| &b.state) != Some(&status.state) => {
-                    self.terminal.error(&refusal.to_string());
+                State::Stalled(error) if before.map(|b| &b.state) != Some(&status.state) => {
+                    self.terminal.error(&error.to_string());
                 }
                 _ => {}
             }
-            if !self.terminal.is_interactive() && is_news(before, status) {
+            if !self.terminal.is_interactive() && has_changed(before, status) {
                 self.terminal.line(&plain(key, status));
             }
         }
-        for key in removed(&mut self.shown, statuses, may_describe) {
+        for key in removed(&mut self.displayed, statuses, may_declare) {
             if !self.terminal.is_interactive() {
                 self.terminal.line(&format!("{key} removed"));
             }
         }
-        self.terminal.show(table(&self.shown));
+        self.terminal.show(table(&self.displayed));
         self.report_all_ready();
     }
 
     fn report_all_ready(&mut self) {
-        let statuses = &self.shown;
+        let statuses = &self.displayed;
         let all_ready = !statuses.is_empty() && statuses.values().all(Status::is_ready);
         if all_ready && !self.all_ready && !self.terminal.is_interactive() {
             self.terminal.line(&format!(
@@ -118,7 +118,7 @@ impl Display {
     /// Prints the final message below the table.
     pub(crate) fn finish(&mut self, text: &str) {
         if !self.terminal.is_interactive() {
-            for (key, status) in &self.shown {
+            for (key, status) in &self.displayed {
                 self.terminal.line(&plain(key, status));
             }
         }
@@ -129,19 +129,20 @@ impl Display {
 
 /// Updates the displayed statuses and returns the removed objects.
 fn removed(
-    shown: &mut BTreeMap<ObjectKey, Status>,
+    displayed: &mut BTreeMap<ObjectKey, Status>,
     statuses: &BTreeMap<ObjectKey, Status>,
-    may_describe: impl Fn(&ObjectKey) -> bool,
+    may_declare: impl Fn(&ObjectKey) -> bool,
 ) -> Vec<ObjectKey> {
-    let is_gone = |key: &ObjectKey| !statuses.contains_key(key) && !may_describe(key);
-    let gone: Vec<ObjectKey> = shown.keys().filter(|key| is_gone(key)).cloned().collect();
-    shown.retain(|key, _| !gone.contains(key));
-    shown.extend(statuses.iter().map(|(key, status)| (key.clone(), status.clone())));
-    gone
+    let is_removed = |key: &ObjectKey| !statuses.contains_key(key) && !may_declare(key);
+    let removed_keys: Vec<ObjectKey> =
+        displayed.keys().filter(|key| is_removed(key)).cloned().collect();
+    displayed.retain(|key, _| !removed_keys.contains(key));
+    displayed.extend(statuses.iter().map(|(key, status)| (key.clone(), status.clone())));
+    removed_keys
 }
 
 /// Returns whether the state or activity changed. Counters change too often to log.
-fn is_news(before: Option<&Status>, now: &Status) -> bool {
+fn has_changed(before: Option<&Status>, now: &Status) -> bool {
     match before {
         None => true,
         Some(before) if before.state != now.state => true,
@@ -154,7 +155,7 @@ fn is_news(before: Option<&Status>, now: &Status) -> bool {
 fn plain(key: &ObjectKey, status: &Status) -> String {
     match &status.state {
         // The error was already printed.
-        State::Stalled(refusal) => format!("{key} {}: see {}", status.state.word(), refusal.place),
+        State::Stalled(error) => format!("{key} {}: see {}", status.state.word(), error.location),
         _ => format!("{key} {}: {}", status.state.word(), status.detail),
     }
 }
@@ -167,9 +168,9 @@ fn table(statuses: &BTreeMap<ObjectKey, Status>) -> Vec<String> {
             State::Reconciling => (YELLOW, "◌"),
             State::Stalled(_) => (RED, "✗"),
         };
-        let name = visible::line(&key.to_string()).into_owned();
+        let name = escape::line(&key.to_string()).into_owned();
         let word = status.state.word();
-        let detail = visible::line(status.detail.lines().next().unwrap_or_default());
+        let detail = escape::line(status.detail.lines().next().unwrap_or_default());
         format!(
             "{colour}{mark}{RESET} {BOLD}{name:name_width$}{RESET}  {colour}{word:11}{RESET}  {DIM}{detail}{RESET}"
         )
@@ -194,10 +195,10 @@ mod tests {
     #[test]
     fn counter_changes_are_not_logged_without_terminal() {
         let ready = |detail: &str| Status::ready(detail);
-        assert!(is_news(None, &ready("1 record")));
-        assert!(!is_news(Some(&ready("1 record")), &ready("2 records")));
-        assert!(is_news(Some(&Status::reconciling("starting")), &ready("1 record")));
-        assert!(is_news(
+        assert!(has_changed(None, &ready("1 record")));
+        assert!(!has_changed(Some(&ready("1 record")), &ready("2 records")));
+        assert!(has_changed(Some(&Status::reconciling("starting")), &ready("1 record")));
+        assert!(has_changed(
             Some(&Status::reconciling("waiting for Topic/a")),
             &Status::reconciling("starting")
         ));
@@ -207,14 +208,15 @@ mod tests {
     fn removes_only_objects_that_no_file_may_declare() {
         let key = |name: &str| ObjectKey::new(Kind::Topic, name);
         let status = || Status::ready("1 record");
-        let mut shown: BTreeMap<_, _> = ["a", "b", "c"].map(|name| (key(name), status())).into();
+        let mut displayed: BTreeMap<_, _> =
+            ["a", "b", "c"].map(|name| (key(name), status())).into();
         let now = [(key("a"), Status::ready("2 records")), (key("d"), status())].into();
-        assert_eq!(removed(&mut shown, &now, |found| *found == key("b")), [key("c")]);
-        assert_eq!(shown.into_keys().collect::<Vec<_>>(), ["a", "b", "d"].map(key));
+        assert_eq!(removed(&mut displayed, &now, |found| *found == key("b")), [key("c")]);
+        assert_eq!(displayed.into_keys().collect::<Vec<_>>(), ["a", "b", "d"].map(key));
     }
 
     #[test]
-    fn a_row_is_one_line() {
+    fn renders_each_row_on_one_line() {
         let statuses = [
             (ObjectKey::new(Kind::Topic, "lines"), Status::ready("3 records, 1 partition")),
             (
@@ -235,10 +237,14 @@ mod tests {
 
     #[test]
     fn note_is_logged_once_without_terminal() {
-        let noted = |note: &str| Status { note: Some(note.into()), ..Status::ready("1 record") };
-        assert!(is_news(Some(&Status::ready("1 record")), &noted("read again from its start")));
-        assert!(!is_news(Some(&noted("read again")), &noted("read again")));
-        assert!(!is_news(Some(&noted("read again")), &Status::ready("2 records")));
+        let with_note =
+            |note: &str| Status { note: Some(note.into()), ..Status::ready("1 record") };
+        assert!(has_changed(
+            Some(&Status::ready("1 record")),
+            &with_note("read again from its start")
+        ));
+        assert!(!has_changed(Some(&with_note("read again")), &with_note("read again")));
+        assert!(!has_changed(Some(&with_note("read again")), &Status::ready("2 records")));
     }
 
     fn strip(line: &str) -> String {

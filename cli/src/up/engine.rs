@@ -12,14 +12,14 @@ use super::desired::Desired;
 use super::display::Display;
 use super::failures::Failures;
 use super::files::Files;
-use super::kept::KeptError;
-use super::memory::Memory;
+use super::inventory::Inventory;
 use super::object::ObjectKey;
 use super::plan::{Plan, plan};
-use super::platform::{Platform, PlatformError, stop_in_time};
+use super::platform::{Platform, PlatformError, stop_with_timeout};
 use super::reconcile::schema_registry::RegistryState;
 use super::settings::Config;
-use super::start::{self, Choice, NotTaken};
+use super::start::{self, Candidates, Fallback};
+use super::state_file::StateFileError;
 use super::status::Status;
 use super::web_console::WebConsole;
 use super::{observe, once};
@@ -27,14 +27,14 @@ use super::{observe, once};
 /// Poll interval for the files, and for the actual state while reconciling.
 const TICK: Duration = Duration::from_millis(300);
 /// Ticks between observations in steady state. Files are still polled on every tick.
-const REST_TICKS: u32 = 2;
+const IDLE_TICKS: u32 = 2;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum End {
     /// A signal was received.
     Stopped,
     /// `--once` processed all input. `stalled` counts the invalid or stalled objects.
-    UsedUp { stalled: usize },
+    Drained { stalled: usize },
 }
 
 /// A fatal engine error.
@@ -43,7 +43,7 @@ pub(crate) enum EngineError {
     #[error(transparent)]
     Platform(#[from] PlatformError),
     #[error(transparent)]
-    Memory(#[from] KeptError),
+    Inventory(#[from] StateFileError),
     #[error("the broker has stopped: {0}")]
     Broker(String),
 }
@@ -51,13 +51,13 @@ pub(crate) enum EngineError {
 pub(crate) struct Engine {
     pub(crate) files: Files,
     pub(crate) desired: Desired,
-    pub(crate) memory: Memory,
+    pub(crate) inventory: Inventory,
     pub(crate) display: Display,
     pub(super) failures: Failures,
     /// Set after a change, so that dependent actions need not wait for the next tick.
-    pub(super) hurry: bool,
+    pub(super) requeue_now: bool,
     /// Ticks for which observation is skipped in steady state.
-    rest: u32,
+    idle_ticks: u32,
     /// `None` only while it is being restarted.
     pub(super) platform: Option<Platform>,
     pub(super) web_console: Option<WebConsole>,
@@ -68,7 +68,7 @@ impl Engine {
     pub(crate) fn new(
         files: Files,
         desired: Desired,
-        memory: Memory,
+        inventory: Inventory,
         display: Display,
         platform: Platform,
         data_dir: PathBuf,
@@ -76,11 +76,11 @@ impl Engine {
         Self {
             files,
             desired,
-            memory,
+            inventory,
             display,
             failures: Failures::default(),
-            hurry: false,
-            rest: 0,
+            requeue_now: false,
+            idle_ticks: 0,
             platform: Some(platform),
             web_console: None,
             data_dir,
@@ -101,29 +101,29 @@ impl Engine {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return Ok(End::Stopped),
-                why = broker_failure(self.platform.as_ref()) => return Err(EngineError::Broker(why)),
+                reason = broker_failure(self.platform.as_ref()) => return Err(EngineError::Broker(reason)),
                 _ = ticker.tick() => {}
             }
             let pass = tokio::select! {
                 () = stop.cancelled() => return Ok(End::Stopped),
-                pass = self.pass() => pass?,
+                pass = self.reconcile() => pass?,
             };
-            if std::mem::take(&mut self.hurry) {
+            if std::mem::take(&mut self.requeue_now) {
                 ticker.reset_immediately();
             }
             let Some(statuses) = pass else { continue };
             if !once {
-                let well = statuses.values().all(Status::is_ready);
-                self.rest = if well { REST_TICKS } else { 0 };
+                let all_ready = statuses.values().all(Status::is_ready);
+                self.idle_ticks = if all_ready { IDLE_TICKS } else { 0 };
                 continue;
             }
             tokio::select! {
                 () = stop.cancelled() => return Ok(End::Stopped),
-                stalled = self.used_up(&statuses) => {
+                stalled = self.stalled_if_drained(&statuses) => {
                     if let Some(stalled) = stalled {
                         // Run another pass so that the display shows the final state.
-                        self.pass().await?;
-                        return Ok(End::UsedUp { stalled });
+                        self.reconcile().await?;
+                        return Ok(End::Drained { stalled });
                     }
                 }
             }
@@ -132,7 +132,7 @@ impl Engine {
 
     pub(crate) async fn stop(&mut self) {
         if let Some(web_console) = self.web_console.take() {
-            stop_in_time("console", web_console.server.shutdown()).await;
+            stop_with_timeout("console", web_console.server.shutdown()).await;
         }
         if let Some(platform) = self.platform.take() {
             platform.stop().await;
@@ -140,11 +140,11 @@ impl Engine {
     }
 
     /// Runs one pass. Returns the statuses if no actions remain.
-    async fn pass(&mut self) -> Result<Option<BTreeMap<ObjectKey, Status>>, EngineError> {
+    async fn reconcile(&mut self) -> Result<Option<BTreeMap<ObjectKey, Status>>, EngineError> {
         let edited = self.reload();
-        self.memory.compare(&self.desired, Instant::now());
-        if self.rest > 0 && !edited {
-            self.rest -= 1;
+        self.inventory.compare(&self.desired, Instant::now());
+        if self.idle_ticks > 0 && !edited {
+            self.idle_ticks -= 1;
             return Ok(None);
         }
         let Some(platform) = &self.platform else { return Ok(None) };
@@ -155,19 +155,19 @@ impl Engine {
                 return Ok(None);
             }
         };
-        let mut plan = plan(&self.desired, &actual, &self.memory, &platform.running);
-        if platform.site.finished_files {
+        let mut plan = plan(&self.desired, &actual, &self.inventory, &platform.running);
+        if platform.env.finished_files {
             once::delay_apps(&mut plan, platform, &self.desired, self.display.statuses()).await;
         }
-        let waiting = self.act(&mut plan).await?;
-        self.remember(&plan)?;
+        let waiting = self.execute_plan(&mut plan).await?;
+        self.persist(&plan)?;
         if let (Some(web_console), Some(platform)) = (&mut self.web_console, &self.platform) {
             web_console.publish(&self.files, &self.desired, platform, &plan.statuses);
         }
         for note in &plan.notes {
             self.display.note(note);
         }
-        self.display.refuse(self.desired.anonymous.iter().map(ToString::to_string));
+        self.display.report_errors(self.desired.unidentified.iter().map(ToString::to_string));
         self.display.update(&plan.statuses, |key| self.desired.files.contains_key(key));
         Ok((!waiting).then_some(plan.statuses))
     }
@@ -181,10 +181,10 @@ impl Engine {
         }
         let before = std::mem::take(&mut self.desired);
         self.desired = Desired::read(&self.files).after(before);
-        self.desired.reject_other_registry_topic(self.memory.settings.registry.as_ref());
+        self.desired.reject_other_registry_topic(self.inventory.settings.registry.as_ref());
         if let Some(platform) = &self.platform {
             self.desired.note_absent_registry(&platform.running.registry);
-            self.desired.use_registry_at(platform.site.registry);
+            self.desired.use_registry_at(platform.env.registry);
         }
         self.failures.clear();
         for note in &self.desired.notes {
@@ -194,18 +194,18 @@ impl Engine {
     }
 
     /// Persists the state needed by the next pass and the next run.
-    fn remember(&mut self, plan: &Plan) -> Result<(), EngineError> {
+    fn persist(&mut self, plan: &Plan) -> Result<(), EngineError> {
         if let Some(platform) = &self.platform {
-            self.memory.settings.update(&self.data_dir, &self.desired, &platform.running)?;
+            self.inventory.settings.update(&self.data_dir, &self.desired, &platform.running)?;
         }
-        if self.memory.update(&self.desired, plan) {
-            self.memory.save(&self.data_dir)?;
+        if self.inventory.update(&self.desired, plan) {
+            self.inventory.save(&self.data_dir)?;
         }
         Ok(())
     }
 
     /// Returns the number of stalled objects once all others have finished.
-    async fn used_up(&self, statuses: &BTreeMap<ObjectKey, Status>) -> Option<usize> {
+    async fn stalled_if_drained(&self, statuses: &BTreeMap<ObjectKey, Status>) -> Option<usize> {
         let stalled = statuses
             .values()
             .filter(|status| matches!(status.state, super::status::State::Stalled(_)))
@@ -215,13 +215,13 @@ impl Engine {
             return None;
         }
         let platform = self.platform.as_ref()?;
-        let idle = once::is_used_up(platform, &self.desired, statuses).await;
-        idle.then_some(stalled + self.desired.anonymous.len())
+        let idle = once::is_drained(platform, &self.desired, statuses).await;
+        idle.then_some(stalled + self.desired.unidentified.len())
     }
 
     /// Executes `plan` and adds failures to its statuses. Returns whether an action succeeded or
     /// will be retried.
-    pub(super) async fn act(&mut self, plan: &mut Plan) -> Result<bool, EngineError> {
+    pub(super) async fn execute_plan(&mut self, plan: &mut Plan) -> Result<bool, EngineError> {
         let actions = std::mem::take(&mut plan.actions);
         let (due, later) = self.failures.due(actions, Instant::now());
         let mut planned: BTreeSet<ObjectKey> = later.into_iter().map(|(key, _)| key).collect();
@@ -229,12 +229,12 @@ impl Engine {
         let mut waiting = false;
         for (key, action) in due {
             tracing::info!(object = %key, "{action}");
-            let failed = self.carry_out(&key, &action).await?;
+            let failed = self.execute_action(&key, &action).await?;
             // After a restart, whether it worked or not, the next pass makes the other changes.
             waiting |= failed.is_empty() || action.is_restart();
             if failed.is_empty() {
                 self.failures.remove(&key);
-                self.hurry = true;
+                self.requeue_now = true;
                 if action.is_removal() {
                     self.display.report_removal(&key);
                 }
@@ -252,11 +252,11 @@ impl Engine {
         if let Some(platform) = self.platform.as_ref().filter(|_| !is_starting) {
             platform.connect.run_connectors();
         }
-        Ok(waiting | self.failures.show(&planned, &self.desired, &mut plan.statuses))
+        Ok(waiting | self.failures.add_to_statuses(&planned, &self.desired, &mut plan.statuses))
     }
 
     /// Executes one action and returns its failures.
-    async fn carry_out(
+    async fn execute_action(
         &mut self,
         key: &ObjectKey,
         action: &Action,
@@ -277,18 +277,18 @@ impl Engine {
     ) -> Result<Vec<(ObjectKey, ApplyError)>, EngineError> {
         let Some(platform) = self.platform.take() else { return Ok(Vec::new()) };
         let before = platform.running.clone();
-        let site = platform.stop().await;
-        let broker = Choice::new(broker.clone(), Some(before.broker));
-        let connect = Choice::new(connect.clone(), Some(before.connect));
-        let (platform, not_taken) = start::start(site, broker, connect).await?;
+        let env = platform.stop().await;
+        let broker = Candidates::new(broker.clone(), Some(before.broker));
+        let connect = Candidates::new(connect.clone(), Some(before.connect));
+        let (platform, fallbacks) = start::start(env, broker, connect).await?;
         self.platform = Some(platform);
-        self.start_registry_again(before.registry).await;
-        Ok(not_taken.into_iter().map(|failed| self.reject_settings(failed)).collect())
+        self.restore_registry(before.registry).await;
+        Ok(fallbacks.into_iter().map(|failed| self.reject_settings(failed)).collect())
     }
 
     /// Restores the registry after a restart if its object is invalid or briefly missing, because
     /// no plan would start it.
-    async fn start_registry_again(&mut self, before: RegistryState) {
+    async fn restore_registry(&mut self, before: RegistryState) {
         if let (RegistryState::Running { name, config, .. }, None, Some(platform)) =
             (before, &self.desired.registry, &mut self.platform)
             && let Err(error) = platform.start_registry(&name, &config).await
@@ -298,12 +298,13 @@ impl Engine {
     }
 
     /// Attributes a settings error to the object that specified them.
-    fn reject_settings(&self, (part, error): NotTaken) -> (ObjectKey, ApplyError) {
-        let described = self.desired.config(part);
-        let key = described.and_then(|(_, config)| start::named_in(&error.to_string(), config));
+    fn reject_settings(&self, (component, error): Fallback) -> (ObjectKey, ApplyError) {
+        let described = self.desired.config(component);
+        let key =
+            described.and_then(|(_, config)| start::mentioned_key(&error.to_string(), config));
         let key = key.map(str::to_owned);
         let message = format!("{error}; running resources are unchanged");
-        (self.desired.object_of(part), ApplyError { message, transient: false, key })
+        (self.desired.object_of(component), ApplyError { message, transient: false, key })
     }
 }
 

@@ -8,7 +8,7 @@ use backoff::Backoff;
 use super::action::Action;
 use super::apply::ApplyError;
 use super::desired::Desired;
-use super::object::{Kind, ObjectKey, Place, Refusal};
+use super::object::{Kind, Location, ObjectKey, ValidationError};
 use super::status::Status;
 
 /// Initial retry backoff. Doubles on each failure.
@@ -22,7 +22,7 @@ struct Failure {
     action: String,
     is_restart: bool,
     error: ApplyError,
-    tries: u32,
+    attempts: u32,
     next: Option<Instant>,
 }
 
@@ -65,18 +65,18 @@ impl Failures {
     }
 
     pub(crate) fn add(&mut self, key: ObjectKey, action: &Action, error: ApplyError, now: Instant) {
-        let shown = action.to_string();
-        let before = self.0.get(&key).filter(|failure| failure.action == shown);
-        let tries = before.map_or(0, |failure| failure.tries).saturating_add(1);
-        let pause = BACKOFF.delay(tries);
+        let description = action.to_string();
+        let before = self.0.get(&key).filter(|failure| failure.action == description);
+        let attempts = before.map_or(0, |failure| failure.attempts).saturating_add(1);
+        let backoff = BACKOFF.delay(attempts);
         // Restarts are disruptive, so retry only when the files change.
         let is_restart = action.is_restart();
-        let next = (!is_restart).then(|| now + pause);
-        self.0.insert(key, Failure { action: shown, is_restart, error, tries, next });
+        let next = (!is_restart).then(|| now + backoff);
+        self.0.insert(key, Failure { action: description, is_restart, error, attempts, next });
     }
 
     /// Adds failures of `planned` actions to `statuses`. Returns whether a retry is due soon.
-    pub(crate) fn show(
+    pub(crate) fn add_to_statuses(
         &self,
         planned: &BTreeSet<ObjectKey>,
         desired: &Desired,
@@ -84,14 +84,14 @@ impl Failures {
     ) -> bool {
         let mut waiting = false;
         // A restart is planned for one object and may fail for another.
-        let shown =
+        let description =
             |(key, failure): &(&ObjectKey, &Failure)| failure.is_restart || planned.contains(*key);
-        for (key, failure) in self.0.iter().filter(shown) {
-            let lasting = !failure.error.transient || failure.tries >= TIMEOUT;
-            waiting |= !lasting;
-            let status = match desired.place(key, failure.error.key.as_deref()) {
-                Some(place) if lasting => {
-                    Status::stalled(Refusal::new(place, failure.error.message.clone()))
+        for (key, failure) in self.0.iter().filter(description) {
+            let is_permanent = !failure.error.transient || failure.attempts >= TIMEOUT;
+            waiting |= !is_permanent;
+            let status = match desired.location(key, failure.error.key.as_deref()) {
+                Some(location) if is_permanent => {
+                    Status::stalled(ValidationError::new(location, failure.error.message.clone()))
                 }
                 _ => Status::reconciling(format!(
                     "{}: {}; trying again",
@@ -106,7 +106,7 @@ impl Failures {
 
 impl Desired {
     /// Returns the source location of an object or one of its config keys.
-    fn place(&self, key: &ObjectKey, config_key: Option<&str>) -> Option<Place> {
+    fn location(&self, key: &ObjectKey, config_key: Option<&str>) -> Option<Location> {
         let origin = match key.kind {
             Kind::Cluster => self.cluster.as_ref().map(|object| &object.origin),
             Kind::Connect => self.connect.as_ref().map(|object| &object.origin),

@@ -32,13 +32,13 @@ pub(crate) type Content = Result<Arc<str>, FileError>;
 #[derive(Debug)]
 pub(crate) struct Files {
     roots: Vec<PathBuf>,
-    seen: BTreeMap<PathBuf, Stamp>,
+    seen: BTreeMap<PathBuf, Fingerprint>,
     contents: BTreeMap<PathBuf, Content>,
 }
 
 /// Metadata that detects a change without reading the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Stamp {
+struct Fingerprint {
     modified: Option<SystemTime>,
     bytes: u64,
 }
@@ -50,22 +50,22 @@ impl Files {
 
     /// Rescans the files. Returns whether [`Self::contents`] changed.
     pub(crate) fn refresh(&mut self) -> bool {
-        let (stamps, mut contents) = self.scan();
+        let (fingerprints, mut contents) = self.scan();
         // An unreadable file can become readable without its stamp changing.
         let all_read = contents.is_empty() && self.contents.values().all(Result::is_ok);
-        if stamps == self.seen && all_read && !self.contents.is_empty() {
+        if fingerprints == self.seen && all_read && !self.contents.is_empty() {
             return false;
         }
-        for path in stamps.keys() {
+        for path in fingerprints.keys() {
             // A new stamp triggers a read, but only different content counts as a change.
-            let unchanged = self.seen.get(path) == stamps.get(path);
+            let unchanged = self.seen.get(path) == fingerprints.get(path);
             let content = match self.contents.get(path) {
                 Some(known @ Ok(_)) if unchanged => known.clone(),
                 _ => read(path),
             };
             contents.insert(path.clone(), content);
         }
-        self.seen = stamps;
+        self.seen = fingerprints;
         let changed = contents != self.contents;
         self.contents = contents;
         changed
@@ -82,17 +82,17 @@ impl Files {
     }
 
     /// Returns each file's stamp, and errors for roots that cannot be listed.
-    fn scan(&self) -> (BTreeMap<PathBuf, Stamp>, BTreeMap<PathBuf, Content>) {
-        let (mut stamps, mut failures) = (BTreeMap::new(), BTreeMap::new());
+    fn scan(&self) -> (BTreeMap<PathBuf, Fingerprint>, BTreeMap<PathBuf, Content>) {
+        let (mut fingerprints, mut failures) = (BTreeMap::new(), BTreeMap::new());
         for root in &self.roots {
             match list(root) {
-                Ok(found) => stamps.extend(found),
+                Ok(found) => fingerprints.extend(found),
                 Err(error) => {
                     failures.insert(root.clone(), Err(error));
                 }
             }
         }
-        (stamps, failures)
+        (fingerprints, failures)
     }
 }
 
@@ -106,46 +106,46 @@ pub(crate) fn reason(error: &io::Error) -> String {
     text.find(" (os error").map_or(text.clone(), |end| text[..end].to_owned())
 }
 
-fn list(root: &Path) -> Result<Vec<(PathBuf, Stamp)>, FileError> {
+fn list(root: &Path) -> Result<Vec<(PathBuf, Fingerprint)>, FileError> {
     let metadata = std::fs::metadata(root).map_err(|error| unreadable(root, &error))?;
     if !metadata.is_dir() {
-        return Ok(vec![(root.to_path_buf(), stamp(&metadata))]);
+        return Ok(vec![(root.to_path_buf(), fingerprint(&metadata))]);
     }
     let mut found = Vec::new();
     for entry in std::fs::read_dir(root).map_err(|error| unreadable(root, &error))? {
         let path = entry.map_err(|error| unreadable(root, &error))?.path();
-        if !is_description(&path) {
+        if !is_manifest(&path) {
             continue;
         }
-        let stamp = match std::fs::metadata(&path) {
-            Ok(metadata) if metadata.is_file() => stamp(&metadata),
+        let current = match std::fs::metadata(&path) {
+            Ok(metadata) if metadata.is_file() => fingerprint(&metadata),
             Ok(_) => continue,
             // The file was deleted after it was listed.
-            Err(_) if is_gone(&path) => continue,
+            Err(_) if is_deleted(&path) => continue,
             // A dangling symlink or an inaccessible directory. Reading the file reports the error.
-            Err(_) => Stamp { modified: None, bytes: 0 },
+            Err(_) => Fingerprint { modified: None, bytes: 0 },
         };
         if found.len() == MAX_FILES {
             return Err(FileError::TooMany { path: root.display().to_string() });
         }
-        found.push((path, stamp));
+        found.push((path, current));
     }
     Ok(found)
 }
 
-fn is_gone(path: &Path) -> bool {
+fn is_deleted(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
 /// Returns whether `path` is named like a manifest.
-pub(crate) fn is_description(path: &Path) -> bool {
+pub(crate) fn is_manifest(path: &Path) -> bool {
     let hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
     let extension = path.extension();
     !hidden && extension.is_some_and(|found| EXTENSIONS.iter().any(|known| found == *known))
 }
 
-fn stamp(metadata: &std::fs::Metadata) -> Stamp {
-    Stamp { modified: metadata.modified().ok(), bytes: metadata.len() }
+fn fingerprint(metadata: &std::fs::Metadata) -> Fingerprint {
+    Fingerprint { modified: metadata.modified().ok(), bytes: metadata.len() }
 }
 
 fn read(path: &Path) -> Content {

@@ -43,7 +43,7 @@ impl LastRegistry {
             });
         }
         let runs = matches!(state, RegistryState::Running { .. });
-        last.filter(|last| runs || !last.is_taken_out(desired)).cloned()
+        last.filter(|last| runs || !last.is_removed(desired)).cloned()
     }
 
     pub(super) fn key(&self) -> ObjectKey {
@@ -56,17 +56,17 @@ impl LastRegistry {
     /// # Errors
     /// If another server is using that address.
     pub(crate) fn check_address(&self, desired: &Desired) -> Result<(), RegistryError> {
-        let is_kept = desired.registry.is_none() && !self.is_taken_out(desired);
+        let is_kept = desired.registry.is_none() && !self.is_removed(desired);
         if is_kept
             && TcpListener::bind(self.address).is_err_and(|e| e.kind() == ErrorKind::AddrInUse)
         {
-            return Err(RegistryError::Taken(self.address, self.file.clone()));
+            return Err(RegistryError::AddressInUse(self.address, self.file.clone()));
         }
         Ok(())
     }
 
-    pub(super) fn is_taken_out(&self, desired: &Desired) -> bool {
-        desired.registry_name().is_none() && desired.is_taken_out(Kind::SchemaRegistry, &self.file)
+    pub(super) fn is_removed(&self, desired: &Desired) -> bool {
+        desired.registry_name().is_none() && desired.is_removed(Kind::SchemaRegistry, &self.file)
     }
 }
 
@@ -74,7 +74,7 @@ impl Desired {
     /// Returns whether connectors may use the registry port, even if its object is invalid or its
     /// file was not passed.
     pub(crate) fn needs_registry_port(&self, last: Option<&LastRegistry>) -> bool {
-        self.registry_name().is_some() || last.is_some_and(|last| !last.is_taken_out(self))
+        self.registry_name().is_some() || last.is_some_and(|last| !last.is_removed(self))
     }
 
     /// Rejects a change to a SchemaRegistry's topic, as Kubernetes does.
@@ -86,7 +86,7 @@ impl Desired {
             "{TOPIC_KEY} cannot be changed once the registry has run: ids in records would refer \
              to other schemas; set it to {topic}, or create another SchemaRegistry instead"
         );
-        let refusal = object.refuse(&["config", TOPIC_KEY], message);
-        self.refused.insert(ObjectKey::new(Kind::SchemaRegistry, object.name), refusal);
+        let error = object.reject(&["config", TOPIC_KEY], message);
+        self.rejected.insert(ObjectKey::new(Kind::SchemaRegistry, object.name), error);
     }
 }

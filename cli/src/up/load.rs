@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::files::Content;
-use super::object::{Declared, Kind, ObjectKey, Origin, Place, Refusal};
+use super::object::{Declared, Kind, Location, ObjectKey, Origin, ValidationError};
 use super::rules;
 use crate::objects::objects;
 use crate::yaml::{Node, Position, documents, from_node, nearest};
@@ -31,9 +31,9 @@ pub(crate) struct Loaded {
     pub(crate) connectors: Vec<Declared<ConnectorSpec>>,
     pub(crate) apps: Vec<Declared<StreamsAppSpec>>,
     /// Invalid documents, with the object key if known.
-    pub(crate) refused: Vec<(Option<ObjectKey>, Refusal)>,
+    pub(crate) rejected: Vec<(Option<ObjectKey>, ValidationError)>,
     /// Absolute paths of partly unreadable files, whose objects may still be wanted.
-    pub(crate) broken: BTreeSet<PathBuf>,
+    pub(crate) unreadable: BTreeSet<PathBuf>,
     /// Absolute path of each object's file.
     pub(crate) files: BTreeMap<ObjectKey, PathBuf>,
     /// One note per ignored non-Vltava object.
@@ -47,12 +47,15 @@ pub(crate) fn load(contents: &BTreeMap<PathBuf, Content>) -> Loaded {
         match content {
             Ok(text) => loaded.add_file(&file, text),
             Err(error) => {
-                let place = Place { file: Arc::clone(&file), at: Position::START };
-                loaded.refused.push((
+                let location = Location { file: Arc::clone(&file), at: Position::START };
+                loaded.rejected.push((
                     None,
-                    Refusal::new(place, format!("{error}; correct the file or the -f path")),
+                    ValidationError::new(
+                        location,
+                        format!("{error}; correct the file or the -f path"),
+                    ),
                 ));
-                loaded.broken.insert(absolute(path));
+                loaded.unreadable.insert(absolute(path));
             }
         }
     }
@@ -69,9 +72,9 @@ impl Loaded {
                     }
                 }
                 Err(error) => {
-                    let place = Place { file: Arc::clone(file), at: error.at };
-                    self.refused.push((None, Refusal::new(place, error.to_string())));
-                    self.broken.insert(absolute(file));
+                    let location = Location { file: Arc::clone(file), at: error.at };
+                    self.rejected.push((None, ValidationError::new(location, error.to_string())));
+                    self.unreadable.insert(absolute(file));
                 }
             }
         }
@@ -79,18 +82,18 @@ impl Loaded {
 
     fn add_object(&mut self, origin: Origin) {
         let file = Arc::clone(&origin.file);
-        if let Err((key, refusal)) = self.read_object(origin) {
+        if let Err((key, error)) = self.read_object(origin) {
             if key.is_none() {
-                self.broken.insert(absolute(&file));
+                self.unreadable.insert(absolute(&file));
             }
-            self.refused.push((key, refusal));
+            self.rejected.push((key, error));
         }
     }
 
-    fn read_object(&mut self, origin: Origin) -> Result<(), (Option<ObjectKey>, Refusal)> {
-        let anonymous = |refusal: Refusal| (None, refusal);
-        let Some(kind) = self.kind(&origin).map_err(anonymous)? else { return Ok(()) };
-        let name = name(&origin).map_err(anonymous)?;
+    fn read_object(&mut self, origin: Origin) -> Result<(), (Option<ObjectKey>, ValidationError)> {
+        let unidentified = |error: ValidationError| (None, error);
+        let Some(kind) = self.kind(&origin).map_err(unidentified)? else { return Ok(()) };
+        let name = name(&origin).map_err(unidentified)?;
         let key = ObjectKey::new(kind, name.clone());
         self.files.insert(key.clone(), absolute(&origin.file));
         let result =
@@ -115,14 +118,14 @@ impl Loaded {
                     read(kind, &origin).map(|spec| self.apps.push(declared(name, origin, spec)))
                 }
             };
-        result.map_err(|refusal| (Some(key), refusal))
+        result.map_err(|error| (Some(key), error))
     }
 
     /// Returns the document's kind. Adds a note and returns `None` for a non-Vltava object.
-    fn kind(&mut self, origin: &Origin) -> Result<Option<Kind>, Refusal> {
+    fn kind(&mut self, origin: &Origin) -> Result<Option<Kind>, ValidationError> {
         let text = |key: &str| origin.root.get(key).and_then(Node::as_str);
         let Some(written) = text("kind") else {
-            return Err(Refusal::new(
+            return Err(ValidationError::new(
                 origin.at(&["kind"]),
                 format!("'kind' is missing; write one of: {}", kinds()),
             ));
@@ -130,26 +133,26 @@ impl Loaded {
         let Some(api_version) = text("apiVersion") else {
             let message =
                 format!("'apiVersion' is missing; write apiVersion: {}", crds::API_VERSION);
-            return Err(Refusal::new(origin.at(&["apiVersion"]), message));
+            return Err(ValidationError::new(origin.at(&["apiVersion"]), message));
         };
         match (Kind::parse(written), api_version == crds::API_VERSION) {
             (Some(kind), true) => Ok(Some(kind)),
             (Some(_), false) => {
                 let message =
                     format!("unknown apiVersion '{api_version}'; write {}", crds::API_VERSION);
-                Err(Refusal::new(origin.at(&["apiVersion"]), message))
+                Err(ValidationError::new(origin.at(&["apiVersion"]), message))
             }
             (None, _) if api_version.split('/').next() == Some(crds::GROUP) => {
                 let message = match nearest(written, Kind::ALL.map(Kind::name)) {
                     Some(near) => format!("unknown kind '{written}'; did you mean '{near}'?"),
                     None => format!("unknown kind '{written}'; use one of: {}", kinds()),
                 };
-                Err(Refusal::new(origin.at(&["kind"]), message))
+                Err(ValidationError::new(origin.at(&["kind"]), message))
             }
             (None, _) => {
-                let place = origin.at(&["kind"]);
+                let location = origin.at(&["kind"]);
                 self.notes.push(format!(
-                    "{place}: {written} ({api_version}) is left to Kubernetes; vltava up ignores it"
+                    "{location}: {written} ({api_version}) is left to Kubernetes; vltava up ignores it"
                 ));
                 Ok(None)
             }
@@ -161,18 +164,18 @@ fn kinds() -> String {
     Kind::ALL.map(Kind::name).join(", ")
 }
 
-fn name(origin: &Origin) -> Result<String, Refusal> {
+fn name(origin: &Origin) -> Result<String, ValidationError> {
     let found = origin.root.get("metadata").and_then(|metadata| metadata.get("name"));
     match found.and_then(Node::as_str) {
         Some(name) if is_kubernetes_name(name) => Ok(name.to_owned()),
-        Some(name) => Err(Refusal::new(
+        Some(name) => Err(ValidationError::new(
             origin.at(&["metadata", "name"]),
             format!(
                 "'{name}' is not a valid name; use lower-case letters, digits, '-' and '.', at \
                  most 253, beginning and ending with a letter or digit"
             ),
         )),
-        None => Err(Refusal::new(
+        None => Err(ValidationError::new(
             origin.at(&["metadata", "name"]),
             "'metadata.name' is missing; give the object a name (as text)",
         )),
@@ -202,10 +205,10 @@ struct Envelope<S> {
     status: Option<IgnoredAny>,
 }
 
-fn read<S: DeserializeOwned>(kind: Kind, origin: &Origin) -> Result<S, Refusal> {
+fn read<S: DeserializeOwned>(kind: Kind, origin: &Origin) -> Result<S, ValidationError> {
     let object: Envelope<S> = from_node(&origin.root).map_err(|error| {
         let at = error.at.unwrap_or(origin.root.at);
-        Refusal::new(Place { file: Arc::clone(&origin.file), at }, error.message)
+        ValidationError::new(Location { file: Arc::clone(&origin.file), at }, error.message)
     })?;
     rules::check(kind, origin)?;
     Ok(object.spec)

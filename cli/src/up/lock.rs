@@ -18,32 +18,32 @@ pub(crate) struct Lock {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LockError {
     #[error(
-        "{folder} is in use by another vltava up (process {pid}); stop it, or choose another \
+        "{dir} is in use by another vltava up (process {pid}); stop it, or choose another \
          directory with --data-dir"
     )]
-    Held { folder: String, pid: String },
-    #[error("cannot use {folder}: {reason}; choose another directory with --data-dir")]
-    Unusable { folder: String, reason: String },
+    Held { dir: String, pid: String },
+    #[error("cannot use {dir}: {reason}; choose another directory with --data-dir")]
+    Unusable { dir: String, reason: String },
 }
 
 impl Lock {
-    /// Locks `folder`, creating it if necessary.
+    /// Locks `dir`, creating it if necessary.
     ///
     /// # Errors
     /// If another process holds the lock or the directory is not writable.
-    pub(crate) fn take(folder: &Path) -> Result<Self, LockError> {
-        let shown = folder.display().to_string();
+    pub(crate) fn acquire(dir: &Path) -> Result<Self, LockError> {
+        let display = dir.display().to_string();
         let unusable = |error: std::io::Error| LockError::Unusable {
-            folder: shown.clone(),
+            dir: display.clone(),
             reason: super::files::reason(&error),
         };
-        DirBuilder::new().recursive(true).mode(DIR_MODE).create(folder).map_err(unusable)?;
+        DirBuilder::new().recursive(true).mode(DIR_MODE).create(dir).map_err(unusable)?;
         let mut file = OpenOptions::new()
             .read(true)
             .write(true)
             .create(true)
             .truncate(false)
-            .open(folder.join(FILE))
+            .open(dir.join(FILE))
             .map_err(unusable)?;
         match file.try_lock() {
             Ok(()) => {}
@@ -51,7 +51,7 @@ impl Lock {
                 let mut pid = String::new();
                 let known = file.read_to_string(&mut pid).is_ok() && !pid.trim().is_empty();
                 let pid = if known { pid.trim().to_owned() } else { "unknown".to_owned() };
-                return Err(LockError::Held { folder: shown, pid });
+                return Err(LockError::Held { dir: display, pid });
             }
             Err(TryLockError::Error(error)) => return Err(unusable(error)),
         }
@@ -73,16 +73,16 @@ mod tests {
 
         let root = tempfile::tempdir().unwrap();
         let dir = root.path().join("data");
-        Lock::take(&dir).unwrap();
+        Lock::acquire(&dir).unwrap();
         assert_eq!(dir.metadata().unwrap().mode() & 0o077, 0);
     }
 
     #[test]
     fn error_names_lock_holder() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let inside = folder.path().join("data");
-        let first = Lock::take(&inside).expect("free");
-        let error = Lock::take(&inside).expect_err("held").to_string();
+        let dir = tempfile::tempdir().expect("a folder");
+        let inside = dir.path().join("data");
+        let first = Lock::acquire(&inside).expect("free");
+        let error = Lock::acquire(&inside).expect_err("held").to_string();
         let expected = format!(
             "{} is in use by another vltava up (process {}); stop it, or choose another directory with --data-dir",
             inside.display(),
@@ -90,15 +90,15 @@ mod tests {
         );
         assert_eq!(error, expected);
         drop(first);
-        Lock::take(&inside).expect("free again");
+        Lock::acquire(&inside).expect("free again");
     }
 
     #[test]
     fn error_names_conflicting_file() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("data");
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("data");
         std::fs::write(&path, "").expect("written");
-        let error = Lock::take(&path).expect_err("no folder").to_string();
+        let error = Lock::acquire(&path).expect_err("no folder").to_string();
         assert!(error.contains("--data-dir"), "{error}");
     }
 }

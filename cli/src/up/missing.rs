@@ -10,56 +10,59 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::desired::Desired;
-use super::files::is_description;
+use super::files::is_manifest;
+use super::inventory::Applied;
 use super::last_registry::LastRegistry;
-use super::memory::Applied;
 use super::object::{Kind, ObjectKey};
-use super::settings::{LastSettings, Part};
+use super::settings::{Component, LastSettings};
 
 /// Time for which a topic or setting outlives its object. Matches the operator's.
-pub(crate) const GRACE: Duration = Duration::from_secs(20);
+pub(crate) const GRACE_PERIOD: Duration = Duration::from_secs(20);
 
 impl Desired {
     /// Returns whether a missing object of `kind`, last seen in `file`, counts as removed.
     ///
     /// Removing a connector or app loses nothing, because it restarts if its object returns.
-    pub(crate) fn is_taken_out(&self, kind: Kind, file: &Path) -> bool {
-        let can_be_made_again = matches!(kind, Kind::Connector | Kind::StreamsApp);
-        self.is_given(file)
-            && (can_be_made_again || !self.is_moved_inside(file) && !self.may_be_rejected(kind))
+    pub(crate) fn is_removed(&self, kind: Kind, file: &Path) -> bool {
+        let can_be_recreated = matches!(kind, Kind::Connector | Kind::StreamsApp);
+        self.is_covered(file)
+            && (can_be_recreated || !self.is_moved_inside(file) && !self.may_be_rejected(kind))
     }
 
     /// Returns whether a rejected document could be an object of `kind`.
     pub(crate) fn may_be_rejected(&self, kind: Kind) -> bool {
-        !self.anonymous.is_empty() || self.refused.keys().any(|key| key.kind == kind)
+        !self.unidentified.is_empty() || self.rejected.keys().any(|key| key.kind == kind)
     }
 
     /// Returns whether the `-f` paths cover `file`. Directories are not read recursively.
-    fn is_given(&self, file: &Path) -> bool {
-        let folder = file.parent().filter(|_| is_description(file)).map(real);
-        let file = real(file);
-        self.roots.iter().map(|root| real(root)).any(|root| root == file || Some(root) == folder)
+    fn is_covered(&self, file: &Path) -> bool {
+        let dir = file.parent().filter(|_| is_manifest(file)).map(canonicalize);
+        let file = canonicalize(file);
+        self.roots
+            .iter()
+            .map(|root| canonicalize(root))
+            .any(|root| root == file || Some(root) == dir)
     }
 
     /// Returns whether `file` appears to have moved into a subdirectory of a `-f` directory.
     fn is_moved_inside(&self, file: &Path) -> bool {
         let Some(name) = file.file_name().filter(|_| !file.exists()) else { return false };
-        let folder = file.parent().map(real);
-        let folder = self.roots.iter().find(|root| Some(real(root)) == folder);
-        let entries = folder.and_then(|folder| std::fs::read_dir(folder).ok());
+        let dir = file.parent().map(canonicalize);
+        let dir = self.roots.iter().find(|root| Some(canonicalize(root)) == dir);
+        let entries = dir.and_then(|dir| std::fs::read_dir(dir).ok());
         entries.into_iter().flatten().flatten().any(|entry| entry.path().join(name).is_file())
     }
 }
 
 /// Canonicalizes `path`, which need not exist.
-pub(super) fn real(path: &Path) -> PathBuf {
-    path.canonicalize().unwrap_or_else(|_| entry(path))
+pub(super) fn canonicalize(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| canonicalize_parent(path))
 }
 
 /// Canonicalizes the parent of `path` without following a final symlink.
-pub(super) fn entry(path: &Path) -> PathBuf {
+pub(super) fn canonicalize_parent(path: &Path) -> PathBuf {
     match (path.parent(), path.file_name()) {
-        (Some(folder), Some(name)) => real(folder).join(name),
+        (Some(dir), Some(name)) => canonicalize(dir).join(name),
         _ => path.to_path_buf(),
     }
 }
@@ -82,15 +85,15 @@ impl Missing {
     ) {
         let described = desired.keys();
         let applied = applied.iter().filter(|(key, applied)| {
-            !described.contains(key) && desired.is_taken_out(key.kind, &applied.file)
+            !described.contains(key) && desired.is_removed(key.kind, &applied.file)
         });
-        let parts = Part::ALL.into_iter().filter(|part| {
-            let file = settings.of(*part).and_then(|last| last.file.as_deref());
-            desired.config(*part).is_none()
-                && file.is_some_and(|file| desired.is_taken_out(part.kind(), file))
+        let parts = Component::ALL.into_iter().filter(|component| {
+            let file = settings.of(*component).and_then(|last| last.file.as_deref());
+            desired.config(*component).is_none()
+                && file.is_some_and(|file| desired.is_removed(component.kind(), file))
         });
-        let parts = parts.map(|part| desired.object_of(part));
-        let registry = settings.registry.as_ref().filter(|last| last.is_taken_out(desired));
+        let parts = parts.map(|component| desired.object_of(component));
+        let registry = settings.registry.as_ref().filter(|last| last.is_removed(desired));
         let keys = applied.map(|(key, _)| key.clone()).chain(parts);
         let missing = keys.chain(registry.map(LastRegistry::key)).map(|key| {
             let since = self.objects.get(&key).map_or(now, |(since, _)| *since);
@@ -106,7 +109,7 @@ impl Missing {
 
     /// Returns whether a removed object is still in its grace period.
     pub(crate) fn is_recent(&self, key: &ObjectKey) -> bool {
-        self.objects.get(key).is_some_and(|(_, duration)| *duration < GRACE)
+        self.objects.get(key).is_some_and(|(_, duration)| *duration < GRACE_PERIOD)
     }
 }
 
@@ -114,6 +117,6 @@ impl Missing {
 pub(crate) fn until(consequence: &str) -> String {
     format!(
         "no file describes it: {consequence} if it is still missing after {} s",
-        GRACE.as_secs()
+        GRACE_PERIOD.as_secs()
     )
 }

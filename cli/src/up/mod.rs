@@ -8,10 +8,10 @@
 //! [`once`] detects a drained pipeline, and [`preview`] compares manifests with a remote cluster.
 //! [`web_console`] shows the pipeline in a browser.
 //!
-//! Several modules protect data: [`memory`] and [`lock`] (the data directory), [`missing`] (topics
-//! of missing objects), [`settings`] (last working settings), [`founding`] and [`votes`] (lost
-//! broker directories), [`moved`] (offsets of moved source files) and [`last_registry`] (schema
-//! ids).
+//! Several modules protect data: [`inventory`] and [`lock`] (the data directory), [`missing`]
+//! (topics of missing objects), [`settings`] (last working settings), [`bootstrap`] and [`voters`]
+//! (lost broker directories), [`relocation`] (offsets of moved source files) and [`last_registry`]
+//! (schema ids).
 //!
 //! An invalid object is reported with `file:line`, while its previous version and all other objects
 //! keep running. Only objects removed from a `-f` path are deleted, and topics only if their object
@@ -21,6 +21,7 @@ mod action;
 mod actual;
 mod apply;
 pub(crate) mod apps;
+mod bootstrap;
 mod brokers;
 mod connect_worker;
 mod desired;
@@ -28,15 +29,11 @@ mod display;
 mod engine;
 mod failures;
 pub(crate) mod files;
-mod flow;
-mod founding;
-mod kept;
+mod inventory;
 mod last_registry;
 mod load;
 mod lock;
-mod memory;
 mod missing;
-mod moved;
 mod object;
 mod observe;
 mod once;
@@ -49,16 +46,19 @@ mod references;
 mod registry;
 mod registry_credentials;
 mod registry_url;
+mod relocation;
 mod removal;
 mod rest;
 mod rules;
 mod settings;
 mod start;
+mod state_file;
 mod status;
 #[cfg(test)]
 mod tests;
 mod topics;
-mod votes;
+mod topological_sort;
+mod voters;
 pub(crate) mod web_console;
 
 use std::fs::Permissions;
@@ -75,9 +75,9 @@ use self::desired::Desired;
 use self::display::Display;
 use self::engine::{End, Engine};
 use self::files::Files;
+use self::inventory::Inventory;
 use self::lock::Lock;
-use self::memory::Memory;
-use self::platform::Site;
+use self::platform::Environment;
 use self::web_console::WebConsole;
 use crate::shutdown;
 use crate::terminal::Terminal;
@@ -117,12 +117,12 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         ),
     };
     let data_dir = match (&config.data_dir, &temporary) {
-        (Some(folder), _) => folder.clone(),
-        (None, Some(folder)) => folder.path().to_path_buf(),
+        (Some(dir), _) => dir.clone(),
+        (None, Some(dir)) => dir.path().to_path_buf(),
         (None, None) => PathBuf::from("."),
     };
-    let _lock = Lock::take(&data_dir)?;
-    let memory = Memory::load(&data_dir)?;
+    let _lock = Lock::acquire(&data_dir)?;
+    let inventory = Inventory::load(&data_dir)?;
     let mut files = Files::new(config.files.clone());
     files.refresh();
     for path in &config.files {
@@ -132,13 +132,13 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     }
     let mut desired = Desired::read(&files);
     let registry = SocketAddr::new(config.bind, config.registry_port);
-    let last_registry = memory.settings.registry.as_ref();
+    let last_registry = inventory.settings.registry.as_ref();
     desired.reject_other_registry_topic(last_registry);
     last_registry.map_or(Ok(()), |last| last.check_address(&desired))?;
     let registry = registry::free_address(registry, desired.needs_registry_port(last_registry))?;
     desired.use_registry_at(registry);
     let proxy = rest::Proxy::default();
-    let site = Site {
+    let env = Environment {
         data_dir: data_dir.clone(),
         files_dir: files_dir(&config.files),
         brokers: config.brokers,
@@ -152,8 +152,8 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         has_console: config.has_console,
         finished_files: config.once,
     };
-    let has_data = founding::has_data(&data_dir);
-    let platform = start::first_start(site, &desired, &memory.settings, has_data).await?;
+    let has_data = bootstrap::has_data(&data_dir);
+    let platform = start::first_start(env, &desired, &inventory.settings, has_data).await?;
     let services = async {
         let bootstrap = &platform.running.broker_address;
         let rest = proxy.start(&config, bootstrap).await?;
@@ -168,31 +168,31 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
             return Err(error);
         }
     };
-    moved::copy_offsets(&platform, &desired, &memory).await;
+    relocation::copy_offsets(&platform, &desired, &inventory).await;
     let mut display = Display::new(terminal.clone());
     display.platform(
         &platform.running.broker_address,
         &platform.running.connect_url,
-        &shown(&data_dir, temporary.is_some()),
+        &describe_data_dir(&data_dir, temporary.is_some()),
     );
     if let Some(web_console) = &web_console {
         display.note(&format!("Console {}", web_console.server.url()));
     }
-    let settings = settings::notes(&desired, &memory.settings, &platform.running);
+    let settings = settings::notes(&desired, &inventory.settings, &platform.running);
     for note in rest.iter().chain(&desired.notes).chain(&settings) {
         display.note(note);
     }
-    let mut engine = Engine::new(files, desired, memory, display, platform, data_dir);
+    let mut engine = Engine::new(files, desired, inventory, display, platform, data_dir);
     engine.web_console = web_console;
     let end = engine.run(config.once, &stop).await;
-    let code = tell(&mut engine, end.as_ref().ok(), temporary.is_some());
+    let code = report_exit(&mut engine, end.as_ref().ok(), temporary.is_some());
     proxy.stop().await;
     engine.stop().await;
     end?;
     Ok(code)
 }
 
-fn tell(engine: &mut Engine, end: Option<&End>, is_ephemeral: bool) -> ExitCode {
+fn report_exit(engine: &mut Engine, end: Option<&End>, is_ephemeral: bool) -> ExitCode {
     let Engine { display, platform, .. } = engine;
     match end {
         Some(End::Stopped) if is_ephemeral => {
@@ -203,14 +203,14 @@ fn tell(engine: &mut Engine, end: Option<&End>, is_ephemeral: bool) -> ExitCode 
             display.finish("stopped; the next start resumes from here");
             ExitCode::SUCCESS
         }
-        Some(End::UsedUp { stalled: 0 }) => {
+        Some(End::Drained { stalled: 0 }) => {
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
             display.finish(&format!("done: all input is processed{totals}"));
             ExitCode::SUCCESS
         }
-        Some(End::UsedUp { stalled }) => {
-            let what = status::count(*stalled as u64, "object");
-            display.finish(&format!("error: {what} cannot run; see the errors above"));
+        Some(End::Drained { stalled }) => {
+            let objects = status::count(*stalled as u64, "object");
+            display.finish(&format!("error: {objects} cannot run; see the errors above"));
             ExitCode::FAILURE
         }
         None => ExitCode::FAILURE,
@@ -220,17 +220,17 @@ fn tell(engine: &mut Engine, end: Option<&End>, is_ephemeral: bool) -> ExitCode 
 /// Returns the base directory for connectors created through REST: that of the manifests, if any.
 fn files_dir(files: &[PathBuf]) -> PathBuf {
     let first = files.first().map(PathBuf::as_path);
-    let folder = match first {
+    let dir = match first {
         Some(path) if path.is_dir() => path,
         Some(path) => path.parent().unwrap_or(Path::new("")),
         None => Path::new(""),
     };
-    std::path::absolute(folder)
+    std::path::absolute(dir)
         .or_else(|_| std::env::current_dir())
-        .unwrap_or_else(|_| folder.to_path_buf())
+        .unwrap_or_else(|_| dir.to_path_buf())
 }
 
-fn shown(data_dir: &Path, temporary: bool) -> String {
+fn describe_data_dir(data_dir: &Path, temporary: bool) -> String {
     if temporary {
         format!("{} (deleted on exit)", data_dir.display())
     } else {

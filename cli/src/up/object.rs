@@ -78,29 +78,29 @@ pub(crate) struct Origin {
 
 impl Origin {
     /// Returns the location of `path`, which starts at the document root.
-    pub(crate) fn locate(&self, path: &[Segment]) -> Place {
-        Place { file: Arc::clone(&self.file), at: self.root.locate(path) }
+    pub(crate) fn locate(&self, path: &[Segment]) -> Location {
+        Location { file: Arc::clone(&self.file), at: self.root.locate(path) }
     }
 
     /// Like [`Self::locate`], for a path of mapping keys.
-    pub(crate) fn at(&self, keys: &[&str]) -> Place {
+    pub(crate) fn at(&self, keys: &[&str]) -> Location {
         self.locate(&keys.iter().map(|key| Segment::key(*key)).collect::<Vec<_>>())
     }
 
     /// Returns the base directory for relative paths in the document.
-    pub(crate) fn folder(&self) -> PathBuf {
+    pub(crate) fn dir(&self) -> PathBuf {
         self.file.parent().map(Path::to_path_buf).unwrap_or_default()
     }
 }
 
 /// A position in a file; shown as `file:line`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct Location {
     pub(crate) file: Arc<Path>,
     pub(crate) at: Position,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file.display(), self.at.line)
     }
@@ -108,15 +108,15 @@ impl fmt::Display for Place {
 
 /// A validation error with its location and suggested fix.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{place}: {message}")]
-pub(crate) struct Refusal {
-    pub(crate) place: Place,
+#[error("{location}: {message}")]
+pub(crate) struct ValidationError {
+    pub(crate) location: Location,
     pub(crate) message: String,
 }
 
-impl Refusal {
-    pub(crate) fn new(place: Place, message: impl Into<String>) -> Self {
-        Self { place, message: message.into() }
+impl ValidationError {
+    pub(crate) fn new(location: Location, message: impl Into<String>) -> Self {
+        Self { location, message: message.into() }
     }
 }
 
@@ -129,8 +129,8 @@ pub(crate) struct Declared<S> {
 
 impl<S> Declared<S> {
     /// Creates an error located at a key of the spec.
-    pub(crate) fn refuse(&self, keys: &[&str], message: impl Into<String>) -> Refusal {
+    pub(crate) fn reject(&self, keys: &[&str], message: impl Into<String>) -> ValidationError {
         let path: Vec<&str> = std::iter::once("spec").chain(keys.iter().copied()).collect();
-        Refusal::new(self.origin.at(&path), message)
+        ValidationError::new(self.origin.at(&path), message)
     }
 }

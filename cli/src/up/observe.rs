@@ -71,8 +71,9 @@ async fn topics(
     }
     for (name, configs) in admin.describe_topic_configs(&described).await? {
         if let (Some(topic), Ok(configs)) = (topics.get_mut(&name), configs) {
-            let own = configs.into_iter().filter(client::ConfigEntry::is_of_topic);
-            topic.config = own.map(|entry| (entry.name, entry.value.unwrap_or_default())).collect();
+            let overrides = configs.into_iter().filter(client::ConfigEntry::is_of_topic);
+            topic.config =
+                overrides.map(|entry| (entry.name, entry.value.unwrap_or_default())).collect();
         }
     }
     Ok(topics)
@@ -87,10 +88,10 @@ async fn count_records(platform: &Platform, topics: &mut BTreeMap<String, Actual
             (0..topic.partitions).map(move |p| TopicPartition::new(name.clone(), p))
         })
         .collect();
-    let ask = |spec: OffsetSpec| partitions.iter().map(|p| (p.clone(), spec)).collect::<Vec<_>>();
+    let list = |spec: OffsetSpec| partitions.iter().map(|p| (p.clone(), spec)).collect::<Vec<_>>();
     let admin = platform.client.admin();
-    let starts = admin.list_offsets(&ask(OffsetSpec::Earliest)).await;
-    let ends = admin.list_offsets(&ask(OffsetSpec::Latest)).await;
+    let starts = admin.list_offsets(&list(OffsetSpec::Earliest)).await;
+    let ends = admin.list_offsets(&list(OffsetSpec::Latest)).await;
     let logs = starts
         .into_iter()
         .zip(ends)
@@ -118,15 +119,15 @@ async fn connectors(platform: &Platform) -> Result<BTreeMap<String, ActualConnec
         let Ok(target) = herder.target(&name) else { continue };
         let mut found =
             ActualConnector { config: info.config, target, ..ActualConnector::default() };
-        show_secrets(&mut found.config, platform.put.get(&name));
+        restore_secrets(&mut found.config, platform.submitted.get(&name));
         if let Ok(status) = herder.status(&name) {
             found.state = status.connector.state.to_owned();
             found.tasks = status.tasks.iter().map(|task| task.state.to_owned()).collect();
             found.failure = status.failure().map(first_line);
             found.note = status.tasks.iter().find_map(|task| task.message.clone());
         }
-        if let Ok(Idle::Busy(why)) = herder.idle(&name).await {
-            found.busy = Some(why);
+        if let Ok(Idle::Busy(reason)) = herder.idle(&name).await {
+            found.busy = Some(reason);
         }
         connectors.insert(name, found);
     }
@@ -134,10 +135,13 @@ async fn connectors(platform: &Platform) -> Result<BTreeMap<String, ActualConnec
 }
 
 /// Replaces redacted values with those last submitted, to avoid spurious differences.
-fn show_secrets(config: &mut BTreeMap<String, String>, put: Option<&BTreeMap<String, String>>) {
+fn restore_secrets(
+    config: &mut BTreeMap<String, String>,
+    submitted: Option<&BTreeMap<String, String>>,
+) {
     for (key, value) in config.iter_mut().filter(|(_, value)| *value == HIDDEN) {
-        if let Some(given) = put.and_then(|put| put.get(key)) {
-            value.clone_from(given);
+        if let Some(submitted_value) = submitted.and_then(|submitted| submitted.get(key)) {
+            value.clone_from(submitted_value);
         }
     }
 }

@@ -8,24 +8,24 @@ use connect::Idle;
 
 use super::action::Action;
 use super::desired::Desired;
-use super::flow::{Stage, downstream};
 use super::object::{Kind, ObjectKey};
 use super::plan::Plan;
 use super::platform::Platform;
 use super::reconcile::connector;
 use super::status::{State, Status, count, grouped};
+use super::topological_sort::{Stage, sort_upstream_first};
 
 /// Maximum wait for an app before the next pass.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns whether every Ready stage is drained. The others are stalled and never finish.
-pub(crate) async fn is_used_up(
+pub(crate) async fn is_drained(
     platform: &Platform,
     desired: &Desired,
     statuses: &BTreeMap<ObjectKey, Status>,
 ) -> bool {
     let ready = |stage: &Stage| statuses.get(&stage.key).is_some_and(Status::is_ready);
-    for stage in downstream(stages(desired)).iter().filter(|stage| ready(stage)) {
+    for stage in sort_upstream_first(stages(desired)).iter().filter(|stage| ready(stage)) {
         if !is_done(platform, desired, &stage.key).await {
             tracing::debug!(stage = %stage.key, "is still processing");
             return false;
@@ -42,7 +42,7 @@ pub(crate) async fn delay_apps(
     desired: &Desired,
     statuses: &BTreeMap<ObjectKey, Status>,
 ) {
-    let stages = downstream(stages(desired));
+    let stages = sort_upstream_first(stages(desired));
     for (index, app) in stages.iter().enumerate() {
         let starts = |(key, action): &(ObjectKey, Action)| {
             *key == app.key && matches!(action, Action::StartApp { .. })

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::action::{Action, Step};
 use super::actual::Actual;
 use super::desired::{Desired, kafka_name_of};
-use super::memory::Memory;
+use super::inventory::Inventory;
 use super::missing;
 use super::object::{Kind, ObjectKey};
 use super::reconcile::schema_registry::{self, RegistryState};
 use super::reconcile::{cluster, connect, connector, streams_app, topic};
-use super::settings::{Config, Part};
+use super::settings::{Component, Config};
 use super::status::Status;
 
 /// State of the components running in this process.
@@ -21,15 +21,15 @@ pub(crate) struct Running {
     pub(crate) connect_url: String,
     pub(crate) connect: Config,
     /// Desired settings with which the Connect worker failed to start.
-    pub(crate) connect_refused: Option<Config>,
+    pub(crate) connect_rejected: Option<Config>,
     pub(crate) registry: RegistryState,
 }
 
 impl Running {
-    pub(crate) fn config(&self, part: Part) -> &Config {
-        match part {
-            Part::Broker => &self.broker,
-            Part::Connect => &self.connect,
+    pub(crate) fn config(&self, component: Component) -> &Config {
+        match component {
+            Component::Broker => &self.broker,
+            Component::Connect => &self.connect,
         }
     }
 }
@@ -40,20 +40,25 @@ pub(crate) struct Plan {
     pub(crate) actions: Vec<(ObjectKey, Action)>,
     pub(crate) statuses: BTreeMap<ObjectKey, Status>,
     /// Removed objects whose cleanup is complete.
-    pub(crate) gone: Vec<ObjectKey>,
+    pub(crate) finalized: Vec<ObjectKey>,
     /// Additional notes for the user.
     pub(crate) notes: Vec<String>,
     /// Topics and connectors that match their specs.
     pub(crate) applied: BTreeSet<ObjectKey>,
 }
 
-pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running: &Running) -> Plan {
+pub(crate) fn plan(
+    desired: &Desired,
+    actual: &Actual,
+    inventory: &Inventory,
+    running: &Running,
+) -> Plan {
     let mut plan = Plan::default();
-    for (key, refusal) in &desired.refused {
-        plan.statuses.insert(key.clone(), Status::stalled(refusal.clone()));
+    for (key, error) in &desired.rejected {
+        plan.statuses.insert(key.clone(), Status::stalled(error.clone()));
     }
-    plan.platform(desired, memory, running);
-    plan.removals(desired, actual, memory, running);
+    plan.platform(desired, inventory, running);
+    plan.removals(desired, actual, inventory, running);
     for name in &desired.users {
         let status = Status::ready(
             "not needed here: the brokers of `vltava up` do not require authentication",
@@ -62,7 +67,7 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
     }
     for (name, object) in &desired.topics {
         let (key, topic) = (ObjectKey::new(Kind::Topic, name.clone()), kafka_name_of(object));
-        let is_applied = memory.has_applied(&key, topic);
+        let is_applied = inventory.has_applied(&key, topic);
         let step = topic::plan(object, actual.topics.get(topic), is_applied);
         if step.status.is_ready() {
             plan.applied.insert(key.clone());
@@ -71,10 +76,10 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
     }
     if let Some((key, step)) = schema_registry::plan(desired, actual, &running.registry) {
         plan.add(key, step);
-    } else if let Some(key) = schema_registry::taken_out(desired, &running.registry) {
-        if memory.missing().is_recent(&key) {
+    } else if let Some(key) = schema_registry::removed(desired, &running.registry) {
+        if inventory.missing().is_recent(&key) {
             plan.statuses.insert(key, Status::reconciling(missing::until("it stops")));
-        } else if memory.missing().contains(&key) {
+        } else if inventory.missing().contains(&key) {
             plan.actions.push((key, Action::StopRegistry));
         } else {
             let detail = "it keeps running: an invalid or unread file may describe it";
@@ -85,9 +90,9 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
         let mut step = connector::plan(object, desired, actual);
         if !step.actions.is_empty()
             && !actual.connectors.contains_key(name)
-            && let Some(wait) = connect::wait(object, desired, memory, running)
+            && let Some(wait) = connect::wait(object, desired, inventory, running)
         {
-            step = Step::nothing(wait);
+            step = Step::idle(wait);
         }
         if let Some(wait) = schema_registry::wait(
             (object, "config"),
@@ -95,7 +100,7 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
             desired,
             &running.registry,
         ) {
-            step = Step::nothing(wait);
+            step = Step::idle(wait);
         }
         let key = ObjectKey::new(Kind::Connector, name.clone());
         if step.status.is_ready() {
@@ -108,7 +113,7 @@ pub(crate) fn plan(desired: &Desired, actual: &Actual, memory: &Memory, running:
         let step =
             match schema_registry::wait(client, &desired.registry_apps, desired, &running.registry)
             {
-                Some(wait) => Step::nothing(wait),
+                Some(wait) => Step::idle(wait),
                 None => streams_app::plan(app, desired, actual, &mut plan.notes),
             };
         plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
@@ -123,24 +128,26 @@ impl Plan {
     }
 
     /// The broker and the Connect worker restart together: neither works without the other.
-    fn platform(&mut self, desired: &Desired, memory: &Memory, running: &Running) {
-        let mut wanted = |part: Part| {
-            let (now, object) = (running.config(part), desired.object_of(part));
-            if memory.missing().is_recent(&object) {
+    fn platform(&mut self, desired: &Desired, inventory: &Inventory, running: &Running) {
+        let mut desired_config = |component: Component| {
+            let (now, object) = (running.config(component), desired.object_of(component));
+            if inventory.missing().is_recent(&object) {
                 if !now.is_empty() {
                     let detail = missing::until("its settings go back to the defaults");
                     self.statuses.insert(object, Status::reconciling(detail));
                 }
                 return now.clone();
             }
-            let wanted = desired.settings(part, memory.settings.of(part));
-            wanted.unwrap_or_else(|| now.clone())
+            let desired_config = desired.settings(component, inventory.settings.of(component));
+            desired_config.unwrap_or_else(|| now.clone())
         };
-        let (broker, worker) = (wanted(Part::Broker), wanted(Part::Connect));
+        let (broker, worker) =
+            (desired_config(Component::Broker), desired_config(Component::Connect));
         if broker != running.broker || worker != running.connect {
-            let part = if broker == running.broker { Part::Connect } else { Part::Broker };
+            let component =
+                if broker == running.broker { Component::Connect } else { Component::Broker };
             self.actions
-                .push((desired.object_of(part), Action::Restart { broker, connect: worker }));
+                .push((desired.object_of(component), Action::Restart { broker, connect: worker }));
         }
         if let Some(object) = &desired.cluster {
             let status = cluster::status(object, &running.broker, &running.broker_address);

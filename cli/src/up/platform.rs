@@ -15,7 +15,7 @@ use super::reconcile::schema_registry::RegistryState;
 use super::reconcile::streams_app::DesiredApp;
 use super::record_counts::RecordCounts;
 use super::registry::RegistryHandle;
-use super::settings::Part;
+use super::settings::Component;
 
 /// Shutdown timeout per component. Acknowledged data is safe even if it expires.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
@@ -26,7 +26,7 @@ const LAST_QUERY_PORT: u16 = 7169;
 
 /// Directories and addresses of the platform. Port 0 picks a free port, kept across restarts.
 #[derive(Debug, Clone)]
-pub(crate) struct Site {
+pub(crate) struct Environment {
     pub(crate) data_dir: PathBuf,
     /// Base directory for relative paths of connectors created through REST.
     pub(crate) files_dir: PathBuf,
@@ -58,10 +58,10 @@ pub(crate) enum PlatformError {
 
 impl PlatformError {
     /// Returns the component that failed.
-    pub(crate) fn part(&self) -> Part {
+    pub(crate) fn component(&self) -> Component {
         match self {
-            Self::Broker(_) => Part::Broker,
-            Self::Connect(_) => Part::Connect,
+            Self::Broker(_) => Component::Broker,
+            Self::Connect(_) => Component::Connect,
         }
     }
 }
@@ -72,7 +72,7 @@ pub(crate) struct RunningApp {
 }
 
 pub(crate) struct Platform {
-    pub(crate) site: Site,
+    pub(crate) env: Environment,
     pub(crate) running: Running,
     pub(crate) brokers: Brokers,
     pub(crate) connect: connect::WorkerHandle,
@@ -81,7 +81,7 @@ pub(crate) struct Platform {
     pub(super) record_counts: tokio::sync::Mutex<RecordCounts>,
     pub(crate) apps: BTreeMap<String, RunningApp>,
     /// Configs last submitted to the worker, which redacts secrets in its responses.
-    pub(crate) put: BTreeMap<String, BTreeMap<String, String>>,
+    pub(crate) submitted: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl Platform {
@@ -90,32 +90,32 @@ impl Platform {
     /// # Errors
     /// If either fails to start. Nothing is left running.
     pub(crate) async fn start(
-        mut site: Site,
+        mut env: Environment,
         broker_properties: BTreeMap<String, String>,
         connect_properties: BTreeMap<String, String>,
     ) -> Result<Self, PlatformError> {
-        let brokers = Brokers::start(&site, &broker_properties).await?;
+        let brokers = Brokers::start(&env, &broker_properties).await?;
         let bootstrap = brokers.bootstrap();
         let client = Client::new(ClientConfig::new(&bootstrap).with_client_id("vltava-up"));
-        let connect = match start_connect(&site, &bootstrap, connect_properties.clone()).await {
+        let connect = match start_connect(&env, &bootstrap, connect_properties.clone()).await {
             Ok(connect) => connect,
             Err(error) => {
-                stop_in_time("broker", brokers.shutdown()).await;
+                stop_with_timeout("broker", brokers.shutdown()).await;
                 return Err(error);
             }
         };
-        site.kafka_port = brokers.addr().map_or(site.kafka_port, |addr| addr.port());
-        site.connect_port = connect.rest_addr().port();
+        env.kafka_port = brokers.addr().map_or(env.kafka_port, |addr| addr.port());
+        env.connect_port = connect.rest_addr().port();
         let running = Running {
             broker_address: bootstrap,
             broker: broker_properties,
             connect_url: format!("http://{}", connect.rest_addr()),
             connect: connect_properties,
-            connect_refused: None,
+            connect_rejected: None,
             registry: RegistryState::Stopped,
         };
         Ok(Self {
-            site,
+            env,
             running,
             brokers,
             connect,
@@ -123,7 +123,7 @@ impl Platform {
             client,
             record_counts: Default::default(),
             apps: BTreeMap::new(),
-            put: BTreeMap::new(),
+            submitted: BTreeMap::new(),
         })
     }
 
@@ -136,18 +136,18 @@ impl Platform {
         let config = streams::WorkerConfig {
             bootstrap: self.running.broker_address.clone(),
             application_id: app.application_id().to_owned(),
-            state_dir: self.site.data_dir.join("streams").join(app.application_id()),
+            state_dir: self.env.data_dir.join("streams").join(app.application_id()),
             topology: app.topology.clone(),
             commit_interval_ms: app.commit_interval_ms(),
-            admin_listen: self.site.has_console.then(|| (Ipv4Addr::LOCALHOST, 0).into()),
+            admin_listen: self.env.has_console.then(|| (Ipv4Addr::LOCALHOST, 0).into()),
         };
         let is_queryable = app.topology.queryable_stores().next().is_some();
         let listener = match is_queryable {
-            true => Some(query_listener(self.site.bind, self.query_ports()).await?),
+            true => Some(query_listener(self.env.bind, self.query_ports()).await?),
             false => None,
         };
         let worker = streams::Worker::start_with_listener(config, listener).await?;
-        if self.site.finished_files {
+        if self.env.finished_files {
             worker.end_input();
         }
         self.apps.insert(app.declared.name.clone(), RunningApp { app: app.clone(), worker });
@@ -156,7 +156,7 @@ impl Platform {
 
     /// Returns the first and last port that the next queryable app may listen on.
     fn query_ports(&self) -> (u16, u16) {
-        let Some(first) = self.site.query_port else { return (FIRST_QUERY_PORT, LAST_QUERY_PORT) };
+        let Some(first) = self.env.query_port else { return (FIRST_QUERY_PORT, LAST_QUERY_PORT) };
         let used = || self.apps.values().filter_map(|app| app.worker.query_addr());
         let port = (first..=u16::MAX)
             .find(|port| used().all(|addr| addr.port() != *port))
@@ -166,24 +166,24 @@ impl Platform {
 
     pub(crate) async fn stop_app(&mut self, name: &str) {
         if let Some(app) = self.apps.remove(name) {
-            stop_in_time(name, app.worker.shutdown()).await;
+            stop_with_timeout(name, app.worker.shutdown()).await;
         }
     }
 
     /// Stops clients before their dependencies: apps, Connect, schema registry, broker.
-    pub(crate) async fn stop(mut self) -> Site {
+    pub(crate) async fn stop(mut self) -> Environment {
         let apps: Vec<_> = std::mem::take(&mut self.apps).into_iter().collect();
-        let stopping = apps
-            .into_iter()
-            .map(|(name, app)| async move { stop_in_time(&name, app.worker.shutdown()).await });
+        let stopping = apps.into_iter().map(|(name, app)| async move {
+            stop_with_timeout(&name, app.worker.shutdown()).await
+        });
         futures_util::future::join_all(stopping).await;
-        stop_in_time("Connect worker", self.connect.shutdown()).await;
+        stop_with_timeout("Connect worker", self.connect.shutdown()).await;
         if let Some(registry) = self.registry {
-            stop_in_time("schema registry", registry.shutdown()).await;
+            stop_with_timeout("schema registry", registry.shutdown()).await;
         }
         drop(self.client);
-        stop_in_time("broker", self.brokers.shutdown()).await;
-        self.site
+        stop_with_timeout("broker", self.brokers.shutdown()).await;
+        self.env
     }
 }
 
@@ -201,10 +201,10 @@ async fn query_listener(
     }
 }
 
-pub(super) async fn stop_in_time(what: &str, stop: impl Future) {
+pub(super) async fn stop_with_timeout(component: &str, stop: impl Future) {
     if tokio::time::timeout(STOP_TIMEOUT, stop).await.is_err() {
         tracing::warn!(
-            "{what} did not stop within {} s; continuing without it",
+            "{component} did not stop within {} s; continuing without it",
             STOP_TIMEOUT.as_secs()
         );
     }

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 use crds::connector::resource::ConnectorSpec;
 
-use super::object::{Declared, Kind, Place, Refusal};
+use super::object::{Declared, Kind, Location, ValidationError};
 
 /// Rejects `object` if its name is already in `known`.
-pub(crate) fn twice<S>(
+pub(crate) fn check_unique<S>(
     kind: Kind,
     object: &Declared<S>,
     known: &BTreeMap<String, Declared<S>>,
-) -> Result<(), Refusal> {
+) -> Result<(), ValidationError> {
     match known.get(&object.name) {
-        Some(first) => Err(said_twice(
+        Some(first) => Err(duplicate_error(
             kind,
             &object.name,
             object.origin.at(&["metadata", "name"]),
@@ -23,9 +23,14 @@ pub(crate) fn twice<S>(
     }
 }
 
-pub(crate) fn said_twice(kind: Kind, name: &str, place: Place, first: &Place) -> Refusal {
-    Refusal::new(
-        place,
+pub(crate) fn duplicate_error(
+    kind: Kind,
+    name: &str,
+    location: Location,
+    first: &Location,
+) -> ValidationError {
+    ValidationError::new(
+        location,
         format!("{}/{name} is already described at {first}; keep one of the two", kind.name()),
     )
 }
@@ -33,13 +38,17 @@ pub(crate) fn said_twice(kind: Kind, name: &str, place: Place, first: &Place) ->
 /// Names that references must match: those declared, or else the first referenced.
 #[derive(Debug, Default)]
 pub(crate) struct References {
-    pub(crate) cluster: Option<(String, Place)>,
-    pub(crate) connect: Option<(String, Place)>,
+    pub(crate) cluster: Option<(String, Location)>,
+    pub(crate) connect: Option<(String, Location)>,
 }
 
 impl References {
-    pub(crate) fn cluster(&mut self, name: &str, place: Place) -> Result<(), Refusal> {
-        agree(&mut self.cluster, "Cluster", name, place)
+    pub(crate) fn cluster(
+        &mut self,
+        name: &str,
+        location: Location,
+    ) -> Result<(), ValidationError> {
+        check_reference(&mut self.cluster, "Cluster", name, location)
     }
 
     /// Checks a connector's references. One with dedicated workers also runs on the single local
@@ -47,38 +56,38 @@ impl References {
     pub(crate) fn of_connector(
         &mut self,
         connector: &Declared<ConnectorSpec>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), ValidationError> {
         let Declared { spec, origin, .. } = connector;
         match (&spec.connect_ref, &spec.workers) {
             (Some(connect), _) => {
-                let place = origin.at(&["spec", "connectRef", "name"]);
-                agree(&mut self.connect, "Connect", &connect.name, place)
+                let location = origin.at(&["spec", "connectRef", "name"]);
+                check_reference(&mut self.connect, "Connect", &connect.name, location)
             }
             (None, Some(workers)) => {
-                let place = origin.at(&["spec", "workers", "clusterRef", "name"]);
-                self.cluster(&workers.cluster_ref.name, place)
+                let location = origin.at(&["spec", "workers", "clusterRef", "name"]);
+                self.cluster(&workers.cluster_ref.name, location)
             }
             (None, None) => {
-                Err(connector.refuse(&[], "'connectRef' or 'workers' is missing; add one"))
+                Err(connector.reject(&[], "'connectRef' or 'workers' is missing; add one"))
             }
         }
     }
 }
 
-fn agree(
-    known: &mut Option<(String, Place)>,
+fn check_reference(
+    known: &mut Option<(String, Location)>,
     kind: &str,
     name: &str,
-    place: Place,
-) -> Result<(), Refusal> {
+    location: Location,
+) -> Result<(), ValidationError> {
     match known {
         None => {
-            *known = Some((name.to_owned(), place));
+            *known = Some((name.to_owned(), location));
             Ok(())
         }
         Some((only, _)) if only == name => Ok(()),
-        Some((only, first)) => Err(Refusal::new(
-            place,
+        Some((only, first)) => Err(ValidationError::new(
+            location,
             format!("{kind} '{name}' is not here; write '{only}', the one at {first}"),
         )),
     }

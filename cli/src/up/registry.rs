@@ -7,7 +7,7 @@ use crds::SchemaRegistryConfig;
 #[cfg(feature = "registry")]
 pub(crate) use registry::RegistryHandle;
 
-use super::platform::{Platform, stop_in_time};
+use super::platform::{Platform, stop_with_timeout};
 use super::reconcile::schema_registry::RegistryState;
 
 #[derive(Debug, thiserror::Error)]
@@ -19,7 +19,7 @@ pub(crate) enum RegistryError {
     #[error(
         "another server listens on {0}, where connectors expect the SchemaRegistry of {1}; stop it, or give that file and correct it"
     )]
-    Taken(SocketAddr, PathBuf),
+    AddressInUse(SocketAddr, PathBuf),
     #[error("the schema registry failed to start: {0}")]
     Start(String),
 }
@@ -53,9 +53,9 @@ impl Platform {
         self.stop_registry().await;
         // Set first, in case this future is cancelled.
         self.running.registry = RegistryState::Failed;
-        let address = self.site.registry;
+        let address = self.env.registry;
         self.registry = Some(start(&self.running.broker_address, address, config).await?);
-        self.site.proxy.use_registry(address).await;
+        self.env.proxy.use_registry(address).await;
         self.running.registry =
             RegistryState::Running { name: name.to_owned(), config: config.clone(), address };
         Ok(())
@@ -64,7 +64,7 @@ impl Platform {
     pub(crate) async fn stop_registry(&mut self) {
         self.running.registry = RegistryState::Stopped;
         if let Some(registry) = self.registry.take() {
-            stop_in_time("schema registry", registry.shutdown()).await;
+            stop_with_timeout("schema registry", registry.shutdown()).await;
         }
     }
 }

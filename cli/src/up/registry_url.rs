@@ -25,7 +25,7 @@ impl Desired {
     /// Records a running but undeclared registry. Its file may be partly saved, so connectors must
     /// keep its address.
     pub(crate) fn note_absent_registry(&mut self, state: &RegistryState) {
-        self.absent_registry = schema_registry::taken_out(self, state).map(|key| key.name);
+        self.absent_registry = schema_registry::removed(self, state).map(|key| key.name);
     }
 
     /// Replaces the SchemaRegistry's Service with `address` in worker, connector and app settings.

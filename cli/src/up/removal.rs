@@ -5,7 +5,7 @@ use crds::topic::cluster_topic_config;
 use super::action::Action;
 use super::actual::Actual;
 use super::desired::Desired;
-use super::memory::{Applied, Memory};
+use super::inventory::{Applied, Inventory};
 use super::missing;
 use super::object::{Kind, ObjectKey};
 use super::plan::{Plan, Running};
@@ -17,26 +17,30 @@ impl Plan {
         &mut self,
         desired: &Desired,
         actual: &Actual,
-        memory: &Memory,
+        inventory: &Inventory,
         running: &Running,
     ) {
-        let wanted = desired.keys();
-        for (key, applied) in memory.objects() {
-            let paths = [missing::real(&applied.file), missing::entry(&applied.file)];
-            let is_broken = |broken| paths.iter().any(|path| path.starts_with(&broken));
-            let unknown = desired.broken.iter().map(|path| missing::real(path)).any(is_broken);
-            if wanted.contains(key) || unknown {
+        let declared = desired.keys();
+        for (key, applied) in inventory.objects() {
+            let paths =
+                [missing::canonicalize(&applied.file), missing::canonicalize_parent(&applied.file)];
+            let is_broken = |unreadable| paths.iter().any(|path| path.starts_with(&unreadable));
+            let unknown =
+                desired.unreadable.iter().map(|path| missing::canonicalize(path)).any(is_broken);
+            if declared.contains(key) || unknown {
                 continue;
             }
-            match removal(key, applied, desired, actual, memory) {
+            match removal(key, applied, desired, actual, inventory) {
                 Removal::Now(action) => self.actions.push((key.clone(), action)),
-                Removal::Later(topic) => {
+                Removal::Deferred(topic) => {
                     let detail = missing::until(&format!("topic {topic} is deleted"));
                     self.statuses.insert(key.clone(), Status::reconciling(detail));
                 }
-                Removal::Kept => self.notes.push(kept(&key.name, applied, &running.connect_url)),
+                Removal::Retained => {
+                    self.notes.push(retained_note(&key.name, applied, &running.connect_url))
+                }
                 Removal::Unknown => {}
-                Removal::Done => self.gone.push(key.clone()),
+                Removal::Done => self.finalized.push(key.clone()),
             }
         }
     }
@@ -46,9 +50,9 @@ impl Plan {
 enum Removal {
     Now(Action),
     /// This topic is deleted unless its object comes back.
-    Later(String),
+    Deferred(String),
     /// The connector keeps running because its file was not passed.
-    Kept,
+    Retained,
     /// The object may be in a file that is invalid or was not passed.
     Unknown,
     /// Nothing is left to remove.
@@ -60,47 +64,47 @@ fn removal(
     applied: &Applied,
     desired: &Desired,
     actual: &Actual,
-    memory: &Memory,
+    inventory: &Inventory,
 ) -> Removal {
     let name = || key.name.clone();
-    let is_taken_out = memory.missing().contains(key);
+    let is_removed = inventory.missing().contains(key);
     match (key.kind, &applied.delete_topic) {
         (Kind::Connector, _) if actual.connectors.contains_key(&key.name) => {
             let delete = || Removal::Now(Action::DeleteConnector { name: name() });
-            if is_taken_out { delete() } else { Removal::Kept }
+            if is_removed { delete() } else { Removal::Retained }
         }
         (Kind::StreamsApp, _) if actual.apps.contains_key(&key.name) => {
             let stop = || Removal::Now(Action::StopApp { name: name() });
-            if is_taken_out { stop() } else { Removal::Unknown }
+            if is_removed { stop() } else { Removal::Unknown }
         }
         // The offsets and transaction state topics are deleted only with the cluster.
         (Kind::Topic, Some(topic)) if cluster_topic_config(topic).is_some() => Removal::Done,
         (Kind::Topic, Some(topic))
             if actual.topics.contains_key(topic) && desired.topic_object(topic).is_none() =>
         {
-            let is_out_of_sight = |key| !memory.missing().contains(key);
-            if is_out_of_sight(key) || others(key, topic, memory).any(is_out_of_sight) {
+            let is_unlisted = |key| !inventory.missing().contains(key);
+            if is_unlisted(key) || others(key, topic, inventory).any(is_unlisted) {
                 Removal::Unknown
-            } else if memory.missing().is_recent(key) {
-                Removal::Later(topic.clone())
+            } else if inventory.missing().is_recent(key) {
+                Removal::Deferred(topic.clone())
             } else {
                 Removal::Now(Action::DeleteTopic { topic: topic.clone() })
             }
         }
         // The object may reappear, for example after a partial write, and must still own its topic.
-        (Kind::Topic, None) if memory.missing().is_recent(key) => Removal::Unknown,
-        (Kind::Topic, None) if !is_taken_out && is_there(applied, actual) => Removal::Unknown,
+        (Kind::Topic, None) if inventory.missing().is_recent(key) => Removal::Unknown,
+        (Kind::Topic, None) if !is_removed && topic_exists(applied, actual) => Removal::Unknown,
         _ => Removal::Done,
     }
 }
 
 /// Returns whether a Topic's Kafka topic exists. Earlier releases did not record its name.
-fn is_there(applied: &Applied, actual: &Actual) -> bool {
+fn topic_exists(applied: &Applied, actual: &Actual) -> bool {
     applied.topic.as_ref().is_none_or(|topic| actual.topics.contains_key(topic))
 }
 
 /// Returns the note for an undeclared connector that keeps running.
-fn kept(name: &str, applied: &Applied, connect_url: &str) -> String {
+fn retained_note(name: &str, applied: &Applied, connect_url: &str) -> String {
     format!(
         "connector {name} keeps running as described in {}, which was not given; to remove it: \
          curl -X DELETE {connect_url}/connectors/{name}",
@@ -112,9 +116,9 @@ fn kept(name: &str, applied: &Applied, connect_url: &str) -> String {
 fn others<'a>(
     key: &'a ObjectKey,
     topic: &'a str,
-    memory: &'a Memory,
+    inventory: &'a Inventory,
 ) -> impl Iterator<Item = &'a ObjectKey> {
-    let objects = memory.objects().filter(move |(other, _)| *other != key);
+    let objects = inventory.objects().filter(move |(other, _)| *other != key);
     let same = objects.filter(move |(_, other)| other.delete_topic.as_deref() == Some(topic));
     same.map(|(other, _)| other)
 }

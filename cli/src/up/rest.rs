@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 #[cfg(feature = "rest")]
 use {
-    super::platform::stop_in_time,
+    super::platform::stop_with_timeout,
     rest_proxy::{ProxyConfig, ProxyHandle, RestProxy, StartError},
     std::sync::Arc,
     tokio::sync::Mutex,
@@ -66,7 +66,7 @@ impl Proxy {
 
     pub(super) async fn stop(&self) {
         if let Some(proxy) = self.running.lock().await.take() {
-            stop_in_time("REST proxy", proxy.shutdown()).await;
+            stop_with_timeout("REST proxy", proxy.shutdown()).await;
         }
     }
 }

@@ -9,27 +9,27 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value as Json;
 
-use super::object::{Kind, Origin, Place, Refusal};
+use super::object::{Kind, Location, Origin, ValidationError};
 use crate::yaml::{Entry, Node, Position, Value};
 
 /// Substrings that mark a rule as impossible to evaluate locally.
-const NOT_HERE: [&str; 2] = ["oldSelf", "quantity("];
+const SERVER_ONLY_TERMS: [&str; 2] = ["oldSelf", "quantity("];
 
 /// Checks a document of `kind` against its definition.
-pub(super) fn check(kind: Kind, origin: &Origin) -> Result<(), Refusal> {
+pub(super) fn check(kind: Kind, origin: &Origin) -> Result<(), ValidationError> {
     let Some(schema) = schema(kind) else { return Ok(()) };
-    walk(schema, &origin.root, origin.root.at, "the object").map_err(|broken| {
-        let place = Place { file: Arc::clone(&origin.file), at: broken.at };
-        Refusal::new(place, broken.message)
+    walk(schema, &origin.root, origin.root.at, "the object").map_err(|violation| {
+        let location = Location { file: Arc::clone(&origin.file), at: violation.at };
+        ValidationError::new(location, violation.message)
     })
 }
 
-struct Broken {
+struct Violation {
     at: Position,
     message: String,
 }
 
-/// A constraint that a value does not meet. Except for `Described`, the text follows its name.
+/// A constraint that a value does not meet. Except for `Custom`, the text follows its name.
 #[derive(Debug, thiserror::Error)]
 enum ConstraintError {
     #[error("must have at least {min} {unit}, it has {len}")]
@@ -46,7 +46,7 @@ enum ConstraintError {
     Rule(String),
     /// A rule that has its own message.
     #[error("{0}")]
-    Described(String),
+    Custom(String),
 }
 
 fn schema(kind: Kind) -> Option<&'static Json> {
@@ -65,13 +65,13 @@ fn schema(kind: Kind) -> Option<&'static Json> {
 }
 
 /// Validates `node` recursively. `at` and `name` identify the value in errors.
-fn walk(schema: &Json, node: &Node, at: Position, name: &str) -> Result<(), Broken> {
+fn walk(schema: &Json, node: &Node, at: Position, name: &str) -> Result<(), Violation> {
     if matches!(node.value, Value::Null) {
         return Ok(());
     }
     bounds(schema, node).and_then(|()| rules(schema, node)).map_err(|error| match error {
-        ConstraintError::Described(message) => Broken { at, message },
-        error => Broken { at, message: format!("{name} {error}") },
+        ConstraintError::Custom(message) => Violation { at, message },
+        error => Violation { at, message: format!("{name} {error}") },
     })?;
     match &node.value {
         Value::Map(entries) => entries.iter().try_for_each(|entry| walk_entry(schema, entry)),
@@ -85,7 +85,7 @@ fn walk(schema: &Json, node: &Node, at: Position, name: &str) -> Result<(), Brok
     }
 }
 
-fn walk_entry(schema: &Json, entry: &Entry) -> Result<(), Broken> {
+fn walk_entry(schema: &Json, entry: &Entry) -> Result<(), Violation> {
     let inner = schema
         .get("properties")
         .and_then(|properties| properties.get(&entry.key))
@@ -150,7 +150,7 @@ fn rules(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
     let rules = schema.get("x-kubernetes-validations").and_then(Json::as_array);
     for rule in rules.into_iter().flatten() {
         let Some(source) = rule.get("rule").and_then(Json::as_str) else { continue };
-        if NOT_HERE.iter().any(|word| source.contains(word)) {
+        if SERVER_ONLY_TERMS.iter().any(|word| source.contains(word)) {
             continue;
         }
         let Ok(program) = cel::Program::compile(source) else { continue };
@@ -160,7 +160,7 @@ fn rules(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
         if let Ok(cel::Value::Bool(false)) = program.execute(&context) {
             let message = rule.get("message").and_then(Json::as_str);
             return Err(match message {
-                Some(message) => ConstraintError::Described(message.to_owned()),
+                Some(message) => ConstraintError::Custom(message.to_owned()),
                 None => ConstraintError::Rule(source.to_owned()),
             });
         }

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::desired::{DEFAULT_NAME, Desired};
-use super::kept::{self, KeptError};
 use super::last_registry::LastRegistry;
 use super::load::absolute;
 use super::object::{Kind, ObjectKey, Origin};
 use super::plan::Running;
+use super::state_file::{self, StateFileError};
 
 const FILE: &str = "settings.json";
 
@@ -23,12 +23,12 @@ pub(crate) type Config = BTreeMap<String, String>;
 
 /// A configurable component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum Component {
     Broker,
     Connect,
 }
 
-impl Part {
+impl Component {
     pub(crate) const ALL: [Self; 2] = [Self::Broker, Self::Connect];
 
     /// Returns the kind that configures this component.
@@ -41,7 +41,7 @@ impl Part {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Worked {
+pub(crate) struct KnownGood {
     /// Absolute path of the manifest that specified them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) file: Option<PathBuf>,
@@ -52,9 +52,9 @@ pub(crate) struct Worked {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LastSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    broker: Option<Worked>,
+    broker: Option<KnownGood>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    connect: Option<Worked>,
+    connect: Option<KnownGood>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) registry: Option<LastRegistry>,
 }
@@ -64,14 +64,14 @@ impl LastSettings {
     ///
     /// # Errors
     /// If the file exists but cannot be read.
-    pub(crate) fn load(folder: &Path) -> Result<Self, KeptError> {
-        kept::read_json(folder, FILE)
+    pub(crate) fn load(dir: &Path) -> Result<Self, StateFileError> {
+        state_file::read_json(dir, FILE)
     }
 
-    pub(crate) fn of(&self, part: Part) -> Option<&Worked> {
-        match part {
-            Part::Broker => self.broker.as_ref(),
-            Part::Connect => self.connect.as_ref(),
+    pub(crate) fn of(&self, component: Component) -> Option<&KnownGood> {
+        match component {
+            Component::Broker => self.broker.as_ref(),
+            Component::Connect => self.connect.as_ref(),
         }
     }
 
@@ -81,24 +81,26 @@ impl LastSettings {
     /// If the directory is not writable.
     pub(crate) fn update(
         &mut self,
-        folder: &Path,
+        dir: &Path,
         desired: &Desired,
         running: &Running,
-    ) -> Result<(), KeptError> {
-        let now = |part: Part| {
-            let config = running.config(part);
-            let described = desired.config(part).filter(|(_, wanted)| *wanted == config);
-            let before = self.of(part).filter(|last| last.config == *config);
+    ) -> Result<(), StateFileError> {
+        let now = |component: Component| {
+            let config = running.config(component);
+            let described =
+                desired.config(component).filter(|(_, desired_config)| *desired_config == config);
+            let before = self.of(component).filter(|last| last.config == *config);
             let file = match described {
                 Some((origin, _)) => Some(absolute(&origin.file)),
                 None => before.and_then(|last| last.file.clone()),
             };
-            Some(Worked { file, config: config.clone() })
+            Some(KnownGood { file, config: config.clone() })
         };
         let registry = LastRegistry::next(self.registry.as_ref(), desired, &running.registry);
-        let now = Self { broker: now(Part::Broker), connect: now(Part::Connect), registry };
+        let now =
+            Self { broker: now(Component::Broker), connect: now(Component::Connect), registry };
         if now != *self {
-            kept::write_json(folder, FILE, &now)?;
+            state_file::write_json(dir, FILE, &now)?;
             *self = now;
         }
         Ok(())
@@ -107,47 +109,51 @@ impl LastSettings {
 
 /// Returns notes about startup settings that none of the given files declares.
 pub(crate) fn notes(desired: &Desired, last: &LastSettings, running: &Running) -> Vec<String> {
-    let note = |part: Part| {
-        let worked = last.of(part).filter(|worked| !worked.config.is_empty())?;
-        let (kind, file) = (part.kind().name(), worked.file.as_ref()?.display());
-        Some(if running.config(part).is_empty() {
+    let note = |component: Component| {
+        let known_good = last.of(component).filter(|known_good| !known_good.config.is_empty())?;
+        let (kind, file) = (component.kind().name(), known_good.file.as_ref()?.display());
+        Some(if running.config(component).is_empty() {
             format!("the {kind} in {file} was removed: its settings revert to the defaults")
         } else {
             format!("the settings of the {kind} in {file} stay as they were")
         })
     };
-    let parts = Part::ALL.into_iter().filter(|part| desired.config(*part).is_none());
+    let parts = Component::ALL.into_iter().filter(|component| desired.config(*component).is_none());
     parts.filter_map(note).collect()
 }
 
 impl Desired {
-    /// Returns the origin and settings of the object that configures `part`.
-    pub(crate) fn config(&self, part: Part) -> Option<(&Origin, &Config)> {
-        match part {
-            Part::Broker => self.cluster.as_ref().map(|c| (&c.origin, &c.spec.config)),
-            Part::Connect => self.connect.as_ref().map(|c| (&c.origin, &c.spec.config)),
+    /// Returns the origin and settings of the object that configures `component`.
+    pub(crate) fn config(&self, component: Component) -> Option<(&Origin, &Config)> {
+        match component {
+            Component::Broker => self.cluster.as_ref().map(|c| (&c.origin, &c.spec.config)),
+            Component::Connect => self.connect.as_ref().map(|c| (&c.origin, &c.spec.config)),
         }
     }
 
-    /// Returns the key of the object that configures `part`, or the default key.
-    pub(crate) fn object_of(&self, part: Part) -> ObjectKey {
-        let name = match part {
-            Part::Broker => self.cluster.as_ref().map(|cluster| &cluster.name),
-            Part::Connect => self.connect.as_ref().map(|connect| &connect.name),
+    /// Returns the key of the object that configures `component`, or the default key.
+    pub(crate) fn object_of(&self, component: Component) -> ObjectKey {
+        let name = match component {
+            Component::Broker => self.cluster.as_ref().map(|cluster| &cluster.name),
+            Component::Connect => self.connect.as_ref().map(|connect| &connect.name),
         };
-        ObjectKey::new(part.kind(), name.map_or(DEFAULT_NAME, String::as_str))
+        ObjectKey::new(component.kind(), name.map_or(DEFAULT_NAME, String::as_str))
     }
 
-    /// Returns the settings for `part`, or `None` if its object may be unreadable and there are no
-    /// previous settings.
-    pub(crate) fn settings(&self, part: Part, last: Option<&Worked>) -> Option<Config> {
-        if let Some((_, config)) = self.config(part) {
+    /// Returns the settings for `component`, or `None` if its object may be unreadable and there
+    /// are no previous settings.
+    pub(crate) fn settings(
+        &self,
+        component: Component,
+        last: Option<&KnownGood>,
+    ) -> Option<Config> {
+        if let Some((_, config)) = self.config(component) {
             return Some(config.clone());
         }
-        let is_gone = match last.and_then(|last| last.file.as_deref()) {
-            Some(file) => self.is_taken_out(part.kind(), file),
-            None => !self.may_be_rejected(part.kind()),
+        let is_removed = match last.and_then(|last| last.file.as_deref()) {
+            Some(file) => self.is_removed(component.kind(), file),
+            None => !self.may_be_rejected(component.kind()),
         };
-        if is_gone { Some(Config::new()) } else { last.map(|last| last.config.clone()) }
+        if is_removed { Some(Config::new()) } else { last.map(|last| last.config.clone()) }
     }
 }

@@ -1,9 +1,9 @@
 //! Starts the platform with the desired settings, falling back to others if they fail.
 
 use super::desired::Desired;
-use super::object::Refusal;
-use super::platform::{Platform, PlatformError, Site};
-use super::settings::{Config, LastSettings, Part, Worked};
+use super::object::ValidationError;
+use super::platform::{Environment, Platform, PlatformError};
+use super::settings::{Component, Config, KnownGood, LastSettings};
 
 /// Explains why the defaults are not used as a fallback.
 const UNKNOWN: &str = "the previous settings are unknown, and the defaults could delete records or restart \
@@ -11,25 +11,25 @@ const UNKNOWN: &str = "the previous settings are unknown, and the defaults could
 
 /// Preferred and fallback settings of a component.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Choice {
+pub(crate) struct Candidates {
     config: Config,
-    otherwise: Option<Config>,
+    fallback: Option<Config>,
 }
 
-impl Choice {
-    pub(crate) fn new(config: Config, otherwise: Option<Config>) -> Self {
-        let otherwise = otherwise.filter(|other| *other != config);
-        Self { config, otherwise }
+impl Candidates {
+    pub(crate) fn new(config: Config, fallback: Option<Config>) -> Self {
+        let fallback = fallback.filter(|other| *other != config);
+        Self { config, fallback }
     }
 }
 
 /// A component that used its fallback settings, and the original error.
-pub(crate) type NotTaken = (Part, PlatformError);
+pub(crate) type Fallback = (Component, PlatformError);
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StartError {
     #[error("{0}; {UNKNOWN}")]
-    Settings(Refusal),
+    Settings(ValidationError),
     #[error(transparent)]
     Platform(#[from] PlatformError),
 }
@@ -39,30 +39,30 @@ pub(crate) enum StartError {
 /// # Errors
 /// If a component fails with both.
 pub(crate) async fn start(
-    site: Site,
-    mut broker: Choice,
-    mut connect: Choice,
-) -> Result<(Platform, Vec<NotTaken>), PlatformError> {
-    let (mut not_taken, mut connect_refused) = (Vec::new(), None);
+    env: Environment,
+    mut broker: Candidates,
+    mut connect: Candidates,
+) -> Result<(Platform, Vec<Fallback>), PlatformError> {
+    let (mut fallbacks, mut connect_rejected) = (Vec::new(), None);
     loop {
-        let started = Platform::start(site.clone(), broker.config.clone(), connect.config.clone());
+        let started = Platform::start(env.clone(), broker.config.clone(), connect.config.clone());
         let error = match started.await {
             Ok(mut platform) => {
-                platform.running.connect_refused = connect_refused;
-                return Ok((platform, not_taken));
+                platform.running.connect_rejected = connect_rejected;
+                return Ok((platform, fallbacks));
             }
             Err(error) => error,
         };
-        let choice = match error.part() {
-            Part::Broker => &mut broker,
-            Part::Connect => &mut connect,
+        let candidates = match error.component() {
+            Component::Broker => &mut broker,
+            Component::Connect => &mut connect,
         };
-        let Some(other) = choice.otherwise.take() else { return Err(error) };
-        let refused = std::mem::replace(&mut choice.config, other);
-        if error.part() == Part::Connect {
-            connect_refused = Some(refused);
+        let Some(other) = candidates.fallback.take() else { return Err(error) };
+        let rejected = std::mem::replace(&mut candidates.config, other);
+        if error.component() == Component::Connect {
+            connect_rejected = Some(rejected);
         }
-        not_taken.push((error.part(), error));
+        fallbacks.push((error.component(), error));
     }
 }
 
@@ -71,17 +71,19 @@ pub(crate) async fn start(
 /// # Errors
 /// If [`start`] fails, or the settings are invalid and no previous settings are stored.
 pub(crate) async fn first_start(
-    site: Site,
+    env: Environment,
     desired: &Desired,
     last: &LastSettings,
     has_data: bool,
 ) -> Result<Platform, StartError> {
-    let choose = |part| choose(part, desired, last.of(part), has_data);
-    let (broker, connect) = (choose(Part::Broker)?, choose(Part::Connect)?);
-    match start(site, broker, connect).await {
+    let choose = |component| choose(component, desired, last.of(component), has_data);
+    let (broker, connect) = (choose(Component::Broker)?, choose(Component::Connect)?);
+    match start(env, broker, connect).await {
         Ok((platform, _)) => Ok(platform),
-        Err(error) => Err(match desired.blame(&error) {
-            Some(refusal) if last.of(error.part()).is_none() => StartError::Settings(refusal),
+        Err(error) => Err(match desired.locate_error(&error) {
+            Some(validation_error) if last.of(error.component()).is_none() => {
+                StartError::Settings(validation_error)
+            }
             _ => error.into(),
         }),
     }
@@ -89,50 +91,50 @@ pub(crate) async fn first_start(
 
 /// Chooses a component's startup settings.
 pub(super) fn choose(
-    part: Part,
+    component: Component,
     desired: &Desired,
-    last: Option<&Worked>,
+    last: Option<&KnownGood>,
     has_data: bool,
-) -> Result<Choice, StartError> {
-    let otherwise = match last {
+) -> Result<Candidates, StartError> {
+    let fallback = match last {
         Some(last) => Some(last.config.clone()),
-        None => (!has_data).then(|| harmless(part)),
+        None => (!has_data).then(|| interim_settings(component)),
     };
-    match (desired.settings(part, last), otherwise) {
+    match (desired.settings(component, last), fallback) {
         // The defaults need no fallback.
-        (Some(config), _) if config.is_empty() => Ok(Choice::new(config, None)),
-        (Some(config), otherwise) => Ok(Choice::new(config, otherwise)),
-        (None, Some(config)) => Ok(Choice::new(config, None)),
+        (Some(config), _) if config.is_empty() => Ok(Candidates::new(config, None)),
+        (Some(config), fallback) => Ok(Candidates::new(config, fallback)),
+        (None, Some(config)) => Ok(Candidates::new(config, None)),
         (None, None) => {
-            let of_kind = desired.refused.iter().find(|(key, _)| key.kind == part.kind());
-            let refusal = of_kind.map(|(_, refusal)| refusal).or(desired.anonymous.first());
-            match refusal {
-                Some(refusal) => Err(StartError::Settings(refusal.clone())),
-                None => Ok(Choice::new(Config::new(), None)),
+            let of_kind = desired.rejected.iter().find(|(key, _)| key.kind == component.kind());
+            let error = of_kind.map(|(_, error)| error).or(desired.unidentified.first());
+            match error {
+                Some(error) => Err(StartError::Settings(error.clone())),
+                None => Ok(Candidates::new(Config::new(), None)),
             }
         }
     }
 }
 
 /// Returns interim settings for a new directory, with time-based retention disabled.
-fn harmless(part: Part) -> Config {
-    match part {
-        Part::Broker => [("log.retention.ms".to_owned(), "-1".to_owned())].into(),
-        Part::Connect => Config::new(),
+fn interim_settings(component: Component) -> Config {
+    match component {
+        Component::Broker => [("log.retention.ms".to_owned(), "-1".to_owned())].into(),
+        Component::Connect => Config::new(),
     }
 }
 
 impl Desired {
     /// Locates the manifest setting that `error` mentions, if any.
-    fn blame(&self, error: &PlatformError) -> Option<Refusal> {
-        let (origin, config) = self.config(error.part())?;
-        let key = named_in(&error.to_string(), config)?;
-        Some(Refusal::new(origin.at(&["spec", "config", key]), error.to_string()))
+    fn locate_error(&self, error: &PlatformError) -> Option<ValidationError> {
+        let (origin, config) = self.config(error.component())?;
+        let key = mentioned_key(&error.to_string(), config)?;
+        Some(ValidationError::new(origin.at(&["spec", "config", key]), error.to_string()))
     }
 }
 
 /// Returns the key mentioned in `message`. One key may be a substring of another.
-pub(crate) fn named_in<'a>(message: &str, config: &'a Config) -> Option<&'a str> {
+pub(crate) fn mentioned_key<'a>(message: &str, config: &'a Config) -> Option<&'a str> {
     let named = config.keys().filter(|key| message.contains(key.as_str()));
     named.max_by_key(|key| key.len()).map(String::as_str)
 }

@@ -1,13 +1,13 @@
 //! Object status, named after the Kubernetes conditions.
 
-use super::object::Refusal;
+use super::object::ValidationError;
 
 /// An object's state. `Stalled` needs user action, while `Reconciling` resolves automatically.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum State {
     Reconciling,
     Ready,
-    Stalled(Refusal),
+    Stalled(ValidationError),
 }
 
 impl State {
@@ -38,8 +38,8 @@ impl Status {
         Self { state: State::Reconciling, detail: detail.into(), note: None }
     }
 
-    pub(crate) fn stalled(refusal: Refusal) -> Self {
-        Self { detail: refusal.to_string(), state: State::Stalled(refusal), note: None }
+    pub(crate) fn stalled(error: ValidationError) -> Self {
+        Self { detail: error.to_string(), state: State::Stalled(error), note: None }
     }
 
     pub(crate) fn is_ready(&self) -> bool {

@@ -2,20 +2,20 @@
 
 mod applied_topics;
 mod apps;
+mod bootstrap;
+mod changed_paths;
 mod changes;
 mod connectors;
 mod files;
-mod founding;
-mod given;
+mod inventory;
 mod manual;
-mod memory;
-mod moved;
-mod refusals;
 mod registry;
+mod relocation;
 mod removal;
 mod settings;
 mod topics;
-mod votes;
+mod validation;
+mod voters;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,8 +23,8 @@ use std::sync::Arc;
 use super::actual::{Actual, ActualConnector, ActualTopic};
 use super::desired::Desired;
 use super::files::Content;
+use super::inventory::{Applied, Inventory};
 use super::load::{absolute, load};
-use super::memory::{Applied, Memory};
 use super::object::{Kind, ObjectKey};
 use super::plan::{Plan, Running, plan};
 use super::status::State;
@@ -38,18 +38,18 @@ fn desired(text: &str) -> Desired {
 }
 
 fn planned(text: &str, actual: &Actual) -> Plan {
-    plan(&desired(text), actual, &Memory::default(), &Running::default())
+    plan(&desired(text), actual, &Inventory::default(), &Running::default())
 }
 
 /// Returns the errors of all objects and unidentified documents.
-fn refusals(text: &str, actual: &Actual) -> Vec<String> {
+fn errors(text: &str, actual: &Actual) -> Vec<String> {
     let desired = desired(text);
-    let plan = plan(&desired, actual, &Memory::default(), &Running::default());
+    let plan = plan(&desired, actual, &Inventory::default(), &Running::default());
     let stalled = plan.statuses.values().filter_map(|status| match &status.state {
-        State::Stalled(refusal) => Some(refusal.to_string()),
+        State::Stalled(error) => Some(error.to_string()),
         _ => None,
     });
-    stalled.chain(desired.anonymous.iter().map(ToString::to_string)).collect()
+    stalled.chain(desired.unidentified.iter().map(ToString::to_string)).collect()
 }
 
 fn actions(plan: &Plan) -> Vec<String> {

@@ -2,29 +2,34 @@
 
 use super::actual::Actual;
 use super::desired::{Desired, kafka_name_of};
-use super::object::{Kind, ObjectKey, Place, Refusal};
+use super::object::{Kind, Location, ObjectKey, ValidationError};
 
 /// Availability of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Need {
-    There,
+pub(crate) enum Availability {
+    Exists,
     /// Expected from a Topic object, possibly after a fix. Holds the interim status message.
-    Coming(String),
-    Missing(Refusal),
+    Pending(String),
+    Missing(ValidationError),
 }
 
-/// Looks up `topic`, which is referenced at `place`.
-pub(crate) fn need(topic: &str, place: Place, desired: &Desired, actual: &Actual) -> Need {
+/// Looks up `topic`, which is referenced at `location`.
+pub(crate) fn availability(
+    topic: &str,
+    location: Location,
+    desired: &Desired,
+    actual: &Actual,
+) -> Availability {
     if actual.topics.contains_key(topic) {
-        return Need::There;
+        return Availability::Exists;
     }
     if let Some(object) = desired.topic_object(topic) {
-        return Need::Coming(format!("waiting for Topic/{}", object.name));
+        return Availability::Pending(format!("waiting for Topic/{}", object.name));
     }
     // An invalid Topic object may declare this topic and reports its own error.
-    if desired.refused.contains_key(&ObjectKey::new(Kind::Topic, topic)) {
-        return Need::Missing(Refusal::new(
-            place,
+    if desired.rejected.contains_key(&ObjectKey::new(Kind::Topic, topic)) {
+        return Availability::Missing(ValidationError::new(
+            location,
             format!(
                 "topic '{topic}' is missing because Topic/{topic} was rejected; correct that first"
             ),
@@ -36,8 +41,8 @@ pub(crate) fn need(topic: &str, place: Place, desired: &Desired, actual: &Actual
         Some(near) => format!("did you mean '{near}'? Else add a Topic object"),
         None => "add a Topic object for it".to_owned(),
     };
-    Need::Missing(Refusal::new(
-        place,
+    Availability::Missing(ValidationError::new(
+        location,
         format!("topic '{topic}' does not exist; {hint}, or run: vltava topic create {topic}"),
     ))
 }

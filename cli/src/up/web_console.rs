@@ -14,7 +14,7 @@ use super::files::{Content, Files};
 use super::object::{Kind, ObjectKey};
 use super::platform::Platform;
 use super::reconcile::schema_registry::RegistryState;
-use super::settings::Part;
+use super::settings::Component;
 use super::status::{State, Status};
 use crate::objects::objects;
 use crate::yaml::{documents, from_node};
@@ -146,7 +146,7 @@ fn runtime(
     let mut add = |key, annotation, address: Option<SocketAddr>| {
         all.entry(key).or_default().apis.extend(address.map(|address| (annotation, address)));
     };
-    add(desired.object_of(Part::Connect), Resource::URL, Some(platform.connect.rest_addr()));
+    add(desired.object_of(Component::Connect), Resource::URL, Some(platform.connect.rest_addr()));
     if let RegistryState::Running { name, address, .. } = &platform.running.registry {
         add(ObjectKey::new(Kind::SchemaRegistry, name), Resource::URL, Some(*address));
     }

@@ -23,7 +23,7 @@ pub(crate) struct SyntaxError {
 
 /// Parses the non-empty documents of `text` in order.
 pub(crate) fn documents(text: &str) -> Vec<Result<Document, SyntaxError>> {
-    cut(&with_line_feeds(text.strip_prefix('\u{feff}').unwrap_or(text)))
+    split(&normalize_newlines(text.strip_prefix('\u{feff}').unwrap_or(text)))
         .into_iter()
         .filter_map(|(lines_before, part)| match read(part) {
             Ok(mut root) => {
@@ -39,7 +39,7 @@ pub(crate) fn documents(text: &str) -> Vec<Result<Document, SyntaxError>> {
 }
 
 /// Normalizes CR and CRLF to LF, as YAML specifies.
-fn with_line_feeds(text: &str) -> Cow<'_, str> {
+fn normalize_newlines(text: &str) -> Cow<'_, str> {
     if text.contains('\r') {
         Cow::Owned(text.replace("\r\n", "\n").replace('\r', "\n"))
     } else {
@@ -73,7 +73,7 @@ fn first_sentence(message: &str) -> String {
 }
 
 /// Splits `text` into (line offset, part) pairs. Excludes markers but keeps text after `---`.
-fn cut(text: &str) -> Vec<(u32, &str)> {
+fn split(text: &str) -> Vec<(u32, &str)> {
     let mut parts = Vec::new();
     let (mut start, mut start_line) = (0, 0);
     let (mut offset, mut line_number) = (0, 0u32);
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_line_ending_and_a_byte_order_mark_are_read() {
+    fn accepts_any_line_ending_and_bom() {
         let text = "# a comment\na: 1\n---\nb: |\n  x\n  y\n";
         for ending in ["\n", "\r", "\r\n"] {
             let found = documents(&format!("\u{feff}{}", text.replace('\n', ending)));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_with_units_stay_text_and_markers_inside_text_are_not_markers() {
+    fn keeps_quantities_and_embedded_markers_as_text() {
         let document =
             documents("size: 10Gi\ntext: |\n  ---\n  still text\n").remove(0).expect("valid");
         assert_eq!(document.root.get("size").and_then(Node::as_str), Some("10Gi"));

@@ -6,16 +6,16 @@
 //!
 //! This module must not depend on Kubernetes, Kafka or the file system.
 
+mod de;
 mod documents;
 mod node;
 mod path;
-mod shape;
 mod suggest;
 
+pub(crate) use de::from_node;
 pub(crate) use documents::documents;
 pub(crate) use node::{Entry, Node, Position, Value};
 pub(crate) use path::{Segment, parse_path};
-pub(crate) use shape::from_node;
 pub(crate) use suggest::nearest;
 #[cfg(feature = "kubernetes")]
-pub(crate) use {documents::SyntaxError, shape::ShapeError};
+pub(crate) use {de::DeserializeError, documents::SyntaxError};

@@ -11,14 +11,16 @@ pub(crate) fn nearest<'a>(
     let allowed = MAX_EDITS.min(word.chars().count() / 2);
     candidates
         .into_iter()
-        .map(|candidate| (edits(&word.to_lowercase(), &candidate.to_lowercase()), candidate))
+        .map(|candidate| {
+            (edit_distance(&word.to_lowercase(), &candidate.to_lowercase()), candidate)
+        })
         .filter(|(count, _)| *count <= allowed)
         .min_by_key(|(count, _)| *count)
         .map(|(_, candidate)| candidate)
 }
 
 /// Returns the Levenshtein distance in characters.
-fn edits(a: &str, b: &str) -> usize {
+fn edit_distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, from) in a.chars().enumerate() {

@@ -9,7 +9,7 @@ fn the_examples_pass_their_own_tests() {
         let path = example.path("app.yaml").display().to_string();
         let report = succeed(&["app", "test", &path], "");
         assert!(report.contains("2 passed, 0 failed"), "{report}");
-        succeed(&["app", "check", example.folder()], "");
+        succeed(&["app", "check", example.dir()], "");
     }
 }
 
@@ -35,10 +35,10 @@ fn reports_compile_error_with_line() {
     for command in ["check", "test"] {
         let output = vltava(&["app", command, &path]);
         assert_eq!(output.status.code(), Some(1));
-        let said = String::from_utf8_lossy(&output.stderr);
+        let stderr = String::from_utf8_lossy(&output.stderr);
         assert!(
-            said.starts_with(&format!("error: {path}:{line}: ")) && said.contains("lowr"),
-            "{said}"
+            stderr.starts_with(&format!("error: {path}:{line}: ")) && stderr.contains("lowr"),
+            "{stderr}"
         );
     }
 }
@@ -50,16 +50,17 @@ fn reports_unknown_operation_with_step_and_line() {
     let line = 1 + app.lines().position(|line| line.contains("count: {}")).expect("the step");
     example.write("app.yaml", &app.replace("count: {}", "cuont: {}"));
     let path = example.path("app.yaml").display().to_string();
-    let said = String::from_utf8(vltava(&["app", "check", &path]).stderr).unwrap();
+    let stderr = String::from_utf8(vltava(&["app", "check", &path]).stderr).unwrap();
     assert!(
-        said.starts_with(&format!("error: {path}:{line}: the step `counts` has an unknown field")),
-        "{said}"
+        stderr
+            .starts_with(&format!("error: {path}:{line}: the step `counts` has an unknown field")),
+        "{stderr}"
     );
-    assert!(said.contains("did you mean 'count'?"), "{said}");
+    assert!(stderr.contains("did you mean 'count'?"), "{stderr}");
 }
 
 #[test]
-fn an_app_is_drawn_with_its_topics_and_stores() {
+fn graph_shows_topics_and_stores() {
     let example = Example::copy("wordcount");
     let svg = succeed(&["app", "graph", &example.path("app.yaml").display().to_string()], "");
     assert!(svg.starts_with("<svg ") && svg.ends_with("</svg>\n"), "{svg}");
@@ -67,18 +68,18 @@ fn an_app_is_drawn_with_its_topics_and_stores() {
 }
 
 #[test]
-fn an_app_without_pipelines_needs_an_image_and_is_not_run_here() {
+fn app_without_pipelines_requires_image() {
     let example = Example::copy("custom-app");
     let (app, path) = (example.read("app.yaml"), example.path("app.yaml").display().to_string());
-    let said = succeed(&["app", "check", example.folder()], "");
-    assert_eq!(said, "anagrams: not checked, its topology is in its image\n");
-    let refusal = |command| String::from_utf8(vltava(&["app", command, &path]).stderr).unwrap();
-    assert!(refusal("graph").contains("is in its image"));
+    let stderr = succeed(&["app", "check", example.dir()], "");
+    assert_eq!(stderr, "anagrams: not checked, its topology is in its image\n");
+    let rejection = |command| String::from_utf8(vltava(&["app", command, &path]).stderr).unwrap();
+    assert!(rejection("graph").contains("is in its image"));
     let with_source = format!("{app}  sources: [{{name: in, topic: in}}]\n");
     for text in [with_source.replace("  image: anagrams:1\n", ""), with_source] {
         example.write("app.yaml", &text);
-        let said = refusal("check");
-        assert!(said.contains("an application has pipelines, or else an image"), "{said}");
+        let stderr = rejection("check");
+        assert!(stderr.contains("an application has pipelines, or else an image"), "{stderr}");
     }
 }
 
@@ -86,12 +87,12 @@ fn an_app_without_pipelines_needs_an_image_and_is_not_run_here() {
 fn reset_rejects_running_app_and_dry_run_deletes_nothing() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
     let (kafka, path) = (up.kafka(), example.path("app.yaml").display().to_string());
     let output = vltava(&["app", "reset", &path, "-b", &kafka]);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(1) && said.contains("still has members"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(1) && stderr.contains("still has members"), "{stderr}");
 
     // An app without workers whose id is a prefix of the other's.
     let other = example.path("other.txt").display().to_string();

@@ -16,8 +16,8 @@ fn valid_objects_run_and_exit_code_reports_errors() {
         bad("no-type", "  partitions: two")
     );
     example.write("bad.yaml", &text);
-    let (status, said) = Up::start(["-f", example.folder(), "--ephemeral", "--once"]).end();
-    assert_eq!(status.code(), Some(1), "{said}");
+    let (status, stderr) = Up::start(["-f", example.dir(), "--ephemeral", "--once"]).end();
+    assert_eq!(status.code(), Some(1), "{stderr}");
     let file = example.path("bad.yaml").display().to_string();
     for expected in [
         format!("error: {file}:6: unknown field 'partitons'; did you mean 'partitions'?"),
@@ -28,7 +28,7 @@ fn valid_objects_run_and_exit_code_reports_errors() {
         "is not valid YAML".to_owned(),
         "error: 4 objects cannot run; see the errors above".to_owned(),
     ] {
-        assert!(said.contains(&expected), "no '{expected}' in:\n{said}");
+        assert!(stderr.contains(&expected), "no '{expected}' in:\n{stderr}");
     }
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
 }
@@ -38,17 +38,17 @@ fn partitions_cannot_be_reduced() {
     let example = Example::copy("wordcount");
     let topics = example.read("topics.yaml");
     example.write("topics.yaml", &topics.replacen("partitions: 1", "partitions: 3", 1));
-    let args = ["-f", example.folder(), "--data-dir", &example.data(), "--once"];
+    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once"];
     assert!(Up::start(args).end().0.success());
     example.write("topics.yaml", &topics);
-    let (status, said) = Up::start(args).end();
-    assert_eq!(status.code(), Some(1), "{said}");
+    let (status, stderr) = Up::start(args).end();
+    assert_eq!(status.code(), Some(1), "{stderr}");
     let expected = format!(
         "error: {}:9: topic 'lines' has 3 partitions and Kafka cannot remove any; set \
          partitions: 3 or create another topic",
         example.path("topics.yaml").display()
     );
-    assert!(said.contains(&expected), "{said}");
+    assert!(stderr.contains(&expected), "{stderr}");
 }
 
 #[test]
@@ -59,9 +59,9 @@ fn platform_runs_without_invalid_broker_settings() {
         "cluster.yaml",
         &cluster.replacen("spec:\n", "spec:\n  config:\n    num.partitions: none\n", 1),
     );
-    let (status, said) = Up::start(["-f", example.folder(), "--ephemeral", "--once"]).end();
-    assert_eq!(status.code(), Some(1), "{said}");
-    assert!(said.contains("cluster.yaml:9: ") && said.contains("num.partitions"), "{said}");
+    let (status, stderr) = Up::start(["-f", example.dir(), "--ephemeral", "--once"]).end();
+    assert_eq!(status.code(), Some(1), "{stderr}");
+    assert!(stderr.contains("cluster.yaml:9: ") && stderr.contains("num.partitions"), "{stderr}");
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
 }
 
@@ -69,10 +69,10 @@ fn platform_runs_without_invalid_broker_settings() {
 fn connectors_keep_running_after_invalid_settings_edit() {
     let example = Example::copy("wordcount");
     let cluster = example.read("cluster.yaml");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
-    let wrong = "spec:\n  config:\n    num.partitions: none\n";
-    example.write("cluster.yaml", &cluster.replacen("spec:\n", wrong, 1));
+    let invalid = "spec:\n  config:\n    num.partitions: none\n";
+    example.write("cluster.yaml", &cluster.replacen("spec:\n", invalid, 1));
     up.wait_for("num.partitions");
     example.append("lines.txt", "unheard\n");
     example

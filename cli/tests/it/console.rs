@@ -25,6 +25,6 @@ fn up_fails_if_the_requested_console_port_is_in_use() {
 #[test]
 fn up_once_has_no_console() {
     let example = Example::copy("wordcount");
-    let (status, log) = Up::start(["--ephemeral", "--once", "-f", example.folder()]).end();
+    let (status, log) = Up::start(["--ephemeral", "--once", "-f", example.dir()]).end();
     assert!(status.success() && !log.contains("Console"), "{log}");
 }

@@ -17,7 +17,7 @@ fn object(kind: &str, name: &str, spec: &str) -> String {
 }
 
 #[test]
-fn exit_code_tells_complete_from_incomplete_and_invalid() {
+fn exit_code_distinguishes_complete_incomplete_and_invalid() {
     let topic = |name, spec| object("KafkaTopic", name, spec);
     let (code, resources, report) =
         convert(&(topic("a", "{partitions: 2}") + &topic("b", "{partitions: 3}")));

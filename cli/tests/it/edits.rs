@@ -5,9 +5,9 @@ use rustix::process::Signal;
 use crate::process::{Example, Up, succeed};
 
 #[test]
-fn lines_and_edits_flow_through() {
+fn processes_appended_lines_and_manifest_edits() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     let kafka = up.kafka();
     up.wait_for("all 7 objects ready");
 
@@ -53,7 +53,7 @@ fn lines_and_edits_flow_through() {
 fn reports_rereading_of_edited_file() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "one\ntow\n");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
     example.wait_for_line(&up, "counts.txt", "tow\t1");
     let before = up.lines();
@@ -65,7 +65,7 @@ fn reports_rereading_of_edited_file() {
 #[test]
 fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
     let app = example.read("app.yaml");
     let line =
@@ -85,7 +85,7 @@ fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
 fn rejects_state_incompatible_edit_until_step_is_renamed() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
     let app = example.read("app.yaml");
     let line = 1 + app.lines().position(|line| line.contains("name: counts")).expect("the step");
@@ -94,8 +94,8 @@ fn rejects_state_incompatible_edit_until_step_is_renamed() {
         "        - {name: whole, mapValues: {value: int(value * 2.0)}}\n      to:\n",
     );
     example.write("app.yaml", &halves);
-    let said = up.wait_for(&format!("error: {}:{line}: ", example.path("app.yaml").display()));
-    assert!(said.contains("could not read the store `counts`: its value was long"), "{said}");
+    let stderr = up.wait_for(&format!("error: {}:{line}: ", example.path("app.yaml").display()));
+    assert!(stderr.contains("could not read the store `counts`: its value was long"), "{stderr}");
     example.append("lines.txt", "quicksilver\n");
     example.wait_for_line(&up, "counts.txt", "quicksilver\t2");
 
@@ -110,14 +110,14 @@ fn rejects_state_incompatible_edit_until_step_is_renamed() {
 fn rejects_join_with_mismatched_partitions_and_keeps_app_running() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
     let join = "  tables: [{name: names, topic: names}]\n  pipelines:\n    - {name: named, from: lines, to: {topic: word-counts, value: long}, steps: [{name: j, join: {with: names, value: size(right)}}]}\n";
     let topic = "apiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: names}\nspec: {clusterRef: {name: demo}, partitions: 2}\n---\n";
     let app = example.read("app.yaml").replace("  pipelines:\n", join);
     example.write("app.yaml", &format!("{topic}{app}"));
-    let said = up.wait_for("need the same number of partitions");
-    assert!(said.contains("`lines` (1)") && said.contains("`names` (2)"), "{said}");
+    let stderr = up.wait_for("need the same number of partitions");
+    assert!(stderr.contains("`lines` (1)") && stderr.contains("`names` (2)"), "{stderr}");
     example.append("lines.txt", "quicksilver\n");
     example.wait_for_line(&up, "counts.txt", "quicksilver\t2");
 }
@@ -125,7 +125,7 @@ fn rejects_join_with_mismatched_partitions_and_keeps_app_running() {
 #[test]
 fn removed_objects_stop_and_topics_are_retained() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.folder(), "--ephemeral"]);
+    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     let kafka = up.kafka();
     up.wait_for("all 7 objects ready");
     for name in ["app.yaml", "sink.yaml", "source.yaml", "topics.yaml"] {
@@ -153,8 +153,8 @@ fn deletes_topic_with_its_object_when_enabled() {
     example.write("topics/scratch.yaml", &topic("scratch"));
     example.write("other.yaml", &topic("other"));
     let listed = |up: &Up| succeed(&["topic", "list", "-b", &up.kafka()], "");
-    let (folder, other) = (topics.display().to_string(), example.path("other.yaml"));
-    let up = Up::start(["-f", &folder, "--data-dir", &data]);
+    let (dir, other) = (topics.display().to_string(), example.path("other.yaml"));
+    let up = Up::start(["-f", &dir, "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     up.signal(Signal::INT);
     assert!(up.end().0.success());
@@ -166,7 +166,7 @@ fn deletes_topic_with_its_object_when_enabled() {
     up.signal(Signal::INT);
     assert!(up.end().0.success());
 
-    let up = Up::start(["-f", &folder, "--data-dir", &data]);
+    let up = Up::start(["-f", &dir, "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     std::fs::remove_file(topics.join("scratch.yaml")).expect("removed");
     up.wait_for("topic scratch is deleted if it is still missing after 20 s");
@@ -176,13 +176,13 @@ fn deletes_topic_with_its_object_when_enabled() {
 }
 
 #[test]
-fn a_topic_whose_object_comes_back_during_a_restart_is_kept() {
+fn retains_topic_redeclared_during_restart() {
     let example = Example::copy("wordcount");
     std::fs::create_dir(example.path("given")).expect("made");
     let text = "apiVersion: vltava.dev/v1alpha1\nkind: Cluster\nmetadata: {name: demo}\nspec:\n  config: {num.partitions: \"2\"}\n---\napiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: scratch}\nspec: {clusterRef: {name: demo}, deletionPolicy: delete}\n";
     example.write("given/all.yaml", text);
-    let folder = example.path("given").display().to_string();
-    let up = Up::start(["-f", &folder, "--data-dir", &example.data()]);
+    let dir = example.path("given").display().to_string();
+    let up = Up::start(["-f", &dir, "--data-dir", &example.data()]);
     up.wait_for("all 2 objects ready");
     let kafka = up.kafka();
     succeed(&["produce", "scratch", "-b", &kafka], "kept\n");

@@ -27,14 +27,14 @@ fn once_emits_open_windows_and_reports_counts() {
     let example = Example::copy("wordcount");
     example.write("app.yaml", APP);
     example.write("lines.txt", &(0..5_000).map(|ms| format!("{ms}\n")).collect::<String>());
-    let args = ["-f", example.folder(), "--data-dir", &example.data(), "--once", "--query-port=0"];
-    let (_, said) = Up::start(args).end();
-    assert!(said.contains("5,000 records read, 20 written, 0 late, 0 failed"), "{said}");
+    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once", "--query-port=0"];
+    let (_, stderr) = Up::start(args).end();
+    assert!(stderr.contains("5,000 records read, 20 written, 0 late, 0 failed"), "{stderr}");
     assert_eq!(example.read("counts.txt").matches("\t250\n").count(), 20);
 
     example.append("lines.txt", "7\n4999\nnoon\n");
-    let (_, said) = Up::start(args).end();
-    assert!(said.contains("3 records read, 1 written, 1 late, 1 failed"), "{said}");
+    let (_, stderr) = Up::start(args).end();
+    assert!(stderr.contains("3 records read, 1 written, 1 late, 1 failed"), "{stderr}");
     assert!(example.read("counts.txt").ends_with("4000\t251\n"));
 }
 
@@ -43,6 +43,6 @@ fn ephemeral_run_does_not_promise_to_resume() {
     let up = Up::start(["--ephemeral"]);
     up.kafka();
     up.signal(rustix::process::Signal::INT);
-    let (_, said) = up.end();
-    assert!(said.contains("stopped; the temporary data is deleted"), "{said}");
+    let (_, stderr) = up.end();
+    assert!(stderr.contains("stopped; the temporary data is deleted"), "{stderr}");
 }

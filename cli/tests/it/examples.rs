@@ -29,17 +29,17 @@ pub(crate) fn last_counts(text: &str) -> BTreeMap<String, u64> {
 #[test]
 fn wordcount_counts_every_word_once() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.folder(), "--data-dir", &example.data(), "--once"]);
-    let (status, said) = up.end();
-    assert!(status.success(), "{said}");
-    assert!(said.contains("written, 0 late, 0 failed"), "{said}");
+    let up = Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--once"]);
+    let (status, stderr) = up.end();
+    assert!(status.success(), "{stderr}");
+    assert!(stderr.contains("written, 0 late, 0 failed"), "{stderr}");
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
 }
 
 #[test]
 fn second_run_processes_only_appended_lines() {
     let example = Example::copy("wordcount");
-    let args = ["-f", example.folder(), "--data-dir", &example.data(), "--once"];
+    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once"];
     assert!(Up::start(args).end().0.success());
     let first = example.read("counts.txt");
 
@@ -56,9 +56,9 @@ fn second_run_processes_only_appended_lines() {
 #[test]
 fn users_per_region_follows_moves() {
     let example = Example::copy("users-per-region");
-    let up = Up::start(["-f", example.folder(), "--ephemeral", "--once"]);
-    let (status, said) = up.end();
-    assert!(status.success(), "{said}");
+    let up = Up::start(["-f", example.dir(), "--ephemeral", "--once"]);
+    let (status, stderr) = up.end();
+    assert!(status.success(), "{stderr}");
 
     let mut region_of = BTreeMap::new();
     for line in example.read("moves.txt").lines() {
@@ -77,7 +77,7 @@ fn users_per_region_follows_moves() {
 #[test]
 fn topic_status_does_not_count_transaction_markers() {
     let example = Example::copy("wordcount");
-    let args = ["-f", example.folder(), "--data-dir", &example.data(), "--once"];
+    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once"];
     assert!(Up::start(args).end().0.success());
     let (_, output) = Up::start(args).end();
     let expected =

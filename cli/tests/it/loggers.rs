@@ -38,8 +38,8 @@ async fn get(url: &str) -> Value {
 async fn put(url: &str, level: &str) -> (u16, String) {
     let request =
         transport::http::plain().build().unwrap().put(url).json(&json!({ "level": level }));
-    let answer = request.send().await.expect("an answer");
-    (answer.status().as_u16(), answer.text().await.expect("text"))
+    let response = request.send().await.expect("an answer");
+    (response.status().as_u16(), response.text().await.expect("text"))
 }
 
 #[tokio::test]
@@ -65,9 +65,9 @@ async fn levels_are_shown_and_changed_in_one_worker_or_in_all() {
     while !second.all().contains(r#"name="connect::herder""#) {
         assert!(Instant::now() < deadline, "{}", second.all());
         let all = format!("{loggers}/connect::herder?scope=cluster");
-        let (status, answer) = put(&all, "debug").await;
+        let (status, response) = put(&all, "debug").await;
         // Before the first worker has read its topics, it answers 503.
-        assert!(matches!((status, answer.as_str()), (204, "") | (503, _)), "{status} {answer}");
+        assert!(matches!((status, response.as_str()), (204, "") | (503, _)), "{status} {response}");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     first.wait_for(r#"name="connect::herder""#);

@@ -12,7 +12,7 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 /// A running `vltava up`.
 pub(crate) struct Up {
     child: Child,
-    said: Arc<(Mutex<Vec<String>>, Condvar)>,
+    stderr_lines: Arc<(Mutex<Vec<String>>, Condvar)>,
 }
 
 impl Up {
@@ -31,30 +31,35 @@ impl Up {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the binary starts");
-        let said = Arc::new((Mutex::new(Vec::new()), Condvar::new()));
+        let stderr_lines = Arc::new((Mutex::new(Vec::new()), Condvar::new()));
         let stderr = child.stderr.take().expect("piped");
-        let shared = Arc::clone(&said);
+        let shared = Arc::clone(&stderr_lines);
         std::thread::spawn(move || {
             for line in BufReader::new(stderr).lines().map_while(Result::ok) {
                 shared.0.lock().expect("no panic while locked").push(line);
                 shared.1.notify_all();
             }
         });
-        Self { child, said }
+        Self { child, stderr_lines }
     }
 
     /// Waits for a line containing `text`, from line `from`. Returns its index and content.
     pub(crate) fn wait_for_from(&self, from: usize, text: &str) -> (usize, String) {
         let deadline = Instant::now() + TIMEOUT;
-        let mut lines = self.said.0.lock().expect("no panic while locked");
+        let mut lines = self.stderr_lines.0.lock().expect("no panic while locked");
         loop {
             let found = lines.iter().enumerate().skip(from).find(|(_, line)| line.contains(text));
             if let Some((number, line)) = found {
                 return (number, line.clone());
             }
-            let left = deadline.saturating_duration_since(Instant::now());
-            assert!(!left.is_zero(), "never said '{text}', but:\n{}", lines.join("\n"));
-            lines = self.said.1.wait_timeout(lines, left).expect("no panic while locked").0;
+            let remaining = deadline.saturating_duration_since(Instant::now());
+            assert!(!remaining.is_zero(), "never said '{text}', but:\n{}", lines.join("\n"));
+            lines = self
+                .stderr_lines
+                .1
+                .wait_timeout(lines, remaining)
+                .expect("no panic while locked")
+                .0;
         }
     }
 
@@ -64,11 +69,11 @@ impl Up {
 
     /// Returns the number of output lines so far.
     pub(crate) fn lines(&self) -> usize {
-        self.said.0.lock().expect("no panic while locked").len()
+        self.stderr_lines.0.lock().expect("no panic while locked").len()
     }
 
     pub(crate) fn all(&self) -> String {
-        self.said.0.lock().expect("no panic while locked").join("\n")
+        self.stderr_lines.0.lock().expect("no panic while locked").join("\n")
     }
 
     pub(crate) fn kafka(&self) -> String {
@@ -145,33 +150,33 @@ pub(crate) fn succeed(args: &[&str], input: &str) -> String {
 
 /// A directory with a copy of an example.
 pub(crate) struct Example {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 impl Example {
     pub(crate) fn copy(name: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("a folder");
         let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples").join(name);
         for entry in std::fs::read_dir(from).expect("an example") {
             let path = entry.expect("an entry").path();
             if path.extension().is_some_and(|extension| extension == "yaml" || extension == "txt") {
-                std::fs::copy(&path, folder.path().join(path.file_name().expect("a name")))
+                std::fs::copy(&path, dir.path().join(path.file_name().expect("a name")))
                     .expect("copied");
             }
         }
         // Discard output left by running the example in place.
         for result in ["counts.txt", "regions.txt"] {
-            let _ = std::fs::remove_file(folder.path().join(result));
+            let _ = std::fs::remove_file(dir.path().join(result));
         }
-        Self { folder }
+        Self { dir }
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.dir.path().join(name)
     }
 
-    pub(crate) fn folder(&self) -> &str {
-        self.folder.path().to_str().expect("text")
+    pub(crate) fn dir(&self) -> &str {
+        self.dir.path().to_str().expect("text")
     }
 
     pub(crate) fn data(&self) -> String {
@@ -198,14 +203,14 @@ impl Example {
 
     /// Waits until the file holds a line.
     pub(crate) fn wait_for_line(&self, up: &Up, name: &str, line: &str) {
-        let there = |example: &Self| example.read(name).lines().any(|found| found == line);
-        self.wait_until(up, &format!("line '{line}' in {name}"), there);
+        let condition = |example: &Self| example.read(name).lines().any(|found| found == line);
+        self.wait_until(up, &format!("line '{line}' in {name}"), condition);
     }
 
-    pub(crate) fn wait_until(&self, up: &Up, what: &str, there: impl Fn(&Self) -> bool) {
+    pub(crate) fn wait_until(&self, up: &Up, description: &str, condition: impl Fn(&Self) -> bool) {
         let deadline = Instant::now() + TIMEOUT;
-        while !there(self) {
-            assert!(Instant::now() < deadline, "no {what}; said:\n{}", up.all());
+        while !condition(self) {
+            assert!(Instant::now() < deadline, "no {description}; said:\n{}", up.all());
             std::thread::sleep(Duration::from_millis(20));
         }
     }

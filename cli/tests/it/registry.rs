@@ -8,12 +8,12 @@ fn registry_runs_or_error_gives_build_command() {
     let file = example.path("cluster.yaml").display().to_string();
     let ports = ["--kafka-port=0", "--connect-port=0", "--registry-port=0"];
     let output = vltava(&[&["up", "--once", "--ephemeral", "-f", &file], &ports[..]].concat());
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     let (code, text) = if cfg!(feature = "registry") {
         (0, "SchemaRegistry/demo Ready: REST at http://127.0.0.1:")
     } else {
         (1, "--bin vltava --features=registry`")
     };
-    assert_eq!(output.status.code(), Some(code), "{said}");
-    assert!(said.contains(text), "{said}");
+    assert_eq!(output.status.code(), Some(code), "{stderr}");
+    assert!(stderr.contains(text), "{stderr}");
 }

@@ -11,18 +11,18 @@ use crate::process::{Example, Up, vltava};
 #[test]
 fn signals_stop_cleanly_and_next_start_resumes() {
     let example = Example::copy("wordcount");
-    let args = ["-f", example.folder(), "--data-dir", &example.data()];
+    let args = ["-f", example.dir(), "--data-dir", &example.data()];
     for signal in [Signal::INT, Signal::TERM] {
         let up = Up::start(args);
         up.wait_for("all 7 objects ready");
         up.signal(signal);
-        let (status, said) = up.end();
-        assert_eq!(status.code(), Some(0), "{said}");
-        assert!(said.contains("stopped; the next start resumes from here"), "{said}");
+        let (status, stderr) = up.end();
+        assert_eq!(status.code(), Some(0), "{stderr}");
+        assert!(stderr.contains("stopped; the next start resumes from here"), "{stderr}");
         example.append("lines.txt", "one more line for the next start\n");
     }
-    let (status, said) = Up::start(args.iter().copied().chain(["--once"])).end();
-    assert!(status.success(), "{said}");
+    let (status, stderr) = Up::start(args.iter().copied().chain(["--once"])).end();
+    assert!(status.success(), "{stderr}");
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
 }
 
@@ -31,12 +31,12 @@ fn does_not_reread_directory_passed_by_another_path() {
     let example = Example::copy("wordcount");
     let name = example.path("").file_name().expect("a name").to_owned();
     let other = example.path("..").join(name).display().to_string();
-    for folder in [example.folder(), &other] {
-        let (status, said) =
-            Up::start(["-f", folder, "--data-dir", &example.data(), "--once"]).end();
-        assert!(status.success(), "{said}");
+    for dir in [example.dir(), &other] {
+        let (status, stderr) =
+            Up::start(["-f", dir, "--data-dir", &example.data(), "--once"]).end();
+        assert!(status.success(), "{stderr}");
         let expected = count_words(&example.read("lines.txt"));
-        assert_eq!(last_counts(&example.read("counts.txt")), expected, "{folder}");
+        assert_eq!(last_counts(&example.read("counts.txt")), expected, "{dir}");
     }
 }
 
@@ -48,18 +48,18 @@ fn does_not_reread_a_moved_or_copied_project() {
     {
         std::fs::rename(example.path(name), example.path("first").join(name)).expect("moved");
     }
-    let run = |folder: &str| {
-        let folder = example.path(folder).display().to_string();
-        let data = format!("{folder}/data");
-        Up::start(["-f", &folder, "--data-dir", &data, "--once"]).end()
+    let run = |dir: &str| {
+        let dir = example.path(dir).display().to_string();
+        let data = format!("{dir}/data");
+        Up::start(["-f", &dir, "--data-dir", &data, "--once"]).end()
     };
     assert!(run("first").0.success());
     std::fs::rename(example.path("first"), example.path("second")).expect("moved");
-    let (status, said) = run("second");
-    assert!(status.success(), "{said}");
+    let (status, stderr) = run("second");
+    assert!(status.success(), "{stderr}");
     assert!(!example.path("first").exists(), "the sink kept writing to the old directory");
     let expected = count_words(&example.read("second/lines.txt"));
-    assert_eq!(last_counts(&example.read("second/counts.txt")), expected, "{said}");
+    assert_eq!(last_counts(&example.read("second/counts.txt")), expected, "{stderr}");
 
     let copy = |from: &str, to: &str| {
         let mut cp = std::process::Command::new("cp");
@@ -85,13 +85,13 @@ fn does_not_reread_a_moved_or_copied_project() {
 fn connector_runs_until_removed_from_passed_files() {
     let example = Example::copy("wordcount");
     let data = example.data();
-    let given = ["-f", example.folder(), "--data-dir", &data];
+    let args = ["-f", example.dir(), "--data-dir", &data];
     let stop = |up: Up| {
         up.signal(Signal::INT);
-        let (status, said) = up.end();
-        assert!(status.success(), "{said}");
+        let (status, stderr) = up.end();
+        assert!(status.success(), "{stderr}");
     };
-    let up = Up::start(given);
+    let up = Up::start(args);
     up.wait_for("all 7 objects ready");
     stop(up);
 
@@ -101,7 +101,7 @@ fn connector_runs_until_removed_from_passed_files() {
     stop(up);
 
     std::fs::remove_file(example.path("source.yaml")).expect("removed");
-    let up = Up::start(given);
+    let up = Up::start(args);
     up.wait_for("Connector/read-lines removed");
     up.wait_for("all 6 objects ready");
     assert!(!up.all().contains("keeps running as"), "{}", up.all());
@@ -109,10 +109,10 @@ fn connector_runs_until_removed_from_passed_files() {
 }
 
 #[test]
-fn a_killed_process_loses_nothing() {
+fn recovers_all_records_after_kill() {
     let example = Example::copy("wordcount");
     let text = example.read("lines.txt");
-    let args = ["-f", example.folder(), "--data-dir", &example.data()];
+    let args = ["-f", example.dir(), "--data-dir", &example.data()];
     for _ in 0..3 {
         let before = example.read("counts.txt").len();
         let up = Up::start(args);
@@ -121,8 +121,8 @@ fn a_killed_process_loses_nothing() {
         up.kill();
         example.append("lines.txt", &text);
     }
-    let (status, said) = Up::start(args.iter().copied().chain(["--once"])).end();
-    assert!(status.success(), "{said}");
+    let (status, stderr) = Up::start(args.iter().copied().chain(["--once"])).end();
+    assert!(status.success(), "{stderr}");
     // Lines whose offsets were not committed yet are written again, and counted again.
     let (found, lines) = (last_counts(&example.read("counts.txt")), example.read("lines.txt"));
     let lost =
@@ -140,24 +140,24 @@ fn rejects_second_instance() {
     let output =
         vltava(&["up", "--data-dir", &example.data(), "--kafka-port", "0", "--connect-port", "0"]);
     assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     let expected = format!("error: {} is in use by another vltava up (process ", example.data());
-    assert!(said.starts_with(&expected), "{said}");
-    assert_eq!(said.lines().count(), 1, "{said}");
+    assert!(stderr.starts_with(&expected), "{stderr}");
+    assert_eq!(stderr.lines().count(), 1, "{stderr}");
 }
 
 #[test]
-fn a_port_in_use_is_one_clear_error() {
-    let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let port = taken.local_addr().expect("bound").port().to_string();
+fn reports_port_conflict_once() {
+    let occupied = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let port = occupied.local_addr().expect("bound").port().to_string();
     for flag in ["--kafka-port", "--connect-port"] {
         let other = if flag == "--kafka-port" { "--connect-port" } else { "--kafka-port" };
         let output = vltava(&["up", "--ephemeral", flag, &port, other, "0"]);
         assert_eq!(output.status.code(), Some(1));
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(said.lines().count(), 1, "{said}");
-        assert!(said.contains(&port) && said.contains("127.0.0.1"), "{said}");
-        assert!(said.contains("in use"), "{said}");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(stderr.lines().count(), 1, "{stderr}");
+        assert!(stderr.contains(&port) && stderr.contains("127.0.0.1"), "{stderr}");
+        assert!(stderr.contains("in use"), "{stderr}");
     }
 }
 

@@ -34,14 +34,14 @@ fn stop(up: Up) {
 #[test]
 fn keeps_last_working_settings_after_error() {
     let example = Example::copy("wordcount");
-    let (data, folder) = (example.data(), example.path("pipeline"));
-    std::fs::create_dir(&folder).expect("made");
-    let given = ["-f", folder.to_str().expect("text"), "--data-dir", &data];
-    let start = |broker: &str, worker: &str, said: &str| {
+    let (data, dir) = (example.data(), example.path("pipeline"));
+    std::fs::create_dir(&dir).expect("made");
+    let args = ["-f", dir.to_str().expect("text"), "--data-dir", &data];
+    let start = |broker: &str, worker: &str, stderr: &str| {
         example.write("pipeline/cluster.yaml", &cluster(broker));
         example.write("pipeline/connect.yaml", &connect(worker));
-        let up = Up::start(given);
-        up.wait_for(said);
+        let up = Up::start(args);
+        up.wait_for(stderr);
         up
     };
     stop(start("2", "1", "all 2 objects ready"));
@@ -62,35 +62,34 @@ fn keeps_last_working_settings_after_error() {
 
     // Simulate a release that did not persist the settings.
     std::fs::remove_file(example.path("data/settings.json")).expect("removed");
-    let output =
-        vltava(&[&["up", "--kafka-port", "0", "--connect-port", "0"], &given[..]].concat());
+    let output = vltava(&[&["up", "--kafka-port", "0", "--connect-port", "0"], &args[..]].concat());
     assert_eq!(output.status.code(), Some(1));
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("cluster.yaml:6: ") && said.contains("num.partitions"), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(stderr.contains("cluster.yaml:6: ") && stderr.contains("num.partitions"), "{stderr}");
 }
 
 #[test]
 fn connectors_wait_for_the_settings_of_the_first_connect() {
     let config = "  config:\n    key.converter: org.apache.kafka.connect.storage.StringConverter\n    value.converter: org.apache.kafka.connect.storage.StringConverter\n";
-    for mistake in ["  confg: {}\n", "    status.storage.partitions: none\n"] {
+    for invalid in ["  confg: {}\n", "    status.storage.partitions: none\n"] {
         let example = Example::copy("wordcount");
         // Make the source use the worker's converters.
         let source = example.read("source.yaml");
         let lines = source.lines().filter(|line| !line.contains("converter"));
         example.write("source.yaml", &lines.map(|line| format!("{line}\n")).collect::<String>());
         let cluster = example.read("cluster.yaml");
-        let run = |mistake: &str| {
-            example.write("cluster.yaml", &format!("{}\n{config}{mistake}", cluster.trim_end()));
-            Up::start(["-f", example.folder(), "--data-dir", &example.data(), "--once"]).end()
+        let run = |invalid: &str| {
+            example.write("cluster.yaml", &format!("{}\n{config}{invalid}", cluster.trim_end()));
+            Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--once"]).end()
         };
         for _ in 0..2 {
-            let (status, said) = run(mistake);
-            assert_eq!(status.code(), Some(1), "{said}");
-            assert!(said.contains("source.yaml:9: "), "{said}");
+            let (status, stderr) = run(invalid);
+            assert_eq!(status.code(), Some(1), "{stderr}");
+            assert!(stderr.contains("source.yaml:9: "), "{stderr}");
         }
-        let (status, said) = run("");
-        assert!(status.success(), "{said}");
+        let (status, stderr) = run("");
+        assert!(status.success(), "{stderr}");
         let expected = count_words(&example.read("lines.txt"));
-        assert_eq!(last_counts(&example.read("counts.txt")), expected, "{mistake}");
+        assert_eq!(last_counts(&example.read("counts.txt")), expected, "{invalid}");
     }
 }

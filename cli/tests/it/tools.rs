@@ -19,10 +19,10 @@ fn topics_records_and_groups() {
     run(&["topic", "create", "visits", "--if-not-exists"], "");
     let twice = vltava(&["topic", "create", "visits", "-b", &kafka]);
     assert_eq!(twice.status.code(), Some(1));
-    let said = String::from_utf8_lossy(&twice.stderr);
+    let stderr = String::from_utf8_lossy(&twice.stderr);
     assert!(
-        said.starts_with("error: cannot create topic 'visits': TOPIC_ALREADY_EXISTS"),
-        "{said}"
+        stderr.starts_with("error: cannot create topic 'visits': TOPIC_ALREADY_EXISTS"),
+        "{stderr}"
     );
 
     let input = "alice:3\nbob:-1\ncarol:9000000000\n";
@@ -122,10 +122,10 @@ fn errors_are_one_sentence() {
         ),
     ] {
         let output = vltava(&[args.as_slice(), &["-b", &kafka]].concat());
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(1), "{args:?}: {said}");
-        assert!(said.starts_with(begins), "{args:?}: {said}");
-        assert_eq!(said.lines().count(), 1, "{args:?}: {said}");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(1), "{args:?}: {stderr}");
+        assert!(stderr.starts_with(begins), "{args:?}: {stderr}");
+        assert_eq!(stderr.lines().count(), 1, "{args:?}: {stderr}");
     }
     let output = vltava(&["topic", "list", "-b", "nowhere"]);
     assert_eq!(String::from_utf8_lossy(&output.stderr), "error: \"nowhere\" is not host:port\n");
@@ -133,8 +133,8 @@ fn errors_are_one_sentence() {
 
 #[test]
 fn files_are_appended_and_read() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("new/lines.txt").display().to_string();
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = dir.path().join("new/lines.txt").display().to_string();
     succeed(&["file", "append", &path], "one\n");
     succeed(&["file", "append", &path], "two\n");
     assert_eq!(succeed(&["file", "cat", &path], ""), "one\ntwo\n");

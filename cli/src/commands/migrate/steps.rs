@@ -12,7 +12,7 @@ use client::{Client, ClientConfig, ClientSecurity};
 use connect_mirror::migrate::{Blocker, MigrateOptions, Migration, Status};
 
 use super::{MigrateArgs, Scope, Step};
-use crate::{properties, visible};
+use crate::{escape, properties};
 
 /// Short enough that a wrong address or an outage is reported quickly.
 const RETRY_TIMEOUT_MS: u32 = 15_000;
@@ -126,5 +126,5 @@ fn print_omission(omission: &str) {
 
 /// Ignores a closed pipe, which must neither stop a copy nor turn a failure into success.
 fn print(line: &str) {
-    let _ = writeln!(io::stdout(), "{}", visible::line(line));
+    let _ = writeln!(io::stdout(), "{}", escape::line(line));
 }

@@ -12,7 +12,7 @@ use strimzi::{Finding, Severity};
 
 use self::input::Source;
 use crate::terminal::Terminal;
-use crate::{output, visible};
+use crate::{escape, output};
 
 /// Writes the converted resources and the report. Returns the highest severity of the findings.
 ///
@@ -22,7 +22,7 @@ pub(crate) fn run(paths: &[PathBuf], terminal: &Terminal) -> anyhow::Result<Opti
     let (sources, objects) = input::read(paths)?.into_iter().unzip::<_, _, Vec<_>, _>();
     let conversion = strimzi::convert(objects, &catalog::Supported::new());
     for line in report(&conversion.findings, &sources) {
-        terminal.line(&visible::line(&line));
+        terminal.line(&escape::line(&line));
     }
     let severity = conversion.severity();
     ensure!(
@@ -47,18 +47,18 @@ pub(crate) fn run(paths: &[PathBuf], terminal: &Terminal) -> anyhow::Result<Opti
 /// Returns one line per finding, the most severe last. A note that many objects share appears once.
 fn report(findings: &[Finding], sources: &[Source]) -> Vec<String> {
     let mut first_notes = BTreeMap::new();
-    let mut shown: Vec<(&Finding, usize)> = Vec::new();
+    let mut distinct: Vec<(&Finding, usize)> = Vec::new();
     for finding in findings {
-        let mut index = shown.len();
+        let mut index = distinct.len();
         if finding.severity == Severity::Note {
             index = *first_notes.entry((&finding.path, &finding.message)).or_insert(index);
         }
-        match shown.get_mut(index) {
+        match distinct.get_mut(index) {
             Some((_, repeats)) => *repeats += 1,
-            None => shown.push((finding, 0)),
+            None => distinct.push((finding, 0)),
         }
     }
-    shown.sort_by_key(|(finding, _)| finding.severity);
+    distinct.sort_by_key(|(finding, _)| finding.severity);
     let line = |(finding, repeats): (&Finding, usize)| {
         let Finding { path, message, .. } = finding;
         let source = &sources[finding.object];
@@ -71,5 +71,5 @@ fn report(findings: &[Finding], sources: &[Source]) -> Vec<String> {
         let field = if path.is_empty() { String::new() } else { format!(" {path}:") };
         format!("{}: {label}: {}{others}:{field} {message}", source.locate(path), source.object())
     };
-    shown.into_iter().map(line).collect()
+    distinct.into_iter().map(line).collect()
 }

@@ -79,8 +79,8 @@ impl Bundle {
             if let Some(Value::Array(events)) = events.get_mut("items") {
                 events.retain(|event| {
                     let subject = &event["involvedObject"];
-                    let mut ours = lists.iter().flat_map(|(_, list)| items(&list["items"]));
-                    ours.any(|it| subject["kind"] == it["kind"] && subject["name"] == name(it))
+                    let mut resources = lists.iter().flat_map(|(_, list)| items(&list["items"]));
+                    resources.any(|it| subject["kind"] == it["kind"] && subject["name"] == name(it))
                 });
             }
             lists.push(("events", events));

@@ -63,9 +63,9 @@ impl FromStr for Release {
 
     /// Parses a name such as `4.0-IV1`. Both `4.0` and `4.0.1` select the last version of 4.0.
     fn from_str(text: &str) -> anyhow::Result<Self> {
-        let wanted = text.match_indices('.').nth(1).map_or(text, |(at, _)| &text[..at]);
+        let prefix = text.match_indices('.').nth(1).map_or(text, |(at, _)| &text[..at]);
         let levels = NAMES.iter().zip(FIRST_LEVEL..).filter_map(|(name, level)| {
-            (*name == wanted || name.split('-').next() == Some(wanted)).then_some(level)
+            (*name == prefix || name.split('-').next() == Some(prefix)).then_some(level)
         });
         let unknown = || format!("expected a Kafka release from {} to {LATEST}", NAMES[0]);
         Ok(Self { name: text.to_owned(), level: levels.max().with_context(unknown)? })

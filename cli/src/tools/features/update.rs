@@ -64,10 +64,10 @@ pub(super) async fn run(
     let (verb, mut failed) = (change.verb(), Vec::new());
     for (name, level) in levels {
         // Since version 2, the features succeed or fail together.
-        let mut own = response.results.iter().filter(|result| result.feature == name);
+        let mut results = response.results.iter().filter(|result| result.feature == name);
         let result = ApiError::check_with(response.error_code, response.error_message.as_ref())
             .and_then(|()| {
-                own.try_for_each(|it| {
+                results.try_for_each(|it| {
                     ApiError::check_with(it.error_code, it.error_message.as_ref())
                 })
             });

@@ -41,10 +41,10 @@ pub(super) async fn offsets(
     topics: &[TopicSelection],
 ) -> anyhow::Result<()> {
     let mut request = OffsetDeleteRequest { group_id: Str::copy(group), topics: Vec::new() };
-    let (mut wanted, mut rows) = (Vec::new(), Vec::new());
+    let (mut selected, mut rows) = (Vec::new(), Vec::new());
     for topic in topics {
         match topic.resolve(admin).await {
-            Ok(partitions) => wanted.extend(partitions),
+            Ok(partitions) => selected.extend(partitions),
             Err(error) => rows.push([
                 topic.name.clone(),
                 "-".to_owned(),
@@ -52,9 +52,9 @@ pub(super) async fn offsets(
             ]),
         }
     }
-    wanted.sort();
-    wanted.dedup();
-    for ids in wanted.chunk_by(|a, b| a.topic == b.topic) {
+    selected.sort();
+    selected.dedup();
+    for ids in selected.chunk_by(|a, b| a.topic == b.topic) {
         let partitions =
             ids.iter().map(|id| OffsetDeleteRequestPartition { partition_index: id.partition });
         request.topics.push(OffsetDeleteRequestTopic {
@@ -64,7 +64,7 @@ pub(super) async fn offsets(
     }
     let response = admin.request(Some(admin.coordinator_of(group).await?), &request).await?;
     let overall = ErrorCode(response.error_code).ok();
-    let mut results: BTreeMap<_, _> = wanted.into_iter().map(|id| (id, overall)).collect();
+    let mut results: BTreeMap<_, _> = selected.into_iter().map(|id| (id, overall)).collect();
     for topic in response.topics {
         for partition in topic.partitions {
             results.insert(

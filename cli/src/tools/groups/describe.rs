@@ -142,7 +142,7 @@ async fn print_members(
         ]);
     }
     let has_static_member = group.members.iter().any(|member| member.instance_id.is_some());
-    let has_type = |wanted| detailed().any(|member| member.member_type == wanted);
+    let has_type = |member_type| detailed().any(|member| member.member_type == member_type);
     let is_migrating = has_type(MEMBER_TYPE_CLASSIC) && has_type(MEMBER_TYPE_CONSUMER);
     let columns = [
         ("GROUP", AtLeast(15)),

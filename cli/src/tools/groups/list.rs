@@ -36,11 +36,11 @@ pub(super) async fn print(
 ) -> anyhow::Result<()> {
     let groups = fetch(admin).await?;
     if types.is_none() && states.is_none() {
-        return groups.keys().try_for_each(|id| outln!("{}", crate::visible::line(id)));
+        return groups.keys().try_for_each(|id| outln!("{}", crate::escape::line(id)));
     }
     let selects = |filter: Option<&[String]>, value: &str| {
         let filter = filter.unwrap_or_default();
-        filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
+        filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(value))
     };
     let mut rows = Vec::new();
     for (id, group) in groups {

@@ -136,10 +136,10 @@ async fn new_offsets(
     let mut result = Offsets::new();
     for (id, end) in offsets::list(admin, &partitions, OffsetSpec::Latest).await? {
         let (start, current) = (starts[&id], committed.get(&id).copied());
-        let clamp = |wanted: i64| {
-            let offset = wanted.max(start).min(end);
-            if offset != wanted {
-                print::notice(&format!("warning: {id} has no offset {wanted}; using {offset}"));
+        let clamp = |requested: i64| {
+            let offset = requested.max(start).min(end);
+            if offset != requested {
+                print::notice(&format!("warning: {id} has no offset {requested}; using {offset}"));
             }
             offset
         };

@@ -108,23 +108,23 @@ async fn dispatch(cluster: &Cluster, options: &Options) -> anyhow::Result<()> {
     }
 }
 
-pub(super) type Ongoing = BTreeMap<TopicPartition, PartitionReassignment>;
+pub(super) type Reassignments = BTreeMap<TopicPartition, PartitionReassignment>;
 
 /// Returns the reassignments in progress.
-pub(super) async fn ongoing(admin: &Admin) -> Result<Ongoing, ClientError> {
-    admin.list_partition_reassignments(Some(CHANGE_TIMEOUT_MS)).await.map(Ongoing::from_iter)
+pub(super) async fn ongoing(admin: &Admin) -> Result<Reassignments, ClientError> {
+    admin.list_partition_reassignments(Some(CHANGE_TIMEOUT_MS)).await.map(Reassignments::from_iter)
 }
 
-fn list(ongoing: &Ongoing) -> anyhow::Result<()> {
+fn list(ongoing: &Reassignments) -> anyhow::Result<()> {
     if ongoing.is_empty() {
         return outln!("No partition reassignments found.");
     }
     outln!("Current partition reassignments:")?;
-    for (id, moving) in ongoing {
+    for (id, reassignment) in ongoing {
         let sets = [
-            ("replicas", &moving.replicas),
-            ("adding", &moving.adding_replicas),
-            ("removing", &moving.removing_replicas),
+            ("replicas", &reassignment.replicas),
+            ("adding", &reassignment.adding_replicas),
+            ("removing", &reassignment.removing_replicas),
         ];
         let sets = sets
             .into_iter()
@@ -181,7 +181,7 @@ async fn execute(
     cluster: &Cluster,
     options: &Options,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
 ) -> anyhow::Result<()> {
     ensure!(!plan.replicas.is_empty(), "the plan has no partitions");
     if !options.additional && !ongoing.is_empty() {
@@ -271,7 +271,7 @@ async fn verify(
     cluster: &Cluster,
     options: &Options,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
 ) -> anyhow::Result<()> {
     // Throttles must be cleared even if a topic was deleted during its reassignment.
     let mut topics = cluster.admin.describe_topics(&plan.topics()).await?;
@@ -308,7 +308,7 @@ async fn cancel(
     cluster: &Cluster,
     options: &Options,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
 ) -> anyhow::Result<()> {
     ensure!(
         plan.log_dirs.is_empty() || !cluster.is_controllers(),

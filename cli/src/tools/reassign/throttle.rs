@@ -6,7 +6,7 @@ use anyhow::ensure;
 use client::{ApiError, ConfigResourceType};
 use protocol::ErrorCode;
 
-use super::Ongoing;
+use super::Reassignments;
 use super::plan::Plan;
 use crate::tools::cluster::Cluster;
 use crate::tools::config_resource::Changes;
@@ -23,15 +23,17 @@ pub(super) async fn limit_replication(
     cluster: &Cluster,
     current: &Plan,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
     rate: u64,
 ) -> anyhow::Result<()> {
     let (mut sources, mut targets) = (current.replicas.clone(), plan.replicas.clone());
-    for (id, moving) in ongoing {
-        let original =
-            moving.replicas.iter().filter(|broker| !moving.adding_replicas.contains(broker));
+    for (id, reassignment) in ongoing {
+        let original = reassignment
+            .replicas
+            .iter()
+            .filter(|broker| !reassignment.adding_replicas.contains(broker));
         sources.insert(id.clone(), original.copied().collect());
-        targets.entry(id.clone()).or_insert_with(|| moving.adding_replicas.clone());
+        targets.entry(id.clone()).or_insert_with(|| reassignment.adding_replicas.clone());
     }
     let mut topics: BTreeMap<_, [BTreeSet<String>; 2]> = BTreeMap::new();
     let mut brokers = BTreeSet::new();

@@ -17,7 +17,7 @@ use super::subscription::{Subscription, Topics};
 use crate::tools::cluster::BrokerOptions;
 use crate::tools::print::{self, outln};
 use crate::tools::settings::Settings;
-use crate::{output, visible};
+use crate::{escape, output};
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -199,7 +199,7 @@ impl Printer<'_> {
             let position = || format!("{} at offset {}", record.topic_partition(), record.offset);
             match self.formatter.line(record, timestamp_type).with_context(position) {
                 Ok(line) if is_terminal => {
-                    write!(out, "{}", visible::record(&String::from_utf8_lossy(&line)))?;
+                    write!(out, "{}", escape::record(&String::from_utf8_lossy(&line)))?;
                 }
                 Ok(line) => out.write_all(&line)?,
                 Err(error) if self.options.skip_message_on_error => {

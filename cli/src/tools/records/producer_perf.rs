@@ -106,7 +106,11 @@ impl Payload {
 
 enum Writer {
     Plain(Producer),
-    Transactional { producer: TransactionalProducer, duration: Duration, began: Option<Instant> },
+    Transactional {
+        producer: TransactionalProducer,
+        duration: Duration,
+        started_at: Option<Instant>,
+    },
 }
 
 impl Writer {
@@ -134,18 +138,18 @@ impl Writer {
         let duration = Duration::from_millis(
             options.transaction_duration_ms.unwrap_or(DEFAULT_TRANSACTION_MS),
         );
-        Ok(Self::Transactional { producer, duration, began: None })
+        Ok(Self::Transactional { producer, duration, started_at: None })
     }
 
     /// Ensures that a transaction is open and has not reached its duration.
     async fn prepare(&mut self) -> anyhow::Result<()> {
-        let Self::Transactional { producer, duration, began } = self else { return Ok(()) };
-        if began.take_if(|began| began.elapsed() >= *duration).is_some() {
+        let Self::Transactional { producer, duration, started_at } = self else { return Ok(()) };
+        if started_at.take_if(|started_at| started_at.elapsed() >= *duration).is_some() {
             producer.commit_transaction().await?;
         }
-        if began.is_none() {
+        if started_at.is_none() {
             producer.begin_transaction().await?;
-            *began = Some(Instant::now());
+            *started_at = Some(Instant::now());
         }
         Ok(())
     }

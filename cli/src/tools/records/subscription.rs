@@ -88,7 +88,7 @@ impl Subscription {
 
     pub(super) async fn poll(&mut self) -> anyhow::Result<Vec<ConsumerRecord>> {
         if let Some(topic) = self.pending_topic.clone() {
-            self.look_up(&topic).await?;
+            self.check_topic(&topic).await?;
             self.consumer.subscribe(vec![topic])?;
             self.pending_topic = None;
         }
@@ -112,7 +112,7 @@ impl Subscription {
     }
 
     /// Checks access to the topic. As with the Java consumer, the broker may create it.
-    async fn look_up(&self, topic: &str) -> anyhow::Result<()> {
+    async fn check_topic(&self, topic: &str) -> anyhow::Result<()> {
         let query = TopicQuery::by_names([topic]).allow_auto_creation(self.create_topic);
         for error in
             self.admin.query_topics(query).await?.into_iter().filter_map(|topic| topic.error)

@@ -9,7 +9,7 @@ use protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest
 
 use crate::tools::cluster::is_unavailable;
 use crate::tools::print::{join, outln};
-use crate::tools::reassign::{self, Ongoing};
+use crate::tools::reassign::{self, Reassignments};
 
 #[derive(Debug, Args)]
 #[group(conflicts_with_all = super::NOT_DESCRIBE)]
@@ -41,7 +41,7 @@ impl Report {
         let mut configs = BTreeMap::from_iter(admin.describe_topic_configs(names).await?);
         let eligible = self.eligible_leaders(admin, names).await?;
         let ongoing = match reassign::ongoing(admin).await {
-            Err(error) if is_unavailable(&error) => Ongoing::new(),
+            Err(error) if is_unavailable(&error) => Reassignments::new(),
             result => result?,
         };
         for mut topic in admin.describe_topics(names).await? {
@@ -56,14 +56,16 @@ impl Report {
         &self,
         topic: &TopicDescription,
         configs: &[ConfigEntry],
-        ongoing: &Ongoing,
+        ongoing: &Reassignments,
         eligible: &BTreeMap<TopicPartition, String>,
     ) -> anyhow::Result<()> {
         let name = &topic.name;
         let replication_factor = |partition: &PartitionInfo| match ongoing
             .get(&TopicPartition::new(name, partition.id))
         {
-            Some(moving) => moving.replicas.len().saturating_sub(moving.adding_replicas.len()),
+            Some(reassignment) => {
+                reassignment.replicas.len().saturating_sub(reassignment.adding_replicas.len())
+            }
             None => partition.replicas.len(),
         };
         let overrides = configs.iter().filter(|entry| !entry.is_default);
@@ -88,11 +90,11 @@ impl Report {
                 continue;
             }
             let id = TopicPartition::new(name, partition.id);
-            let moving = ongoing.get(&id).map(|moving| {
+            let reassignment = ongoing.get(&id).map(|reassignment| {
                 format!(
                     "\tAdding Replicas: {}\tRemoving Replicas: {}",
-                    join(&moving.adding_replicas, ","),
-                    join(&moving.removing_replicas, ",")
+                    join(&reassignment.adding_replicas, ","),
+                    join(&reassignment.removing_replicas, ",")
                 )
             });
             outln!(
@@ -101,7 +103,7 @@ impl Report {
                 if partition.leader < 0 { "none".to_owned() } else { partition.leader.to_string() },
                 join(&partition.replicas, ","),
                 join(&partition.isr, ","),
-                moving.unwrap_or_default(),
+                reassignment.unwrap_or_default(),
                 eligible.get(&id).map_or("Elr: N/A\tLastKnownElr: N/A", String::as_str),
             )?;
         }

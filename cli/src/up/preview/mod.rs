@@ -1,10 +1,10 @@
 //! Previews the changes from applying manifests to a running cluster.
 //!
-//! [`see`] queries the cluster over the Kafka protocol, [`topic`] compares and [`report`] prints.
-//! Only topics are visible this way. Other kinds are reported as not compared.
+//! [`observe`] queries the cluster over the Kafka protocol, [`topic`] compares and [`report`]
+//! prints. Only topics are visible this way. Other kinds are reported as not compared.
 
+mod observe;
 mod report;
-mod see;
 mod topic;
 
 use std::path::PathBuf;
@@ -13,8 +13,8 @@ use broker::config::check_broker_configs;
 use client::Client;
 
 use super::desired::{Desired, kafka_name_of};
-use super::object::{Kind, ObjectKey, Refusal};
-use super::start::named_in;
+use super::object::{Kind, ObjectKey, ValidationError};
+use super::start::mentioned_key;
 
 pub(crate) use super::files::Files;
 pub(crate) use report::Report;
@@ -22,13 +22,13 @@ pub(crate) use report::Report;
 /// Effect of applying one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    Same,
+    Unchanged,
     /// Would be created. One line per property.
     Create(Vec<String>),
     /// Would be updated. One line per change.
     Change(Vec<String>),
     /// Would be rejected for this reason.
-    Refused(String),
+    Rejected(String),
     /// Could not be compared for this reason.
     NotCompared(String),
 }
@@ -48,28 +48,28 @@ pub(crate) async fn preview(files: &[PathBuf], client: &Client) -> anyhow::Resul
     let desired = Desired::read(&contents);
     let names: Vec<String> =
         desired.topics.values().map(|topic| kafka_name_of(topic).to_owned()).collect();
-    let seen = see::see(&client.admin(), &names).await?;
+    let observed = observe::observe(&client.admin(), &names).await?;
     let mut report = Report::default();
     for key in desired.keys() {
-        let outcome = outcome(&desired, &seen, &key);
+        let outcome = outcome(&desired, &observed, &key);
         report.add(key.to_string(), outcome);
     }
-    for refusal in &desired.anonymous {
-        report.add_nameless(refusal.to_string());
+    for validation_error in &desired.unidentified {
+        report.add_unidentified(validation_error.to_string());
     }
     Ok(report)
 }
 
-fn outcome(desired: &Desired, seen: &see::Seen, key: &ObjectKey) -> Outcome {
-    if let Some(refusal) = desired.refused.get(key) {
-        return Outcome::Refused(refusal.to_string());
+fn outcome(desired: &Desired, observed: &observe::Observed, key: &ObjectKey) -> Outcome {
+    if let Some(error) = desired.rejected.get(key) {
+        return Outcome::Rejected(error.to_string());
     }
     match (key.kind, desired.topics.get(&key.name)) {
         (Kind::Topic, Some(declared)) => {
-            topic::compare(declared, seen.topics.get(kafka_name_of(declared)), seen.brokers)
+            topic::compare(declared, observed.topics.get(kafka_name_of(declared)), observed.brokers)
         }
         _ => match rejected_config(desired, key) {
-            Some(refusal) => Outcome::Refused(refusal.to_string()),
+            Some(error) => Outcome::Rejected(error.to_string()),
             None => Outcome::NotCompared(
                 "Kafka's protocol does not show it; --kubernetes does".to_owned(),
             ),
@@ -78,12 +78,12 @@ fn outcome(desired: &Desired, seen: &see::Seen, key: &ObjectKey) -> Outcome {
 }
 
 /// Returns an error if brokers would reject a Cluster's config.
-fn rejected_config(desired: &Desired, key: &ObjectKey) -> Option<Refusal> {
+fn rejected_config(desired: &Desired, key: &ObjectKey) -> Option<ValidationError> {
     let cluster = desired.cluster.as_ref().filter(|_| key.kind == Kind::Cluster)?;
     let config = &cluster.spec.config;
     let message = check_broker_configs(config).err()?.to_string();
-    let named = named_in(&message, config).unwrap_or_default();
-    Some(cluster.refuse(&["config", named], message))
+    let named = mentioned_key(&message, config).unwrap_or_default();
+    Some(cluster.reject(&["config", named], message))
 }
 
 #[cfg(test)]
@@ -102,12 +102,12 @@ mod tests {
                     \x20 spec: {config: {num.partitions: none}}\n";
         let files = [(PathBuf::from("t.yaml"), Ok(Arc::from(text)))];
         let desired = Desired::resolve(load(&files.into()));
-        let seen = see::Seen { brokers: 1, ..Default::default() };
+        let observed = observe::Observed { brokers: 1, ..Default::default() };
         let outcomes: Vec<_> =
-            desired.keys().iter().map(|key| outcome(&desired, &seen, key)).collect();
-        let [Outcome::Refused(why), Outcome::Create(_)] = &outcomes[..] else {
+            desired.keys().iter().map(|key| outcome(&desired, &observed, key)).collect();
+        let [Outcome::Rejected(reason), Outcome::Create(_)] = &outcomes[..] else {
             panic!("{outcomes:?}")
         };
-        assert!(why.starts_with("t.yaml:11: ") && why.contains("num.partitions"), "{why}");
+        assert!(reason.starts_with("t.yaml:11: ") && reason.contains("num.partitions"), "{reason}");
     }
 }

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::Outcome;
-use crate::visible;
+use crate::escape;
 
 /// Outcomes of all objects.
 #[derive(Debug, Default)]
@@ -17,8 +17,8 @@ impl Report {
     }
 
     /// Adds the error of a document that does not identify an object.
-    pub(crate) fn add_nameless(&mut self, refusal: String) {
-        self.objects.push(("a document".to_owned(), Outcome::Refused(refusal)));
+    pub(crate) fn add_unidentified(&mut self, error: String) {
+        self.objects.push(("a document".to_owned(), Outcome::Rejected(error)));
     }
 
     fn count(&self, is: impl Fn(&Outcome) -> bool) -> usize {
@@ -26,7 +26,7 @@ impl Report {
     }
 
     pub(crate) fn is_rejected(&self) -> bool {
-        self.count(|outcome| matches!(outcome, Outcome::Refused(_))) > 0
+        self.count(|outcome| matches!(outcome, Outcome::Rejected(_))) > 0
     }
 
     pub(crate) fn has_changes(&self) -> bool {
@@ -36,24 +36,24 @@ impl Report {
     /// Writes the report: `+` created, `~` changed, `!` rejected, `?` not compared.
     pub(crate) fn write(&self, to: &mut impl Write) -> io::Result<()> {
         for (name, outcome) in &self.objects {
-            let name = visible::line(name);
+            let name = escape::line(name);
             match outcome {
-                Outcome::Same => {}
+                Outcome::Unchanged => {}
                 Outcome::Create(lines) => block(to, '+', &name, lines)?,
                 Outcome::Change(lines) => block(to, '~', &name, lines)?,
-                Outcome::Refused(why) => block(to, '!', &name, std::slice::from_ref(why))?,
-                Outcome::NotCompared(why) => {
-                    writeln!(to, "? {name} (not compared: {})", visible::line(why))?;
+                Outcome::Rejected(reason) => block(to, '!', &name, std::slice::from_ref(reason))?,
+                Outcome::NotCompared(reason) => {
+                    writeln!(to, "? {name} (not compared: {})", escape::line(reason))?;
                 }
             }
         }
         let create = self.count(|outcome| matches!(outcome, Outcome::Create(_)));
         let change = self.count(|outcome| matches!(outcome, Outcome::Change(_)));
-        let refused = self.count(|outcome| matches!(outcome, Outcome::Refused(_)));
-        let same = self.count(|outcome| *outcome == Outcome::Same);
+        let rejected = self.count(|outcome| matches!(outcome, Outcome::Rejected(_)));
+        let same = self.count(|outcome| *outcome == Outcome::Unchanged);
         writeln!(
             to,
-            "{create} to create, {change} to change, {same} unchanged, {refused} rejected; nothing is deleted"
+            "{create} to create, {change} to change, {same} unchanged, {rejected} rejected; nothing is deleted"
         )
     }
 }
@@ -61,7 +61,7 @@ impl Report {
 fn block(to: &mut impl Write, sign: char, name: &str, lines: &[String]) -> io::Result<()> {
     writeln!(to, "{sign} {name}")?;
     let mut lines = lines.iter().flat_map(|text| text.lines());
-    lines.try_for_each(|line| writeln!(to, "    {}", visible::line(line)))
+    lines.try_for_each(|line| writeln!(to, "    {}", escape::line(line)))
 }
 
 #[cfg(test)]
@@ -72,10 +72,10 @@ mod tests {
     fn report_lists_every_difference() {
         let mut report = Report::default();
         let topic = |name: &str| format!("Topic/{name}");
-        report.add(topic("a"), Outcome::Same);
+        report.add(topic("a"), Outcome::Unchanged);
         assert!(!report.has_changes() && !report.is_rejected());
         report.add(topic("b"), Outcome::Change(vec!["retention.ms: 1 -> 2".into()]));
-        report.add(topic("c"), Outcome::Refused("t.yaml:3: no\n! Topic/x\r".into()));
+        report.add(topic("c"), Outcome::Rejected("t.yaml:3: no\n! Topic/x\r".into()));
         report.add("Cluster/d".into(), Outcome::NotCompared("not visible".into()));
         assert!(report.has_changes() && report.is_rejected());
         let mut text = Vec::new();

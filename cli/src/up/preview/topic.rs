@@ -6,7 +6,7 @@ use broker::config::check_topic_configs;
 use crds::TopicSpec;
 
 use super::Outcome;
-use super::see::{SeenPartition, SeenTopic};
+use super::observe::{ObservedPartition, ObservedTopic};
 use crate::output::bytes;
 use crate::up::object::Declared;
 use crate::up::status::count;
@@ -16,63 +16,65 @@ const MIN_IN_SYNC: &str = "min.insync.replicas";
 /// Returns the effect of applying the object.
 pub(super) fn compare(
     declared: &Declared<TopicSpec>,
-    seen: Option<&SeenTopic>,
+    observed: Option<&ObservedTopic>,
     brokers: usize,
 ) -> Outcome {
     let spec = &declared.spec;
-    if let Some(why) = impossible(spec, seen, brokers) {
-        return Outcome::Refused(declared.refuse(&[why.0], why.1).to_string());
+    if let Some(reason) = validate(spec, observed, brokers) {
+        return Outcome::Rejected(declared.reject(&[reason.0], reason.1).to_string());
     }
     let is_set = |key: &str| {
-        let before = seen.and_then(|seen| seen.config.get(key));
+        let before = observed.and_then(|observed| observed.config.get(key));
         before != spec.config.get(key)
     };
     if let Err(error) = check_topic_configs(&spec.config, is_set) {
-        return Outcome::Refused(
-            declared.refuse(&["config", &error.key], error.message).to_string(),
+        return Outcome::Rejected(
+            declared.reject(&["config", &error.key], error.message).to_string(),
         );
     }
-    let Some(seen) = seen else { return Outcome::Create(properties(spec)) };
+    let Some(observed) = observed else { return Outcome::Create(properties(spec)) };
     let mut lines = Vec::new();
-    let partitions = seen.partitions.len();
-    if wanted(spec.partitions) > partitions {
+    let partitions = observed.partitions.len();
+    if to_count(spec.partitions) > partitions {
         lines.push(format!(
             "partitions: {partitions} -> {} (records with a key may go to another partition than before)",
             spec.partitions
         ));
     }
-    lines.extend(configs(&spec.config, &seen.config));
-    lines.extend(spec.replicas.and_then(|replicas| moves(&seen.partitions, wanted(replicas))));
-    if lines.is_empty() { Outcome::Same } else { Outcome::Change(lines) }
+    lines.extend(configs(&spec.config, &observed.config));
+    lines
+        .extend(spec.replicas.and_then(|replicas| moves(&observed.partitions, to_count(replicas))));
+    if lines.is_empty() { Outcome::Unchanged } else { Outcome::Change(lines) }
 }
 
-fn wanted(number: i32) -> usize {
+fn to_count(number: i32) -> usize {
     usize::try_from(number).unwrap_or(0)
 }
 
 /// Returns the field and message if Kafka or the operator would reject the spec.
-fn impossible(
+fn validate(
     spec: &TopicSpec,
-    seen: Option<&SeenTopic>,
+    observed: Option<&ObservedTopic>,
     brokers: usize,
 ) -> Option<(&'static str, String)> {
-    let there = seen.map_or(0, |seen| seen.partitions.len());
-    if wanted(spec.partitions) < there {
+    let existing = observed.map_or(0, |observed| observed.partitions.len());
+    if to_count(spec.partitions) < existing {
         let text = format!(
-            "the topic has {there} partitions and Kafka cannot remove any; use {there} or create another topic"
+            "the topic has {existing} partitions and Kafka cannot remove any; use {existing} or create another topic"
         );
         return Some(("partitions", text));
     }
     let replicas = spec.replicas?;
-    if wanted(replicas) > brokers {
+    if to_count(replicas) > brokers {
         let text = format!(
             "{replicas} replicas need as many brokers and there are {brokers}; add brokers or use fewer replicas"
         );
         return Some(("replicas", text));
     }
-    let is_reduced =
-        |seen: &SeenTopic| seen.partitions.iter().any(|p| p.replicas > wanted(replicas));
-    if !seen.is_some_and(is_reduced) {
+    let is_reduced = |observed: &ObservedTopic| {
+        observed.partitions.iter().any(|p| p.replicas > to_count(replicas))
+    };
+    if !observed.is_some_and(is_reduced) {
         return None; // The effective minimum ISR is capped at the replica count.
     }
     let min = spec.config.get(MIN_IN_SYNC).and_then(|min| min.parse::<i32>().ok());
@@ -110,10 +112,10 @@ fn configs<'a>(
 }
 
 /// Describes the partitions moved and bytes copied by a replication factor change.
-fn moves(partitions: &[SeenPartition], replicas: usize) -> Option<String> {
+fn moves(partitions: &[ObservedPartition], replicas: usize) -> Option<String> {
     let moving: Vec<_> = partitions.iter().filter(|p| p.replicas != replicas).collect();
     let before = moving.first()?.replicas;
-    let missing = |p: &&SeenPartition| replicas.saturating_sub(p.replicas) as u64;
+    let missing = |p: &&ObservedPartition| replicas.saturating_sub(p.replicas) as u64;
     let copied: Option<u64> = moving.iter().map(|p| Some(p.bytes? * missing(p))).sum();
     let copied = match copied {
         Some(0) => "nothing is copied".to_owned(),

@@ -6,10 +6,10 @@ use crds::connect::resource::ConnectSpec;
 use crds::connector::resource::ConnectorSpec;
 
 use crate::up::desired::Desired;
-use crate::up::memory::Memory;
+use crate::up::inventory::Inventory;
 use crate::up::object::{Declared, Kind};
 use crate::up::plan::Running;
-use crate::up::settings::Part;
+use crate::up::settings::Component;
 use crate::up::status::Status;
 
 /// Returns the Connect's status when the worker runs with `running`.
@@ -32,26 +32,27 @@ pub(crate) fn status(
 pub(crate) fn wait(
     connector: &Declared<ConnectorSpec>,
     desired: &Desired,
-    memory: &Memory,
+    inventory: &Inventory,
     running: &Running,
 ) -> Option<Status> {
-    if memory.settings.of(Part::Connect).is_some_and(|last| last.file.is_some()) {
+    if inventory.settings.of(Component::Connect).is_some_and(|last| last.file.is_some()) {
         return None;
     }
-    let refused = match &desired.connect {
+    let rejected = match &desired.connect {
         Some(connect) if connect.spec.config == running.connect => return None,
-        Some(connect) if running.connect_refused.as_ref() != Some(&connect.spec.config) => {
+        Some(connect) if running.connect_rejected.as_ref() != Some(&connect.spec.config) => {
             return Some(Status::reconciling(format!("waiting for Connect/{}", connect.name)));
         }
         Some(connect) => format!("Connect/{}", connect.name),
         None => {
-            let of_kind = desired.refused.keys().find(|key| key.kind == Kind::Connect);
-            let nameless = || desired.anonymous.first().map(|refusal| refusal.place.to_string());
-            of_kind.map(ToString::to_string).or_else(nameless)?
+            let of_kind = desired.rejected.keys().find(|key| key.kind == Kind::Connect);
+            let unidentified =
+                || desired.unidentified.first().map(|error| error.location.to_string());
+            of_kind.map(ToString::to_string).or_else(unidentified)?
         }
     };
     let message = format!(
-        "the settings of the Connect worker are not known because {refused} was rejected; correct that first"
+        "the settings of the Connect worker are not known because {rejected} was rejected; correct that first"
     );
-    Some(Status::stalled(connector.refuse(&["connectRef", "name"], message)))
+    Some(Status::stalled(connector.reject(&["connectRef", "name"], message)))
 }

@@ -16,28 +16,28 @@ use super::file;
 use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualConnector};
 use crate::up::desired::Desired;
-use crate::up::object::{Declared, Refusal};
+use crate::up::object::{Declared, ValidationError};
 use crate::up::status::{Status, count};
-use crate::up::topics::{self, Need};
+use crate::up::topics::{self, Availability};
 
 pub(crate) fn plan(
     connector: &Declared<ConnectorSpec>,
     desired: &Desired,
     actual: &Actual,
 ) -> Step {
-    if let Err(refusal) = check_mounts(connector).and_then(|()| file::check(connector)) {
-        return Step::nothing(Status::stalled(refusal));
+    if let Err(error) = check_mounts(connector).and_then(|()| file::check(connector)) {
+        return Step::idle(Status::stalled(error));
     }
     let found = actual.connectors.get(&connector.name);
-    for (topic, place) in read_topics(connector).into_iter().chain(written_topics(connector)) {
-        match topics::need(&topic, place, desired, actual) {
-            Need::There => {}
-            Need::Coming(what) if found.is_none() => {
-                return Step::nothing(Status::reconciling(what));
+    for (topic, location) in read_topics(connector).into_iter().chain(written_topics(connector)) {
+        match topics::availability(&topic, location, desired, actual) {
+            Availability::Exists => {}
+            Availability::Pending(what) if found.is_none() => {
+                return Step::idle(Status::reconciling(what));
             }
-            Need::Coming(_) => {}
-            Need::Missing(_) if makes_topics(connector) => {}
-            Need::Missing(refusal) => return Step::nothing(Status::stalled(refusal)),
+            Availability::Pending(_) => {}
+            Availability::Missing(_) if creates_topics(connector) => {}
+            Availability::Missing(error) => return Step::idle(Status::stalled(error)),
         }
     }
     let name = connector.name.clone();
@@ -48,18 +48,18 @@ pub(crate) fn plan(
     }
     match found {
         Some(found) if found.config != config => {
-            Step::act(Action::PutConnector { name, config, state })
+            Step::with_action(Action::PutConnector { name, config, state })
         }
-        None => Step::act(Action::PutConnector { name, config, state }),
+        None => Step::with_action(Action::PutConnector { name, config, state }),
         Some(found) if found.target != target(state) => {
-            Step::act(Action::SetConnectorState { name, state })
+            Step::with_action(Action::SetConnectorState { name, state })
         }
-        Some(found) => Step::nothing(status(connector, found)),
+        Some(found) => Step::idle(status(connector, found)),
     }
 }
 
 /// Rejects a reference to a Secret or ConfigMap unless its directory exists locally.
-fn check_mounts(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> {
+fn check_mounts(connector: &Declared<ConnectorSpec>) -> Result<(), ValidationError> {
     let missing = [SECRETS_DIR, CONFIG_MAPS_DIR].into_iter().filter(|dir| !Path::new(dir).exists());
     for reference in missing.map(|dir| format!("${{dir:{dir}/")) {
         if let Some((key, _)) = connector.spec.config.iter().find(|(_, v)| v.contains(&reference)) {
@@ -67,7 +67,7 @@ fn check_mounts(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> {
                 "'{key}' refers to a Secret or ConfigMap, which only Kubernetes mounts; here, name another provider in the Connect's \
                  config.providers and refer to that"
             );
-            return Err(connector.refuse(&["config", key], message));
+            return Err(connector.reject(&["config", key], message));
         }
     }
     Ok(())
@@ -116,19 +116,21 @@ pub(crate) fn is_source(connector: &Declared<ConnectorSpec>) -> bool {
     !has_unknown_inputs(connector) && inputs(connector).is_empty()
 }
 
-fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Place)> {
-    let place = || connector.origin.at(&["spec", "config", "topics"]);
+fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Location)> {
+    let location = || connector.origin.at(&["spec", "config", "topics"]);
     let listed = connector.spec.config.get("topics").map(String::as_str).unwrap_or_default();
     listed
         .split(',')
         .map(str::trim)
         .filter(|topic| !topic.is_empty() && !client::secret::is_reference(topic))
-        .map(|topic| (topic.to_owned(), place()))
+        .map(|topic| (topic.to_owned(), location()))
         .collect()
 }
 
 /// Returns the output topics, each located at its config key if there is one.
-fn written_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Place)> {
+fn written_topics(
+    connector: &Declared<ConnectorSpec>,
+) -> Vec<(String, crate::up::object::Location)> {
     let placed = |topic: String| {
         let keys = connector.spec.config.iter().filter(|(_, value)| value.trim() == topic);
         let key = keys.map(|(key, _)| key.as_str()).max_by_key(|key| key.contains("topic"));
@@ -139,7 +141,7 @@ fn written_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up
 }
 
 /// Returns whether the source enables topic creation (KIP-158).
-fn makes_topics(connector: &Declared<ConnectorSpec>) -> bool {
+fn creates_topics(connector: &Declared<ConnectorSpec>) -> bool {
     connector.spec.config.keys().any(|key| key.starts_with("topic.creation."))
 }
 
@@ -159,7 +161,7 @@ fn status(connector: &Declared<ConnectorSpec>, found: &ActualConnector) -> Statu
         let message = format!(
             "{failure}; correct the configuration, or restart it through Connect's REST API once the cause is gone"
         );
-        return Status::stalled(connector.refuse(&[], message));
+        return Status::stalled(connector.reject(&[], message));
     }
     let running = found.tasks.iter().filter(|state| *state == "RUNNING").count();
     match connector.spec.state {

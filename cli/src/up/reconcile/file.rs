@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use crds::connector::resource::ConnectorSpec;
 
 use crate::up::files::reason;
-use crate::up::object::{Declared, Refusal};
+use crate::up::object::{Declared, ValidationError};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FileRole {
@@ -28,34 +28,34 @@ fn role(connector: &Declared<ConnectorSpec>) -> Option<FileRole> {
 pub(crate) fn of(connector: &Declared<ConnectorSpec>) -> Option<(FileRole, PathBuf)> {
     let role = role(connector)?;
     let written = connector.spec.config.get("file").filter(|path| !path.is_empty())?;
-    let path = connector.origin.folder().join(written);
+    let path = connector.origin.dir().join(written);
     Some((role, std::path::absolute(&path).unwrap_or(path)))
 }
 
 /// Rejects an inaccessible file early, before the worker would fail on it.
-pub(super) fn check(connector: &Declared<ConnectorSpec>) -> Result<(), Refusal> {
+pub(super) fn check(connector: &Declared<ConnectorSpec>) -> Result<(), ValidationError> {
     let Some((role, path)) = of(connector) else { return Ok(()) };
-    let refuse = |message: String| Err(connector.refuse(&["config", "file"], message));
+    let reject = |message: String| Err(connector.reject(&["config", "file"], message));
     match role {
         FileRole::Source => match std::fs::File::open(&path).and_then(|file| file.metadata()) {
             Ok(metadata) if metadata.is_dir() => {
-                refuse(format!("{} is a directory; specify a file", path.display()))
+                reject(format!("{} is a directory; specify a file", path.display()))
             }
             Ok(_) => Ok(()),
-            Err(error) => refuse(format!(
+            Err(error) => reject(format!(
                 "cannot read {}: {}; make the file readable or correct 'file' (relative paths \
                  start at this YAML file's directory)",
                 path.display(),
                 reason(&error),
             )),
         },
-        FileRole::Sink => match path.parent().filter(|folder| !folder.is_dir()) {
-            Some(folder) => refuse(format!(
+        FileRole::Sink => match path.parent().filter(|dir| !dir.is_dir()) {
+            Some(dir) => reject(format!(
                 "directory {} does not exist; create it or correct 'file'",
-                folder.display()
+                dir.display()
             )),
             None if path.is_dir() => {
-                refuse(format!("{} is a directory; specify a file", path.display()))
+                reject(format!("{} is a directory; specify a file", path.display()))
             }
             None => Ok(()),
         },
@@ -80,12 +80,12 @@ pub(super) fn keep_path(
 /// Returns whether `old` is a stale path to the same file, such as `pipeline/../lines.txt` after
 /// `pipeline` is renamed.
 pub(crate) fn was_same_file(old: &Path, path: &Path) -> bool {
-    let is_gone = old.parent().is_some_and(|folder| !folder.exists());
-    is_gone && is_same_file(&without_parent_parts(old), path)
+    let is_missing = old.parent().is_some_and(|dir| !dir.exists());
+    is_missing && is_same_file(&normalize(old), path)
 }
 
 /// Resolves `..` components lexically.
-fn without_parent_parts(path: &Path) -> PathBuf {
+fn normalize(path: &Path) -> PathBuf {
     let mut short = PathBuf::new();
     for part in path.components() {
         match part {
@@ -101,9 +101,9 @@ fn without_parent_parts(path: &Path) -> PathBuf {
 /// Returns whether two absolute paths have the same directory and name. A symlink counts as a
 /// different file because its target can change.
 fn is_same_file(one: &Path, other: &Path) -> bool {
-    let folder = |path: &Path| path.parent()?.canonicalize().ok();
+    let dir = |path: &Path| path.parent()?.canonicalize().ok();
     one.is_absolute()
         && other.is_absolute()
         && one.file_name() == other.file_name()
-        && folder(one).is_some_and(|one| folder(other) == Some(one))
+        && dir(one).is_some_and(|one| dir(other) == Some(one))
 }

@@ -36,18 +36,21 @@ pub(crate) fn plan(
         (RegistryState::Running { name: running, config, address }, _)
             if running == name && *config == spec.config =>
         {
-            Step::nothing(Status::ready(format!("REST at http://{address}")))
+            Step::idle(Status::ready(format!("REST at http://{address}")))
         }
         (_, Some(object)) if !actual.topics.contains_key(topic) => {
-            Step::nothing(Status::reconciling(format!("waiting for Topic/{}", object.name)))
+            Step::idle(Status::reconciling(format!("waiting for Topic/{}", object.name)))
         }
-        _ => Step::act(Action::StartRegistry { name: name.clone(), config: spec.config.clone() }),
+        _ => Step::with_action(Action::StartRegistry {
+            name: name.clone(),
+            config: spec.config.clone(),
+        }),
     };
     Some((ObjectKey::new(Kind::SchemaRegistry, name.clone()), step))
 }
 
 /// Returns the running registry's key if no SchemaRegistry, valid or not, is declared.
-pub(crate) fn taken_out(desired: &Desired, state: &RegistryState) -> Option<ObjectKey> {
+pub(crate) fn removed(desired: &Desired, state: &RegistryState) -> Option<ObjectKey> {
     let RegistryState::Running { name, .. } = state else { return None };
     desired.registry_name().is_none().then(|| ObjectKey::new(Kind::SchemaRegistry, name.clone()))
 }
@@ -68,7 +71,7 @@ pub(crate) fn wait<S>(
         }
         RegistryState::Stopped | RegistryState::Failed => {
             let message = format!("SchemaRegistry/{name} does not run; correct that first");
-            Some(Status::stalled(client.refuse(&[field], message)))
+            Some(Status::stalled(client.reject(&[field], message)))
         }
     }
 }

@@ -12,14 +12,14 @@ use streams::app::spec::AppSpec;
 use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualApp, AppState};
 use crate::up::desired::Desired;
-use crate::up::object::{Declared, Place, Refusal};
+use crate::up::object::{Declared, Location, ValidationError};
 use crate::up::registry_credentials;
 use crate::up::status::{Status, count, grouped};
-use crate::up::topics::{self, Need};
+use crate::up::topics::{self, Availability};
 use crate::yaml::{Segment, parse_path};
 
 /// Error message for running, drawing or resetting an app without pipelines.
-pub(crate) const OWN_TOPOLOGY: &str = "the topology of this app is in its image: run the image's program, or apply the app to Kubernetes";
+pub(crate) const NO_PIPELINES: &str = "the topology of this app is in its image: run the image's program, or apply the app to Kubernetes";
 
 /// A validated app that is ready to run.
 #[derive(Clone)]
@@ -63,13 +63,13 @@ impl DesiredApp {
     }
 
     /// Returns the input topics and their source locations.
-    fn inputs(&self) -> Vec<(&str, Place)> {
-        self.spec.input_topics().map(|(path, topic)| (topic, self.place(&path))).collect()
+    fn inputs(&self) -> Vec<(&str, Location)> {
+        self.spec.input_topics().map(|(path, topic)| (topic, self.location(&path))).collect()
     }
 
     /// Returns the output topics and their source locations.
-    fn outputs(&self) -> Vec<(&str, Place)> {
-        self.spec.output_topics().map(|(path, topic)| (topic, self.place(&path))).collect()
+    fn outputs(&self) -> Vec<(&str, Location)> {
+        self.spec.output_topics().map(|(path, topic)| (topic, self.location(&path))).collect()
     }
 
     pub(crate) fn input_topics(&self) -> Vec<String> {
@@ -81,23 +81,23 @@ impl DesiredApp {
     }
 
     /// Returns the location of a spec path such as `tests[0]`.
-    pub(crate) fn place(&self, path: &str) -> Place {
-        place(&self.declared, path)
+    pub(crate) fn location(&self, path: &str) -> Location {
+        location(&self.declared, path)
     }
 }
 
-fn place(app: &Declared<StreamsAppSpec>, path: &str) -> Place {
+fn location(app: &Declared<StreamsAppSpec>, path: &str) -> Location {
     let mut segments = vec![Segment::key("spec")];
     segments.extend(parse_path(path));
     app.origin.locate(&segments)
 }
 
 /// Validates and compiles the spec, including its expressions.
-pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, Refusal> {
+pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, ValidationError> {
     if declared.spec.has_own_topology() {
-        return Err(declared.refuse(&[], OWN_TOPOLOGY));
+        return Err(declared.reject(&[], NO_PIPELINES));
     }
-    let unreadable = |error: serde_json::Error| declared.refuse(&[], error.to_string());
+    let unreadable = |error: serde_json::Error| declared.reject(&[], error.to_string());
     let json = serde_json::to_value(&declared.spec).map_err(unreadable)?;
     let mut hasher = DefaultHasher::new();
     json.to_string().hash(&mut hasher);
@@ -105,7 +105,7 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
     let user_info = std::env::var(USER_INFO_VARIABLE).ok();
     let with_credentials =
         registry_credentials::add(&spec, user_info.as_deref()).map_err(|error| {
-            declared.refuse(&["schemaRegistry", "credentialsSecret"], error.to_string())
+            declared.reject(&["schemaRegistry", "credentialsSecret"], error.to_string())
         })?;
     match streams::app::compile_app_with(&with_credentials, &crate::plugins::APP_FORMATS) {
         Ok(topology) => Ok(DesiredApp {
@@ -114,14 +114,17 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
             spec: Arc::new(spec),
             declared,
         }),
-        Err(diagnostics) => Err(refusal(&declared, &diagnostics)),
+        Err(diagnostics) => Err(validation_error(&declared, &diagnostics)),
     }
 }
 
 /// Combines diagnostics into one error located at the first. The others follow, one per line.
-pub(crate) fn refusal(app: &Declared<StreamsAppSpec>, diagnostics: &[Diagnostic]) -> Refusal {
+pub(crate) fn validation_error(
+    app: &Declared<StreamsAppSpec>,
+    diagnostics: &[Diagnostic],
+) -> ValidationError {
     let mut all = diagnostics.iter().map(|diagnostic| locate(app, diagnostic));
-    let Some(mut first) = all.next() else { return app.refuse(&[], "the app does not compile") };
+    let Some(mut first) = all.next() else { return app.reject(&[], "the app does not compile") };
     for other in all {
         first.message.push_str(&format!("\n{other}"));
     }
@@ -129,11 +132,11 @@ pub(crate) fn refusal(app: &Declared<StreamsAppSpec>, diagnostics: &[Diagnostic]
 }
 
 /// Locates a diagnostic, down to the line within a multi-line expression.
-fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> Refusal {
-    let mut place = place(app, &diagnostic.path);
+fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> ValidationError {
+    let mut location = location(app, &diagnostic.path);
     let lines_down = diagnostic.line.saturating_sub(1);
-    place.at.line = place.at.line.saturating_add(lines_down);
-    Refusal::new(place, diagnostic.message.clone())
+    location.at.line = location.at.line.saturating_add(lines_down);
+    ValidationError::new(location, diagnostic.message.clone())
 }
 
 /// Plans an app, and adds an edit's effects on state to `notes`.
@@ -144,28 +147,28 @@ pub(crate) fn plan(
     notes: &mut Vec<String>,
 ) -> Step {
     let found = app.running(actual);
-    for (topic, place) in app.inputs().into_iter().chain(app.outputs()) {
-        match topics::need(topic, place, desired, actual) {
-            Need::There => {}
-            Need::Coming(what) if found.is_none() => {
-                return Step::nothing(Status::reconciling(what));
+    for (topic, location) in app.inputs().into_iter().chain(app.outputs()) {
+        match topics::availability(topic, location, desired, actual) {
+            Availability::Exists => {}
+            Availability::Pending(what) if found.is_none() => {
+                return Step::idle(Status::reconciling(what));
             }
-            Need::Coming(_) => {}
-            Need::Missing(refusal) => return Step::nothing(Status::stalled(refusal)),
+            Availability::Pending(_) => {}
+            Availability::Missing(error) => return Step::idle(Status::stalled(error)),
         }
     }
     let Some(found) = found else { return start(app, actual, notes) };
     let tasks = count(found.tasks as u64, "task");
-    let rest = rest(found);
-    Step::nothing(match &found.state {
+    let rest = status_details(found);
+    Step::idle(match &found.state {
         AppState::Starting => Status::reconciling(found.note.as_deref().unwrap_or("starting")),
         AppState::Running if found.lag == 0 => Status::ready(format!("{tasks}, caught up{rest}")),
         AppState::Running => {
             Status::ready(format!("{tasks}, {} to read{rest}", grouped(found.lag)))
         }
-        AppState::Failed(why) => {
-            let message = format!("the app failed: {why}; it is retried once you correct it");
-            Status::stalled(app.declared.refuse(&[], message))
+        AppState::Failed(reason) => {
+            let message = format!("the app failed: {reason}; it is retried once you correct it");
+            Status::stalled(app.declared.reject(&[], message))
         }
     })
 }
@@ -181,18 +184,20 @@ fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
     );
     let changes = match checked {
         Ok(changes) => changes,
-        Err(refused) => return Step::nothing(Status::stalled(refusal(&app.declared, &refused))),
+        Err(rejected) => {
+            return Step::idle(Status::stalled(validation_error(&app.declared, &rejected)));
+        }
     };
     if let Err(error) = app.topology.check_partitions(id, &actual.app_partitions) {
-        let refusal = Refusal::new(app.place("pipelines"), error.to_string());
-        return Step::nothing(Status::stalled(refusal));
+        let rejection = ValidationError::new(app.location("pipelines"), error.to_string());
+        return Step::idle(Status::stalled(rejection));
     }
     notes.extend(changes.iter().map(|change| format!("StreamsApp/{name}: {change}")));
-    Step::act(Action::StartApp { app: Box::new(app.clone()) })
+    Step::with_action(Action::StartApp { app: Box::new(app.clone()) })
 }
 
 /// Returns additional status details of a running app.
-fn rest(found: &ActualApp) -> String {
+fn status_details(found: &ActualApp) -> String {
     let failed = found.failed.as_ref().map(|(number, topic)| {
         format!(", {} could not be processed: see the topic {topic}", count(*number, "record"))
     });

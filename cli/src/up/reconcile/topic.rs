@@ -8,7 +8,7 @@ use crds::TopicSpec;
 use crate::up::action::{Action, Step};
 use crate::up::actual::ActualTopic;
 use crate::up::desired::kafka_name_of;
-use crate::up::object::{Declared, Refusal};
+use crate::up::object::{Declared, ValidationError};
 use crate::up::status::{Status, count};
 
 /// Plans a topic. `is_applied` is whether the object was applied to this topic before.
@@ -20,14 +20,14 @@ pub(crate) fn plan(
     let name = kafka_name_of(topic);
     let spec = &topic.spec;
     let Some(actual) = actual else {
-        return Step::act(Action::CreateTopic {
+        return Step::with_action(Action::CreateTopic {
             topic: name.to_owned(),
             partitions: spec.partitions,
             config: spec.config.clone(),
         });
     };
-    if !is_applied && let Some(refusal) = unnamed_cleanup(topic, actual) {
-        return Step::nothing(Status::stalled(refusal));
+    if !is_applied && let Some(error) = check_undeclared_cleanup(topic, actual) {
+        return Step::idle(Status::stalled(error));
     }
     if actual.partitions > spec.partitions {
         let message = format!(
@@ -35,20 +35,26 @@ pub(crate) fn plan(
             count(u64::from(actual.partitions.unsigned_abs()), "partition"),
             actual.partitions,
         );
-        return Step::nothing(Status::stalled(topic.refuse(&["partitions"], message)));
+        return Step::idle(Status::stalled(topic.reject(&["partitions"], message)));
     }
     if actual.partitions < spec.partitions {
-        return Step::act(Action::AddPartitions { topic: name.to_owned(), total: spec.partitions });
+        return Step::with_action(Action::AddPartitions {
+            topic: name.to_owned(),
+            total: spec.partitions,
+        });
     }
-    let (set, reset) = difference(&spec.config, &actual.config);
+    let (set, reset) = diff_configs(&spec.config, &actual.config);
     if !set.is_empty() || !reset.is_empty() {
-        return Step::act(Action::ConfigureTopic { topic: name.to_owned(), set, reset });
+        return Step::with_action(Action::ConfigureTopic { topic: name.to_owned(), set, reset });
     }
-    Step::nothing(Status::ready(detail(actual, spec.replicas)))
+    Step::idle(Status::ready(detail(actual, spec.replicas)))
 }
 
 /// Rejects adopting a topic if the spec omits configs whose reset could delete records.
-fn unnamed_cleanup(topic: &Declared<TopicSpec>, actual: &ActualTopic) -> Option<Refusal> {
+fn check_undeclared_cleanup(
+    topic: &Declared<TopicSpec>,
+    actual: &ActualTopic,
+) -> Option<ValidationError> {
     let found = topic.spec.unnamed_cleanup(&actual.config);
     if found.is_empty() {
         return None;
@@ -59,18 +65,18 @@ fn unnamed_cleanup(topic: &Declared<TopicSpec>, actual: &ActualTopic) -> Option<
         kafka_name_of(topic),
         found.join(", ")
     );
-    Some(topic.refuse(&["config"], message))
+    Some(topic.reject(&["config"], message))
 }
 
-/// Returns the configs to set and delete so that the overrides equal `wanted`.
-fn difference(
-    wanted: &BTreeMap<String, String>,
+/// Returns the configs to set and delete so that the overrides equal `desired`.
+fn diff_configs(
+    desired: &BTreeMap<String, String>,
     found: &BTreeMap<String, String>,
 ) -> (BTreeMap<String, String>, Vec<String>) {
-    let set = wanted.iter().filter(|(key, value)| {
+    let set = desired.iter().filter(|(key, value)| {
         !found.get(*key).is_some_and(|found| client::same_config_value(found, value))
     });
-    let reset = found.keys().filter(|key| !wanted.contains_key(*key));
+    let reset = found.keys().filter(|key| !desired.contains_key(*key));
     (set.map(|(key, value)| (key.clone(), value.clone())).collect(), reset.cloned().collect())
 }
 
@@ -79,9 +85,9 @@ fn detail(actual: &ActualTopic, replicas: Option<i32>) -> String {
     let bound = if actual.is_upper_bound { "up to " } else { "" };
     let records = format!("{bound}{}", count(actual.records, "record"));
     match replicas {
-        Some(wanted) if wanted > actual.replicas => {
+        Some(desired) if desired > actual.replicas => {
             format!(
-                "{records}, {partitions}, {} of {wanted} replicas (this is one broker)",
+                "{records}, {partitions}, {} of {desired} replicas (this is one broker)",
                 actual.replicas
             )
         }

@@ -32,7 +32,7 @@ fn validates_app_expressions() {
         ),
     ];
     for (text, line, word) in cases {
-        let found = refusals(&text, &actual);
+        let found = errors(&text, &actual);
         assert_eq!(found.len(), 1, "{text}{found:?}");
         let begin = format!("pipeline.yaml:{line}: ");
         assert!(found[0].starts_with(&begin) && found[0].contains(word), "{text}{found:?}");

@@ -7,23 +7,23 @@ use crate::up::reconcile::connector::effective_config;
 
 /// A directory with `lines.txt` and a connector manifest.
 struct Files {
-    folder: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 impl Files {
     fn new() -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        std::fs::write(folder.path().join("lines.txt"), "one\n").expect("written");
-        Self { folder }
+        let dir = tempfile::tempdir().expect("a folder");
+        std::fs::write(dir.path().join("lines.txt"), "one\n").expect("written");
+        Self { dir }
     }
 
     fn desired(&self, text: &str) -> Desired {
         let content: Content = Ok(Arc::from(text));
-        Desired::resolve(load(&[(self.folder.path().join("p.yaml"), content)].into()))
+        Desired::resolve(load(&[(self.dir.path().join("p.yaml"), content)].into()))
     }
 
     fn path(&self, name: &str) -> String {
-        self.folder.path().join(name).display().to_string()
+        self.dir.path().join(name).display().to_string()
     }
 }
 
@@ -34,13 +34,13 @@ pub(super) fn connector(name: &str, class: &str, state: &str, config: &str) -> S
 }
 
 /// Plans with `found` as the existing connector `read` and with the topic `lines` present.
-fn plan_beside(desired: &Desired, found: ActualConnector) -> Plan {
+fn plan_with_existing(desired: &Desired, found: ActualConnector) -> Plan {
     let actual = Actual {
         topics: [("lines".into(), actual_topic(1))].into(),
         connectors: [("read".into(), found)].into(),
         ..Actual::default()
     };
-    plan(desired, &actual, &Memory::default(), &Running::default())
+    plan(desired, &actual, &Inventory::default(), &Running::default())
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn connectors_wait_for_their_topics_and_get_absolute_paths() {
     );
     let desired = files.desired(&text);
     let mut actual = Actual::default();
-    let waiting = plan(&desired, &actual, &Memory::default(), &Running::default());
+    let waiting = plan(&desired, &actual, &Inventory::default(), &Running::default());
     assert_eq!(actions(&waiting), ["create topic lines with 1 partition"]);
     assert_eq!(
         waiting.statuses[&ObjectKey::new(Kind::Connector, "read")].detail,
@@ -61,7 +61,7 @@ fn connectors_wait_for_their_topics_and_get_absolute_paths() {
     );
 
     actual.topics.insert("lines".into(), actual_topic(1));
-    let ready = plan(&desired, &actual, &Memory::default(), &Running::default());
+    let ready = plan(&desired, &actual, &Inventory::default(), &Running::default());
     assert_eq!(actions(&ready), ["configure connector read"]);
     let config = effective_config(&desired.connectors["read"]);
     assert_eq!(config["file"], files.path("lines.txt"));
@@ -74,7 +74,7 @@ fn connectors_wait_for_their_topics_and_get_absolute_paths() {
         ..Default::default()
     };
     actual.connectors.insert("read".into(), running.clone());
-    let done = plan(&desired, &actual, &Memory::default(), &Running::default());
+    let done = plan(&desired, &actual, &Inventory::default(), &Running::default());
     assert!(done.actions.is_empty());
     assert!(done.statuses[&ObjectKey::new(Kind::Connector, "read")].is_ready());
 
@@ -84,7 +84,7 @@ fn connectors_wait_for_their_topics_and_get_absolute_paths() {
         ..running
     };
     actual.connectors.insert("read".into(), failed);
-    let stalled = plan(&desired, &actual, &Memory::default(), &Running::default());
+    let stalled = plan(&desired, &actual, &Inventory::default(), &Running::default());
     let detail = &stalled.statuses[&ObjectKey::new(Kind::Connector, "read")].detail;
     assert!(detail.contains("p.yaml:10: task 0: disk on fire; correct"), "{detail}");
 }
@@ -145,7 +145,7 @@ fn rejects_invalid_connectors() {
         let desired = files.desired(&text);
         let actual =
             Actual { topics: [("lines".into(), actual_topic(1))].into(), ..Actual::default() };
-        let plan = plan(&desired, &actual, &Memory::default(), &Running::default());
+        let plan = plan(&desired, &actual, &Inventory::default(), &Running::default());
         let details: Vec<_> = plan.statuses.values().map(|status| status.detail.clone()).collect();
         assert_eq!(details, [expected], "{text}");
         assert!(plan.actions.is_empty());
@@ -155,8 +155,8 @@ fn rejects_invalid_connectors() {
 #[test]
 fn equivalent_paths_refer_to_same_file() {
     let files = Files::new();
-    std::fs::create_dir(files.folder.path().join("more")).expect("made");
-    std::fs::write(files.folder.path().join("more/lines.txt"), "other\n").expect("written");
+    std::fs::create_dir(files.dir.path().join("more")).expect("made");
+    std::fs::write(files.dir.path().join("more/lines.txt"), "other\n").expect("written");
     let planned = |written: &str, stored: &str| {
         let config = format!("    file: {written}\n    topic: lines\n");
         let desired = files.desired(&connector("read", "FileStreamSource", "", &config));
@@ -164,7 +164,7 @@ fn equivalent_paths_refer_to_same_file() {
         config.insert("file".into(), files.path(stored));
         let state = "RUNNING".to_owned();
         let found = ActualConnector { config, state, ..Default::default() };
-        let plan = plan_beside(&desired, found);
+        let plan = plan_with_existing(&desired, found);
         actions(&plan)
     };
     let none: [&str; 0] = [];
@@ -188,7 +188,7 @@ fn new_connectors_wait_for_the_settings_of_the_first_connect() {
         Actual { topics: [("lines".into(), actual_topic(1))].into(), ..Actual::default() };
     let read = ObjectKey::new(Kind::Connector, "read");
     let planned = |spec: &str, actual: &Actual, running: &Running| {
-        let plan = plan(&connect(spec), actual, &Memory::default(), running);
+        let plan = plan(&connect(spec), actual, &Inventory::default(), running);
         (actions(&plan), plan.statuses[&read].detail.clone())
     };
 
@@ -202,8 +202,8 @@ fn new_connectors_wait_for_the_settings_of_the_first_connect() {
     let (changes, detail) = planned("config", &actual, &defaults);
     assert_eq!(changes, ["restart with new settings"]);
     assert_eq!(detail, "waiting for Connect/main");
-    let refused = Running { connect_refused: Some(config.clone().into()), ..Running::default() };
-    let (_, detail) = planned("config", &actual, &refused);
+    let rejected = Running { connect_rejected: Some(config.clone().into()), ..Running::default() };
+    let (_, detail) = planned("config", &actual, &rejected);
     assert!(detail.ends_with(expected), "{detail}");
 
     let running = Running { connect: config.into(), ..Running::default() };
@@ -230,7 +230,7 @@ fn reconciles_target_state() {
         tasks: vec!["UNASSIGNED".into()],
         ..Default::default()
     };
-    let plan = plan_beside(&desired, found);
+    let plan = plan_with_existing(&desired, found);
     assert_eq!(actions(&plan), ["make connector read PAUSED"]);
 }
 
@@ -247,7 +247,7 @@ fn a_connector_is_stopped_once_its_tasks_have_ended() {
             state: state.into(),
             ..Default::default()
         };
-        let plan = plan_beside(&desired, found);
+        let plan = plan_with_existing(&desired, found);
         assert!(plan.actions.is_empty());
         let status = &plan.statuses[&ObjectKey::new(Kind::Connector, "read")];
         assert_eq!(status.is_ready(), is_ready);
@@ -256,8 +256,8 @@ fn a_connector_is_stopped_once_its_tasks_have_ended() {
 
 #[test]
 fn invalid_edit_leaves_connector_running() {
-    let mut memory = Memory::default();
-    memory.remember(
+    let mut inventory = Inventory::default();
+    inventory.record(
         ObjectKey::new(Kind::Connector, "write"),
         Applied { file: absolute("pipeline.yaml".as_ref()), ..Applied::default() },
     );
@@ -266,7 +266,7 @@ fn invalid_edit_leaves_connector_running() {
         ..Actual::default()
     };
     let text = connector("write", "FileStreamSink", "  tasks: 2\n", "    topics: lines\n");
-    let plan = plan(&desired(&text), &actual, &memory, &Running::default());
+    let plan = plan(&desired(&text), &actual, &inventory, &Running::default());
     assert!(plan.actions.is_empty());
     assert!(matches!(
         plan.statuses[&ObjectKey::new(Kind::Connector, "write")].state,
@@ -278,10 +278,10 @@ fn invalid_edit_leaves_connector_running() {
 fn accepts_multiple_workers_and_rejects_secret_reference() {
     let manual = include_str!("../../../../docs/guides/connect/kubernetes.md");
     let (example, _) = manual.split_once("```yaml\n").unwrap().1.split_once("```").unwrap();
-    let refused = refusals(example, &Actual::default());
-    assert_eq!(refused.len(), 1, "{refused:?}");
+    let rejected = errors(example, &Actual::default());
+    assert_eq!(rejected.len(), 1, "{rejected:?}");
     let expected = "pipeline.yaml:28: 'line.format' refers to a Secret or ConfigMap";
-    assert!(refused[0].starts_with(expected), "{refused:?}");
+    assert!(rejected[0].starts_with(expected), "{rejected:?}");
 }
 
 #[test]
@@ -289,25 +289,25 @@ fn connector_with_dedicated_workers_runs_on_shared_worker() {
     let files = Files::new();
     let source =
         |name| connector(name, "FileStreamSource", "", "    file: lines.txt\n    topic: lines\n");
-    let desired = |place: &str| {
+    let desired = |location: &str| {
         let cluster = format!("{HEAD}kind: Cluster\nmetadata: {{name: demo}}\nspec: {{}}\n---\n");
-        let own = source("own").replace("connectRef: {name: main}", place);
+        let own = source("own").replace("connectRef: {name: main}", location);
         files.desired(&format!("{cluster}{}{own}", source("read")))
     };
-    let plan = plan_beside(
+    let plan = plan_with_existing(
         &desired("workers: {clusterRef: {name: demo}, replicas: 2}"),
         ActualConnector::default(),
     );
     assert_eq!(actions(&plan), ["configure connector own", "configure connector read"]);
-    for (place, message) in [
+    for (location, message) in [
         ("workers: {clusterRef: {name: other}}", "Cluster 'other' is not here"),
         ("workers: {clusterRef: {name: demo}, image: mine}", "unknown field 'image'"),
         ("workers: {clusterRef: {name: demo}}\n  connectRef: {name: main}", "either connectRef"),
         ("tasksMax: 1", "either connectRef"),
         ("workers: null", "'connectRef' or 'workers' is missing"),
     ] {
-        let desired = desired(place);
-        let refusal = &desired.refused[&ObjectKey::new(Kind::Connector, "own")];
-        assert!(refusal.message.contains(message), "{place}: {refusal}");
+        let desired = desired(location);
+        let error = &desired.rejected[&ObjectKey::new(Kind::Connector, "own")];
+        assert!(error.message.contains(message), "{location}: {error}");
     }
 }

@@ -15,15 +15,15 @@ fn texts(files: &Files) -> Vec<String> {
 
 #[test]
 fn detects_added_changed_and_removed_files() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let write = |name: &str, text: &str| {
-        std::fs::write(folder.path().join(name), text).expect("written");
+        std::fs::write(dir.path().join(name), text).expect("written");
     };
     write("b.yaml", "b: 1");
     write("a.yml", "a: 1");
     write(".hidden.yaml", "no: 1");
     write("lines.txt", "no");
-    let mut files = Files::new(vec![folder.path().to_path_buf()]);
+    let mut files = Files::new(vec![dir.path().to_path_buf()]);
     assert!(files.refresh());
     assert_eq!(texts(&files), ["a: 1", "b: 1"]);
     assert!(!files.refresh());
@@ -34,16 +34,16 @@ fn detects_added_changed_and_removed_files() {
     assert!(!files.refresh(), "the same text written again is no change");
 
     write("c.json", "{}");
-    std::fs::remove_file(folder.path().join("b.yaml")).expect("removed");
+    std::fs::remove_file(dir.path().join("b.yaml")).expect("removed");
     assert!(files.refresh());
     assert_eq!(texts(&files), ["a: 22", "{}"]);
 }
 
 #[test]
 fn reports_unreadable_files() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let missing = folder.path().join("missing.yaml");
-    let binary = folder.path().join("binary.yaml");
+    let dir = tempfile::tempdir().expect("a folder");
+    let missing = dir.path().join("missing.yaml");
+    let binary = dir.path().join("binary.yaml");
     std::fs::write(&binary, [0xff, 0xfe]).expect("written");
     let mut files = Files::new(vec![missing.clone(), binary.clone()]);
     assert!(files.refresh());
@@ -58,31 +58,31 @@ fn reports_unreadable_files() {
 
 #[test]
 fn dangling_symlink_is_an_error_not_a_removal() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (link, target) = (folder.path().join("a.yaml"), folder.path().join("target"));
+    let dir = tempfile::tempdir().expect("a folder");
+    let (link, target) = (dir.path().join("a.yaml"), dir.path().join("target"));
     std::fs::write(&target, "a: 1").expect("written");
     std::os::unix::fs::symlink(&target, &link).expect("linked");
-    let mut files = Files::new(vec![folder.path().to_path_buf()]);
+    let mut files = Files::new(vec![dir.path().to_path_buf()]);
     assert!(files.refresh());
-    std::fs::rename(&target, folder.path().join("away")).expect("moved");
+    std::fs::rename(&target, dir.path().join("away")).expect("moved");
     assert!(files.refresh());
     assert_eq!(
         texts(&files),
         [format!("cannot read {}: No such file or directory", link.display())]
     );
-    std::fs::rename(folder.path().join("away"), &target).expect("moved back");
+    std::fs::rename(dir.path().join("away"), &target).expect("moved back");
     assert!(files.refresh());
     assert_eq!(texts(&files), ["a: 1"]);
 }
 
 #[test]
 fn object_is_removed_when_file_is_deleted_or_omits_it() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = |name: &str| folder.path().join(name);
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = |name: &str| dir.path().join(name);
     let write = |name: &str, text: &str| std::fs::write(file(name), text).expect("written");
     write("a.yaml", &topic("a", ""));
     write("b.yaml", &topic("b", ""));
-    let mut files = Files::new(vec![folder.path().to_path_buf()]);
+    let mut files = Files::new(vec![dir.path().to_path_buf()]);
     let mut last = Desired::default();
     let mut known = || {
         files.refresh();

@@ -72,6 +72,6 @@ fn yaml_samples_load() {
             _ => in_spec("StreamsApp"),
         };
         let loaded = load(&[("sample.yaml".into(), Ok(manifest.as_str().into()))].into());
-        assert!(loaded.refused.is_empty(), "{manifest}\n{:?}", loaded.refused);
+        assert!(loaded.rejected.is_empty(), "{manifest}\n{:?}", loaded.rejected);
     }
 }

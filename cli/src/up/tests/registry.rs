@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use super::*;
 use crate::up::last_registry::LastRegistry;
-use crate::up::missing::GRACE;
+use crate::up::missing::GRACE_PERIOD;
 use crate::up::reconcile::schema_registry::RegistryState;
 use crate::up::registry::free_address;
 
@@ -35,7 +35,7 @@ fn local(text: &str) -> Desired {
 
 fn planned_in(state: RegistryState, text: &str) -> Plan {
     let running = Running { registry: state, ..Running::default() };
-    plan(&local(text), &Actual::default(), &Memory::default(), &running)
+    plan(&local(text), &Actual::default(), &Inventory::default(), &running)
 }
 
 fn running() -> RegistryState {
@@ -51,10 +51,10 @@ fn registry_follows_spec_and_survives_invalid_edit() {
     let changed = registry("schema.compatibility.level: full");
     assert_eq!(actions(&planned_in(running(), &changed)), start);
     for key in ["schema.compatibility.level", "listeners"] {
-        let wrong = registry(&format!("{key}: sideways"));
-        assert!(planned_in(running(), &wrong).actions.is_empty());
-        let refusal = &refusals(&wrong, &Actual::default())[0];
-        assert!(refusal.starts_with("pipeline.yaml:6: ") && refusal.contains(key), "{refusal}");
+        let invalid = registry(&format!("{key}: sideways"));
+        assert!(planned_in(running(), &invalid).actions.is_empty());
+        let error = &errors(&invalid, &Actual::default())[0];
+        assert!(error.starts_with("pipeline.yaml:6: ") && error.contains(key), "{error}");
     }
 }
 
@@ -72,7 +72,7 @@ fn a_connector_is_configured_only_while_its_registry_runs() {
 }
 
 #[test]
-fn only_the_name_of_the_service_becomes_the_local_address() {
+fn rewrites_only_service_urls() {
     let url_in = |text: String| local(&text).connectors["demo"].spec.config[URL_KEY].clone();
     for url in [
         SERVICE,
@@ -92,7 +92,7 @@ fn only_the_name_of_the_service_becomes_the_local_address() {
 }
 
 #[test]
-fn a_port_that_is_taken_matters_only_with_a_registry() {
+fn port_conflict_is_ignored_without_registry() {
     let other = TcpListener::bind("127.0.0.1:0").expect("a port");
     let taken = other.local_addr().expect("its address");
     assert_eq!(free_address(taken, false).expect("not needed"), taken);
@@ -102,11 +102,11 @@ fn a_port_that_is_taken_matters_only_with_a_registry() {
 
 /// Returns the registry record as the next run would load it.
 fn last_registry() -> Option<LastRegistry> {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let running = Running { registry: running(), ..Running::default() };
-    let mut settings = Memory::default().settings;
-    settings.update(folder.path(), &local(&registry("")), &running).expect("written");
-    Memory::load(folder.path()).expect("read").settings.registry
+    let mut settings = Inventory::default().settings;
+    settings.update(dir.path(), &local(&registry("")), &running).expect("written");
+    Inventory::load(dir.path()).expect("read").settings.registry
 }
 
 #[test]
@@ -116,20 +116,20 @@ fn port_is_needed_while_object_is_invalid_or_not_passed() {
     assert!(!not_given.needs_registry_port(None));
     assert!(not_given.needs_registry_port(last.as_ref()));
     assert_eq!(LastRegistry::next(last.as_ref(), &not_given, &RegistryState::Stopped), last);
-    let taken_out = Desired { roots: vec![absolute("pipeline.yaml".as_ref())], ..local("") };
-    assert!(!taken_out.needs_registry_port(last.as_ref()));
+    let removed = Desired { roots: vec![absolute("pipeline.yaml".as_ref())], ..local("") };
+    assert!(!removed.needs_registry_port(last.as_ref()));
 }
 
 #[test]
 fn rejects_topic_change_and_keeps_registry_running() {
     let mut desired = local(&registry("schema.compatibility.level: full"));
     desired.reject_other_registry_topic(last_registry().as_ref());
-    assert!(desired.refused.is_empty());
+    assert!(desired.rejected.is_empty());
     let mut desired = local(&registry("kafkastore.topic: other"));
     desired.reject_other_registry_topic(last_registry().as_ref());
     for registry in [running(), RegistryState::Stopped] {
         let running = Running { registry, ..Running::default() };
-        let plan = plan(&desired, &Actual::default(), &Memory::default(), &running);
+        let plan = plan(&desired, &Actual::default(), &Inventory::default(), &running);
         assert!(plan.actions.is_empty());
         let status = &plan.statuses[&ObjectKey::new(Kind::SchemaRegistry, "demo")];
         assert!(format!("{status:?}").contains("kafkastore.topic cannot be changed"));
@@ -143,13 +143,13 @@ fn registry_and_address_survive_partial_file_write() {
     desired.note_absent_registry(&running());
     desired.use_registry_at(ADDRESS);
     assert_eq!(desired.connectors["demo"].spec.config[URL_KEY], "http://127.0.0.1:7");
-    let (last, mut memory) = (last_registry(), Memory::default());
+    let (last, mut inventory) = (last_registry(), Inventory::default());
     assert_eq!(LastRegistry::next(last.as_ref(), &desired, &running()), last);
-    memory.settings.registry = last;
+    inventory.settings.registry = last;
     let (start, running) = (Instant::now(), Running { registry: running(), ..Running::default() });
-    let stops = [start, start + GRACE].map(|now| {
-        memory.compare(&desired, now);
-        let plan = plan(&desired, &Actual::default(), &memory, &running);
+    let stops = [start, start + GRACE_PERIOD].map(|now| {
+        inventory.compare(&desired, now);
+        let plan = plan(&desired, &Actual::default(), &inventory, &running);
         actions(&plan).contains(&"stop the schema registry".to_owned())
     });
     assert_eq!(stops, [false, true]);
@@ -160,12 +160,12 @@ fn keeps_registry_while_unreadable_file_may_declare_it() {
     let roots = vec![absolute("pipeline.yaml".as_ref())];
     let desired = Desired { roots, ..desired("kind: [") };
     assert!(desired.may_be_rejected(Kind::SchemaRegistry));
-    let mut memory = Memory::default();
-    memory.settings.registry = last_registry();
+    let mut inventory = Inventory::default();
+    inventory.settings.registry = last_registry();
     let (start, running) = (Instant::now(), Running { registry: running(), ..Running::default() });
-    for now in [start, start + GRACE] {
-        memory.compare(&desired, now);
-        assert!(plan(&desired, &Actual::default(), &memory, &running).actions.is_empty());
+    for now in [start, start + GRACE_PERIOD] {
+        inventory.compare(&desired, now);
+        assert!(plan(&desired, &Actual::default(), &inventory, &running).actions.is_empty());
     }
 }
 
@@ -190,7 +190,7 @@ fn app(value: &str) -> String {
 }
 
 #[test]
-fn an_app_gets_the_local_address_and_waits_for_its_registry() {
+fn app_waits_for_registry_and_uses_local_address() {
     let text = registry("") + &app("json");
     let spec = local(&text).apps["demo"].spec.clone();
     assert_eq!(spec.schema_registry.as_ref().unwrap().url, "http://127.0.0.1:7");
@@ -201,8 +201,8 @@ fn an_app_gets_the_local_address_and_waits_for_its_registry() {
 
 #[test]
 fn avro_app_requires_registry_feature() {
-    let refused = desired(&app("avro")).refused;
-    let names_feature = |refusal: &_| format!("{refusal}").contains("--features=registry");
+    let rejected = desired(&app("avro")).rejected;
+    let names_feature = |error: &_| format!("{error}").contains("--features=registry");
     let expected = if cfg!(feature = "registry") { vec![] } else { vec![true] };
-    assert_eq!(refused.values().map(names_feature).collect::<Vec<_>>(), expected);
+    assert_eq!(rejected.values().map(names_feature).collect::<Vec<_>>(), expected);
 }

@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use super::*;
-use crate::up::settings::{Config, Part, Worked};
-use crate::up::start::{Choice, choose, named_in};
+use crate::up::settings::{Component, Config, KnownGood};
+use crate::up::start::{Candidates, choose, mentioned_key};
 
 const CLUSTER: &str = "apiVersion: vltava.dev/v1alpha1\nkind: Cluster\nmetadata: {name: a}\nspec:\n  config: {num.partitions: \"3\"}\n";
 
 /// Loads `text` as `pipeline/cluster.yaml`, with `-f` set to the directory.
-fn given(text: &str) -> Desired {
+fn load_cluster(text: &str) -> Desired {
     let contents = [(PathBuf::from("pipeline/cluster.yaml"), Ok(Arc::from(text)))];
     Desired {
         roots: vec![absolute("pipeline".as_ref())],
@@ -21,67 +21,72 @@ fn config(pairs: &[(&str, &str)]) -> Config {
     pairs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
 }
 
-fn worked(file: &str, config: &Config) -> Worked {
-    Worked { file: Some(absolute(file.as_ref())), config: config.clone() }
+fn known_good(file: &str, config: &Config) -> KnownGood {
+    KnownGood { file: Some(absolute(file.as_ref())), config: config.clone() }
 }
 
-fn chosen(text: &str, last: Option<&Worked>, has_data: bool) -> Choice {
-    choose(Part::Broker, &given(text), last, has_data).expect("a choice")
+fn chosen(text: &str, last: Option<&KnownGood>, has_data: bool) -> Candidates {
+    choose(Component::Broker, &load_cluster(text), last, has_data).expect("a choice")
 }
 
 #[test]
 fn keeps_last_settings_while_object_is_unreadable() {
-    let kept = config(&[("log.retention.ms", "-1")]);
-    let (ours, others) =
-        (worked("pipeline/cluster.yaml", &kept), worked("elsewhere/cluster.yaml", &kept));
+    let previous = config(&[("log.retention.ms", "-1")]);
+    let (ours, others) = (
+        known_good("pipeline/cluster.yaml", &previous),
+        known_good("elsewhere/cluster.yaml", &previous),
+    );
     let described = config(&[("num.partitions", "3")]);
-    let only = |config: &Config| Choice::new(config.clone(), None);
-    assert_eq!(chosen(CLUSTER, Some(&ours), true), Choice::new(described, Some(kept.clone())));
-    for mistake in [CLUSTER.replace("spec:", "spce:"), "a: [".to_owned()] {
-        assert_eq!(chosen(&mistake, Some(&ours), true), only(&kept), "{mistake}");
+    let only = |config: &Config| Candidates::new(config.clone(), None);
+    assert_eq!(
+        chosen(CLUSTER, Some(&ours), true),
+        Candidates::new(described, Some(previous.clone()))
+    );
+    for invalid in [CLUSTER.replace("spec:", "spce:"), "a: [".to_owned()] {
+        assert_eq!(chosen(&invalid, Some(&ours), true), only(&previous), "{invalid}");
     }
-    assert_eq!(chosen("", Some(&others), true), only(&kept), "not given");
+    assert_eq!(chosen("", Some(&others), true), only(&previous), "not given");
     assert_eq!(chosen("", Some(&ours), true), only(&Config::new()), "taken out");
 }
 
 #[test]
 fn does_not_fall_back_to_defaults_with_existing_data() {
     let described = config(&[("num.partitions", "3")]);
-    assert_eq!(chosen(CLUSTER, None, true), Choice::new(described.clone(), None));
-    let harmless = config(&[("log.retention.ms", "-1")]);
-    assert_eq!(chosen(CLUSTER, None, false), Choice::new(described, Some(harmless)));
-    let mistake = given(&CLUSTER.replace("spec:", "spce:"));
-    let error = choose(Part::Broker, &mistake, None, true).expect_err("refused").to_string();
+    assert_eq!(chosen(CLUSTER, None, true), Candidates::new(described.clone(), None));
+    let interim_settings = config(&[("log.retention.ms", "-1")]);
+    assert_eq!(chosen(CLUSTER, None, false), Candidates::new(described, Some(interim_settings)));
+    let invalid = load_cluster(&CLUSTER.replace("spec:", "spce:"));
+    let error = choose(Component::Broker, &invalid, None, true).expect_err("refused").to_string();
     assert!(error.starts_with("pipeline/cluster.yaml:4: ") && error.contains("spce"), "{error}");
-    assert_eq!(chosen("", None, true), Choice::new(Config::new(), None));
+    assert_eq!(chosen("", None, true), Candidates::new(Config::new(), None));
 }
 
 #[test]
 fn attributes_error_to_longest_matching_key() {
     let config = config(&[("log.retention.ms", "x"), ("retention.ms", "1"), ("other", "2")]);
-    assert_eq!(named_in("'log.retention.ms' is no number", &config), Some("log.retention.ms"));
-    assert_eq!(named_in("the port is in use", &config), None);
+    assert_eq!(mentioned_key("'log.retention.ms' is no number", &config), Some("log.retention.ms"));
+    assert_eq!(mentioned_key("the port is in use", &config), None);
 }
 
 #[test]
 fn new_broker_settings_restart_the_platform() {
     assert_eq!(actions(&planned(CLUSTER, &Actual::default())), ["restart with new settings"]);
     let running = Running { broker: config(&[("num.partitions", "3")]), ..Running::default() };
-    let plan = plan(&given(CLUSTER), &Actual::default(), &Memory::default(), &running);
+    let plan = plan(&load_cluster(CLUSTER), &Actual::default(), &Inventory::default(), &running);
     assert!(plan.actions.is_empty());
 }
 
 #[test]
 fn keeps_settings_during_grace_period() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a folder");
     let running = Running { broker: config(&[("num.partitions", "3")]), ..Running::default() };
-    let mut memory = Memory::default();
-    memory.settings.update(folder.path(), &given(CLUSTER), &running).expect("written");
-    let began = Instant::now();
+    let mut inventory = Inventory::default();
+    inventory.settings.update(dir.path(), &load_cluster(CLUSTER), &running).expect("written");
+    let start = Instant::now();
     let mut after = |seconds: u64, text: &str| {
-        let desired = given(text);
-        memory.compare(&desired, began + Duration::from_secs(seconds));
-        actions(&plan(&desired, &Actual::default(), &memory, &running))
+        let desired = load_cluster(text);
+        inventory.compare(&desired, start + Duration::from_secs(seconds));
+        actions(&plan(&desired, &Actual::default(), &inventory, &running))
     };
     assert!(after(0, "").is_empty() && after(19, "").is_empty());
     assert!(after(100, "a: [").is_empty(), "it may be what cannot be read");

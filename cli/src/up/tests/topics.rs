@@ -31,7 +31,7 @@ fn topics_are_created_grown_and_configured_but_never_shrunk() {
     actual.topics.insert("lines".into(), actual_topic(3));
     assert!(planned(&text, &actual).actions.is_empty());
     assert_eq!(
-        refusals(&text, &actual),
+        errors(&text, &actual),
         ["pipeline.yaml:6: topic 'lines' has 3 partitions and Kafka cannot remove any; set \
              partitions: 3 or create another topic"]
     );

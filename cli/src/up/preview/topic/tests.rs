@@ -12,20 +12,21 @@ fn declared(spec: &str) -> Declared<TopicSpec> {
     );
     let content: Content = Ok(Arc::from(text));
     let desired = Desired::resolve(load(&[(PathBuf::from("t.yaml"), content)].into()));
-    assert!(desired.refused.is_empty(), "{:?}", desired.refused);
+    assert!(desired.rejected.is_empty(), "{:?}", desired.rejected);
     desired.topics.into_values().next().unwrap()
 }
 
-fn seen(replicas: &[usize], config: &[(&str, &str)]) -> SeenTopic {
-    let partition = |replicas: &usize| SeenPartition { replicas: *replicas, bytes: Some(1 << 20) };
-    SeenTopic {
+fn observed(replicas: &[usize], config: &[(&str, &str)]) -> ObservedTopic {
+    let partition =
+        |replicas: &usize| ObservedPartition { replicas: *replicas, bytes: Some(1 << 20) };
+    ObservedTopic {
         partitions: replicas.iter().map(partition).collect(),
         config: config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect(),
     }
 }
 
-fn change(spec: &str, seen: &SeenTopic) -> Vec<String> {
-    match compare(&declared(spec), Some(seen), 3) {
+fn change(spec: &str, observed: &ObservedTopic) -> Vec<String> {
+    match compare(&declared(spec), Some(observed), 3) {
         Outcome::Change(lines) => lines,
         other => panic!("no change: {other:?}"),
     }
@@ -34,21 +35,21 @@ fn change(spec: &str, seen: &SeenTopic) -> Vec<String> {
 #[test]
 fn creates_missing_topic_and_skips_matching_topic() {
     let spec = "  partitions: 2\n  replicas: 3\n  config: {retention.ms: 5}\n";
-    let made = Outcome::Create(
+    let created = Outcome::Create(
         ["partitions: 2", "replicas: 3", "retention.ms: 5"].map(str::to_owned).to_vec(),
     );
-    assert_eq!(compare(&declared(spec), None, 3), made);
-    let there = seen(&[3, 3], &[("retention.ms", "5")]);
-    assert_eq!(compare(&declared(spec), Some(&there), 3), Outcome::Same);
+    assert_eq!(compare(&declared(spec), None, 3), created);
+    let existing = observed(&[3, 3], &[("retention.ms", "5")]);
+    assert_eq!(compare(&declared(spec), Some(&existing), 3), Outcome::Unchanged);
 }
 
 #[test]
 fn reports_each_change_with_its_cost() {
-    let there = seen(&[1, 1], &[("retention.ms", "5"), ("cleanup.policy", "compact")]);
+    let existing = observed(&[1, 1], &[("retention.ms", "5"), ("cleanup.policy", "compact")]);
     let spec =
         "  partitions: 4\n  replicas: 3\n  config: {retention.ms: 6, segment.bytes: 1048576}\n";
     assert_eq!(
-        change(spec, &there),
+        change(spec, &existing),
         [
             "partitions: 2 -> 4 (records with a key may go to another partition than before)",
             "retention.ms: 5 -> 6",
@@ -61,15 +62,15 @@ fn reports_each_change_with_its_cost() {
 
 #[test]
 fn matching_partitions_do_not_move_and_unknown_sizes_are_not_zero() {
-    let mut there = seen(&[3, 1, 3], &[]);
+    let mut existing = observed(&[3, 1, 3], &[]);
     let spec = "  partitions: 3\n  replicas: 3\n";
     assert_eq!(
-        change(spec, &there),
+        change(spec, &existing),
         ["replicas: 1 -> 3 (1 partition to change, 2.0 MiB are copied)"]
     );
-    there.partitions[1].bytes = None;
-    assert!(change(spec, &there)[0].contains("not known"), "{:?}", change(spec, &there));
-    let fewer = change("  partitions: 3\n  replicas: 1\n", &seen(&[3, 3, 3], &[]));
+    existing.partitions[1].bytes = None;
+    assert!(change(spec, &existing)[0].contains("not known"), "{:?}", change(spec, &existing));
+    let fewer = change("  partitions: 3\n  replicas: 1\n", &observed(&[3, 3, 3], &[]));
     assert_eq!(fewer, ["replicas: 3 -> 1 (3 partitions to change, nothing is copied)"]);
 }
 
@@ -83,14 +84,17 @@ fn rejects_invalid_configs_with_line_number() {
     ] {
         let spec = format!("  config:\n    {config}\n");
         match compare(&declared(&spec), None, 3) {
-            Outcome::Refused(why) => {
-                assert!(why.starts_with("t.yaml:7: ") && why.contains(word), "{why}");
+            Outcome::Rejected(reason) => {
+                assert!(reason.starts_with("t.yaml:7: ") && reason.contains(word), "{reason}");
             }
             other => panic!("{config} is not rejected: {other:?}"),
         }
         // The cluster may support configs that this binary does not, so existing ones are accepted.
         let (key, value) = config.split_once(": ").unwrap();
-        assert_eq!(compare(&declared(&spec), Some(&seen(&[3], &[(key, value)])), 3), Outcome::Same);
+        assert_eq!(
+            compare(&declared(&spec), Some(&observed(&[3], &[(key, value)])), 3),
+            Outcome::Unchanged
+        );
     }
 }
 
@@ -102,16 +106,16 @@ fn reports_rejections_with_line_number() {
         ("  partitions: 2\n  replicas: 4\n", 1, 7, "there are 3"),
         (too_few, 3, 7, "fewer copies"),
     ] {
-        match compare(&declared(spec), Some(&seen(&[replicas; 2], &[])), 3) {
-            Outcome::Refused(why) => {
-                assert!(why.starts_with(&format!("t.yaml:{line}: ")), "{why}");
-                assert!(why.contains(word), "{why}");
+        match compare(&declared(spec), Some(&observed(&[replicas; 2], &[])), 3) {
+            Outcome::Rejected(reason) => {
+                assert!(reason.starts_with(&format!("t.yaml:{line}: ")), "{reason}");
+                assert!(reason.contains(word), "{reason}");
             }
             other => panic!("not rejected: {other:?}"),
         }
     }
     // The same setting is safe for a new topic or one that loses no replicas.
     assert!(matches!(compare(&declared(too_few), None, 3), Outcome::Create(_)));
-    let there = seen(&[1, 1], &[]);
-    assert_eq!(change(too_few, &there), ["min.insync.replicas: the cluster's default -> 2"]);
+    let existing = observed(&[1, 1], &[]);
+    assert_eq!(change(too_few, &existing), ["min.insync.replicas: the cluster's default -> 2"]);
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use broker::BrokerConfig;
 
-use super::kept::{self, KeptError};
+use super::state_file::{self, StateFileError};
 
 /// Records the initial brokers, which are voters. Brokers added later are observers.
 const VOTERS_FILE: &str = "voters";
@@ -57,11 +57,11 @@ pub(crate) enum DataDirError {
     #[error("{0}: {1}")]
     InvalidVoters(PathBuf, std::num::ParseIntError),
     #[error(transparent)]
-    VotersFile(#[from] KeptError),
+    VotersFile(#[from] StateFileError),
 }
 
 /// Returns a broker's directory.
-pub(crate) fn folder(data_dir: &Path, id: i32) -> PathBuf {
+pub(crate) fn broker_dir(data_dir: &Path, id: i32) -> PathBuf {
     // Broker 0 keeps the directory name from single-broker versions.
     data_dir.join(if id == 0 { "broker".to_owned() } else { format!("broker-{id}") })
 }
@@ -82,26 +82,26 @@ pub(crate) fn find(data_dir: &Path, brokers: u16) -> Result<Cluster, DataDirErro
     let Some(member) = members.values().max_by_key(|member| member.has_partitions) else {
         return Ok(Cluster { id: BrokerConfig::new_cluster_id(), voters, joining: Vec::new() });
     };
-    let Member { cluster: id, has_partitions: is_founded } = member.clone();
+    let Member { cluster: id, has_partitions: is_bootstrapped } = member.clone();
     if let Some((other, _)) = members.iter().find(|(_, member)| member.cluster != id) {
-        return Err(DataDirError::ClusterIdMismatch(folder(data_dir, *other)));
+        return Err(DataDirError::ClusterIdMismatch(broker_dir(data_dir, *other)));
     }
-    if !is_founded {
+    if !is_bootstrapped {
         return Ok(Cluster { id, voters, joining: Vec::new() });
     }
     let joining: Vec<i32> =
         (0..i32::from(brokers)).filter(|broker| !members.contains_key(broker)).collect();
-    check_votes(data_dir, voters, &joining)?;
+    check_quorum(data_dir, voters, &joining)?;
     Ok(Cluster { id, voters, joining })
 }
 
 /// Checks that a majority of voters have data. Empty voters cannot elect a leader and must not
 /// bootstrap again.
-fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(), DataDirError> {
-    let votes = |broker: &&i32| usize::try_from(**broker).is_ok_and(|broker| broker < voters);
-    let lost = without_data.iter().filter(votes);
+fn check_quorum(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(), DataDirError> {
+    let is_voter = |broker: &&i32| usize::try_from(**broker).is_ok_and(|broker| broker < voters);
+    let lost = without_data.iter().filter(is_voter);
     let lost: Vec<String> =
-        lost.map(|voter| folder(data_dir, *voter).display().to_string()).collect();
+        lost.map(|voter| broker_dir(data_dir, *voter).display().to_string()).collect();
     if lost.len() * 2 < voters {
         return Ok(());
     }
@@ -111,22 +111,22 @@ fn check_votes(data_dir: &Path, voters: usize, without_data: &[i32]) -> Result<(
 /// Returns the directories that belong to a cluster, by broker id.
 fn members(data_dir: &Path) -> BTreeMap<i32, Member> {
     let member = |id: i32| {
-        let folder = folder(data_dir, id);
-        let cluster = property(&folder, "cluster.id")?;
-        Some((id, Member { cluster, has_partitions: has_partitions(&folder) }))
+        let dir = broker_dir(data_dir, id);
+        let cluster = property(&dir, "cluster.id")?;
+        Some((id, Member { cluster, has_partitions: has_partitions(&dir) }))
     };
     (0..i32::from(super::MAX_BROKERS)).filter_map(member).collect()
 }
 
 /// Reads a metadata property of a broker directory.
-pub(super) fn property(folder: &Path, key: &str) -> Option<String> {
-    let text = std::fs::read_to_string(folder.join("meta.properties")).ok()?;
+pub(super) fn property(dir: &Path, key: &str) -> Option<String> {
+    let text = std::fs::read_to_string(dir.join("meta.properties")).ok()?;
     let value = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('='))?;
     Some(value.trim().to_owned())
 }
 
-fn has_partitions(folder: &Path) -> bool {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn has_partitions(dir: &Path) -> bool {
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     entries.into_iter().any(|entry| entry.path().join(PARTITION_FILE).exists())
 }
 
@@ -136,9 +136,9 @@ fn voters(
     brokers: u16,
     members: &BTreeMap<i32, Member>,
 ) -> Result<usize, DataDirError> {
-    let noted = kept::read(data_dir, VOTERS_FILE)?;
-    let noted = noted.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned());
-    match noted.as_deref() {
+    let recorded = state_file::read(data_dir, VOTERS_FILE)?;
+    let recorded = recorded.map(|bytes| String::from_utf8_lossy(&bytes).trim().to_owned());
+    match recorded.as_deref() {
         // Single-broker versions did not write the file.
         None if !members.is_empty() => Ok(1),
         // A power failure soon after the first start could leave the file empty when it was not
@@ -147,7 +147,7 @@ fn voters(
         None | Some("") => {
             std::fs::create_dir_all(data_dir)
                 .map_err(|error| DataDirError::Create(data_dir.to_owned(), error))?;
-            kept::write(data_dir, VOTERS_FILE, brokers.to_string().as_bytes())?;
+            state_file::write(data_dir, VOTERS_FILE, brokers.to_string().as_bytes())?;
             Ok(usize::from(brokers))
         }
         Some(text) => text

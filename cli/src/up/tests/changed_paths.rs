@@ -7,26 +7,25 @@ use crate::up::files::Files;
 
 /// A directory whose manifest in `pipeline` declared the connector `in` in an earlier run.
 struct EarlierRun {
-    folder: tempfile::TempDir,
-    memory: Memory,
+    dir: tempfile::TempDir,
+    inventory: Inventory,
 }
 
 impl EarlierRun {
     fn new(file: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        std::fs::create_dir_all(folder.path().join("pipeline/more")).expect("made");
-        let file = folder.path().join("pipeline").join(file);
+        let dir = tempfile::tempdir().expect("a folder");
+        std::fs::create_dir_all(dir.path().join("pipeline/more")).expect("made");
+        let file = dir.path().join("pipeline").join(file);
         std::fs::write(&file, "").expect("written");
-        let mut memory = Memory::default();
+        let mut inventory = Inventory::default();
         let applied = Applied { file, ..Applied::default() };
-        memory.remember(ObjectKey::new(Kind::Connector, "in"), applied);
-        Self { folder, memory }
+        inventory.record(ObjectKey::new(Kind::Connector, "in"), applied);
+        Self { dir, inventory }
     }
 
     /// Returns the actions and notes of a run with `roots`.
     fn next(&mut self, roots: &[&str]) -> (Vec<String>, Vec<String>) {
-        let mut files =
-            Files::new(roots.iter().map(|root| self.folder.path().join(root)).collect());
+        let mut files = Files::new(roots.iter().map(|root| self.dir.path().join(root)).collect());
         files.refresh();
         self.plan(&Desired::read(&files))
     }
@@ -35,9 +34,9 @@ impl EarlierRun {
         let connectors = [("in".to_owned(), ActualConnector::default())].into();
         let actual = Actual { connectors, ..Actual::default() };
         let running = Running { connect_url: "http://c:1".into(), ..Running::default() };
-        self.memory.compare(desired, Instant::now());
-        let plan = plan(desired, &actual, &self.memory, &running);
-        self.memory.update(desired, &plan);
+        self.inventory.compare(desired, Instant::now());
+        let plan = plan(desired, &actual, &self.inventory, &running);
+        self.inventory.update(desired, &plan);
         (actions(&plan), plan.notes)
     }
 }
@@ -48,7 +47,7 @@ fn keeps_and_reports_connector_whose_file_is_not_passed() {
     let note = format!(
         "connector in keeps running as described in {}/pipeline/p.yaml, which was not given; to \
          remove it: curl -X DELETE http://c:1/connectors/in",
-        run.folder.path().display()
+        run.dir.path().display()
     );
     for roots in [&[][..], &["."], &["pipeline/more"]] {
         assert_eq!(run.next(roots), (vec![], vec![note.clone()]), "{roots:?}");
@@ -66,11 +65,11 @@ fn directory_does_not_cover_files_it_skips() {
 fn deletes_connector_removed_from_passed_files() {
     let removed = (vec!["remove connector in".to_owned()], vec![]);
     let mut run = EarlierRun::new("p.yaml");
-    std::os::unix::fs::symlink("pipeline", run.folder.path().join("link")).expect("linked");
+    std::os::unix::fs::symlink("pipeline", run.dir.path().join("link")).expect("linked");
     for same in ["pipeline", "pipeline/p.yaml", "pipeline/more/..", "link", "link/p.yaml"] {
         assert_eq!(run.next(&[same]), removed, "{same}");
     }
-    std::fs::remove_file(run.folder.path().join("pipeline/p.yaml")).expect("removed");
+    std::fs::remove_file(run.dir.path().join("pipeline/p.yaml")).expect("removed");
     for same in ["pipeline", "link"] {
         assert_eq!(run.next(&[same]), removed, "{same}, and the file is gone");
     }
@@ -79,8 +78,8 @@ fn deletes_connector_removed_from_passed_files() {
 #[test]
 fn keeps_connector_with_invalid_file_under_any_path() {
     let mut run = EarlierRun::new("p.yaml");
-    std::os::unix::fs::symlink("pipeline", run.folder.path().join("link")).expect("linked");
-    std::fs::write(run.folder.path().join("pipeline/p.yaml"), "kind: [").expect("written");
+    std::os::unix::fs::symlink("pipeline", run.dir.path().join("link")).expect("linked");
+    std::fs::write(run.dir.path().join("pipeline/p.yaml"), "kind: [").expect("written");
     for same in ["pipeline", "pipeline/more/..", "link"] {
         assert!(run.next(&[same]).0.is_empty(), "{same}");
     }
@@ -90,11 +89,11 @@ fn keeps_connector_with_invalid_file_under_any_path() {
 #[test]
 fn keeps_connector_while_symlink_directory_is_unreadable() {
     let mut run = EarlierRun::new("p.yaml");
-    let folder = run.folder.path().join("pipeline");
-    std::fs::rename(folder.join("p.yaml"), run.folder.path().join("shared.yaml")).expect("moved");
-    std::os::unix::fs::symlink("../shared.yaml", folder.join("p.yaml")).expect("linked");
-    let mut desired = Desired { roots: vec![folder.clone()], ..Desired::default() };
+    let dir = run.dir.path().join("pipeline");
+    std::fs::rename(dir.join("p.yaml"), run.dir.path().join("shared.yaml")).expect("moved");
+    std::os::unix::fs::symlink("../shared.yaml", dir.join("p.yaml")).expect("linked");
+    let mut desired = Desired { roots: vec![dir.clone()], ..Desired::default() };
     assert_eq!(run.plan(&desired).0, ["remove connector in"], "its object is gone");
-    desired.broken.insert(folder);
+    desired.unreadable.insert(dir);
     assert!(run.plan(&desired).0.is_empty());
 }

@@ -15,13 +15,13 @@ const MODE: u32 = 0o600;
 
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {verb} {path}: {reason}")]
-pub(crate) struct KeptError {
+pub(crate) struct StateFileError {
     verb: &'static str,
     path: String,
     reason: String,
 }
 
-impl KeptError {
+impl StateFileError {
     fn new(verb: &'static str, path: &Path, reason: impl ToString) -> Self {
         Self { verb, path: path.display().to_string(), reason: reason.to_string() }
     }
@@ -31,12 +31,12 @@ impl KeptError {
 ///
 /// # Errors
 /// If the file exists but cannot be read.
-pub(crate) fn read(folder: &Path, name: &str) -> Result<Option<Vec<u8>>, KeptError> {
-    let path = folder.join(name);
+pub(crate) fn read(dir: &Path, name: &str) -> Result<Option<Vec<u8>>, StateFileError> {
+    let path = dir.join(name);
     match std::fs::read(&path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(KeptError::new("read", &path, reason(&error))),
+        Err(error) => Err(StateFileError::new("read", &path, reason(&error))),
     }
 }
 
@@ -45,28 +45,28 @@ pub(crate) fn read(folder: &Path, name: &str) -> Result<Option<Vec<u8>>, KeptErr
 /// # Errors
 /// If the file exists but cannot be read.
 pub(crate) fn read_json<T: DeserializeOwned + Default>(
-    folder: &Path,
+    dir: &Path,
     name: &str,
-) -> Result<T, KeptError> {
-    let Some(bytes) = read(folder, name)? else { return Ok(T::default()) };
-    serde_json::from_slice(&bytes).map_err(|e| KeptError::new("read", &folder.join(name), e))
+) -> Result<T, StateFileError> {
+    let Some(bytes) = read(dir, name)? else { return Ok(T::default()) };
+    serde_json::from_slice(&bytes).map_err(|e| StateFileError::new("read", &dir.join(name), e))
 }
 
 /// Writes the file.
 ///
 /// # Errors
 /// If the directory is not writable.
-pub(crate) fn write(folder: &Path, name: &str, bytes: &[u8]) -> Result<(), KeptError> {
-    let (path, next) = (folder.join(name), folder.join(format!("{name}.next")));
+pub(crate) fn write(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), StateFileError> {
+    let (path, next) = (dir.join(name), dir.join(format!("{name}.next")));
     let options =
         || OpenOptions::new().write(true).create(true).truncate(true).mode(MODE).open(&next);
     let written = options().and_then(|mut file| {
         file.write_all(bytes)?;
         file.sync_all()?;
         std::fs::rename(&next, &path)?;
-        File::open(folder)?.sync_all()
+        File::open(dir)?.sync_all()
     });
-    written.map_err(|error| KeptError::new("write", &path, reason(&error)))
+    written.map_err(|error| StateFileError::new("write", &path, reason(&error)))
 }
 
 /// Writes a value as pretty-printed JSON.
@@ -74,10 +74,10 @@ pub(crate) fn write(folder: &Path, name: &str, bytes: &[u8]) -> Result<(), KeptE
 /// # Errors
 /// If the directory is not writable.
 pub(crate) fn write_json(
-    folder: &Path,
+    dir: &Path,
     name: &str,
     value: &impl Serialize,
-) -> Result<(), KeptError> {
-    let failed = |error| KeptError::new("write", &folder.join(name), error);
-    write(folder, name, &serde_json::to_vec_pretty(value).map_err(failed)?)
+) -> Result<(), StateFileError> {
+    let failed = |error| StateFileError::new("write", &dir.join(name), error);
+    write(dir, name, &serde_json::to_vec_pretty(value).map_err(failed)?)
 }

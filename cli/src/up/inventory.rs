@@ -9,18 +9,18 @@ use crds::TopicSpec;
 use serde::{Deserialize, Serialize};
 
 use super::desired::{Desired, kafka_name_of};
-use super::kept::{self, KeptError};
 use super::load::absolute;
 use super::missing::Missing;
 use super::object::{Declared, Kind, ObjectKey};
 use super::plan::Plan;
 use super::settings::LastSettings;
+use super::state_file::{self, StateFileError};
 
 const FILE: &str = "applied.json";
 
 /// The objects that were applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Memory {
+pub(crate) struct Inventory {
     objects: BTreeMap<ObjectKey, Applied>,
     pub(crate) settings: LastSettings,
     missing: Missing,
@@ -40,23 +40,23 @@ pub(crate) struct Applied {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Line {
+struct Entry {
     kind: Kind,
     name: String,
     #[serde(flatten)]
     applied: Applied,
 }
 
-impl Memory {
+impl Inventory {
     /// Loads the record from the data directory. It is empty for a new directory.
     ///
     /// # Errors
     /// If a file exists but cannot be read.
-    pub(crate) fn load(folder: &Path) -> Result<Self, KeptError> {
-        let lines: Vec<Line> = kept::read_json(folder, FILE)?;
+    pub(crate) fn load(dir: &Path) -> Result<Self, StateFileError> {
+        let lines: Vec<Entry> = state_file::read_json(dir, FILE)?;
         let objects =
             lines.into_iter().map(|line| (ObjectKey::new(line.kind, line.name), line.applied));
-        let settings = LastSettings::load(folder)?;
+        let settings = LastSettings::load(dir)?;
         Ok(Self { objects: objects.collect(), settings, missing: Missing::default() })
     }
 
@@ -64,38 +64,38 @@ impl Memory {
     ///
     /// # Errors
     /// If the directory is not writable.
-    pub(crate) fn save(&self, folder: &Path) -> Result<(), KeptError> {
-        let line = |(key, applied): (&ObjectKey, &Applied)| Line {
+    pub(crate) fn save(&self, dir: &Path) -> Result<(), StateFileError> {
+        let line = |(key, applied): (&ObjectKey, &Applied)| Entry {
             kind: key.kind,
             name: key.name.clone(),
             applied: applied.clone(),
         };
-        kept::write_json(folder, FILE, &self.objects.iter().map(line).collect::<Vec<_>>())
+        state_file::write_json(dir, FILE, &self.objects.iter().map(line).collect::<Vec<_>>())
     }
 
     /// Records an applied object. Returns whether the record changed.
-    pub(crate) fn remember(&mut self, key: ObjectKey, applied: Applied) -> bool {
+    pub(crate) fn record(&mut self, key: ObjectKey, applied: Applied) -> bool {
         self.objects.insert(key, applied.clone()) != Some(applied)
     }
 
-    pub(crate) fn forget(&mut self, key: &ObjectKey) -> bool {
+    pub(crate) fn remove(&mut self, key: &ObjectKey) -> bool {
         self.objects.remove(key).is_some()
     }
 
     /// Returns whether the Topic `key` was applied to the Kafka topic `topic`.
     pub(crate) fn has_applied(&self, key: &ObjectKey, topic: &str) -> bool {
         self.objects.get(key).is_some_and(|applied| {
-            let noted = applied.topic.as_ref().or(applied.delete_topic.as_ref());
-            noted.is_none_or(|noted| noted == topic)
+            let recorded = applied.topic.as_ref().or(applied.delete_topic.as_ref());
+            recorded.is_none_or(|recorded| recorded == topic)
         })
     }
 
     /// Records declared objects and drops removed ones. Returns whether anything changed.
     pub(crate) fn update(&mut self, desired: &Desired, plan: &Plan) -> bool {
-        let forgotten = plan.gone.iter().filter(|key| self.forget(key)).count();
-        let mut is_news = forgotten > 0;
+        let removed = plan.finalized.iter().filter(|key| self.remove(key)).count();
+        let mut has_changed = removed > 0;
         for object in desired.topics.values() {
-            is_news |= self.update_topic(object, &plan.applied);
+            has_changed |= self.update_topic(object, &plan.applied);
         }
         let connectors = desired.connectors.iter();
         let connectors = connectors.map(|(name, o)| (Kind::Connector, name, &o.origin));
@@ -105,13 +105,13 @@ impl Memory {
             let key = ObjectKey::new(kind, name.clone());
             // Until it matches its spec, the connector may be an unmanaged one created through
             // REST.
-            let is_ours = self.objects.contains_key(&key) || plan.applied.contains(&key);
-            if kind == Kind::StreamsApp || is_ours {
+            let is_managed = self.objects.contains_key(&key) || plan.applied.contains(&key);
+            if kind == Kind::StreamsApp || is_managed {
                 let applied = Applied { file: absolute(&origin.file), ..Applied::default() };
-                is_news |= self.remember(key, applied);
+                has_changed |= self.record(key, applied);
             }
         }
-        is_news
+        has_changed
     }
 
     /// Records a topic only once it matches its spec. Until then it may be unmanaged.
@@ -123,12 +123,12 @@ impl Memory {
         let key = ObjectKey::new(Kind::Topic, object.name.clone());
         let topic = kafka_name_of(object).to_owned();
         if !applied.contains(&key) && !self.has_applied(&key, &topic) {
-            return self.forget(&key);
+            return self.remove(&key);
         }
         let delete = object.spec.deletion_policy == crds::DeletionPolicy::Delete;
         let delete_topic = delete.then(|| topic.clone());
         let file = absolute(&object.origin.file);
-        self.remember(key, Applied { file, topic: Some(topic), delete_topic })
+        self.record(key, Applied { file, topic: Some(topic), delete_topic })
     }
 
     /// Records which objects are missing from the files at `now`.

@@ -2,14 +2,14 @@
 
 use super::connectors::connector;
 use super::*;
-use crate::up::moved::{Relocation, relocation};
+use crate::up::relocation::{Relocation, relocation};
 
 #[test]
 fn detects_source_moved_with_data_directory() {
     let home = tempfile::tempdir().expect("a folder");
     let home = home.path().canonicalize().expect("a path");
-    for folder in ["new/pipeline", "new/data", "there", "data"] {
-        std::fs::create_dir_all(home.join(folder)).expect("made");
+    for dir in ["new/pipeline", "new/data", "there", "data"] {
+        std::fs::create_dir_all(home.join(dir)).expect("made");
     }
     let is_moved = |old: &str, new: &str, data: &str| {
         let config = "    file: lines.txt\n    topic: lines\n";
@@ -34,8 +34,8 @@ fn detects_source_moved_with_data_directory() {
 fn source_resumes_after_manifest_directory_is_renamed() {
     let home = tempfile::tempdir().expect("a folder");
     let home = home.path().canonicalize().expect("a path");
-    for folder in ["input", "pipelines", "data"] {
-        std::fs::create_dir(home.join(folder)).expect("made");
+    for dir in ["input", "pipelines", "data"] {
+        std::fs::create_dir(home.join(dir)).expect("made");
     }
     let config = "    file: ../input/lines.txt\n    topic: lines\n";
     let content: Content = Ok(connector("read", "FileStreamSource", "", config).into());

@@ -96,7 +96,7 @@ fn rejects_invalid_input_with_line_and_hint() {
         ),
     ];
     for (text, expected) in cases {
-        assert_eq!(refusals(text, &Actual::default()), *expected, "{text}");
+        assert_eq!(errors(text, &Actual::default()), *expected, "{text}");
     }
 }
 
@@ -105,17 +105,17 @@ fn invalid_yaml_does_not_affect_other_documents() {
     let text = format!("{}a: [1\n---\n{}", topic("first", ""), topic("second", ""));
     let desired = desired(&text);
     assert_eq!(desired.topics.keys().collect::<Vec<_>>(), ["first", "second"]);
-    assert_eq!(desired.anonymous.len(), 1);
-    let refusal = desired.anonymous[0].to_string();
-    assert!(refusal.starts_with("pipeline.yaml:"), "{refusal}");
-    assert!(refusal.contains("this is not valid YAML: "), "{refusal}");
-    assert!(desired.broken.contains(&absolute("pipeline.yaml".as_ref())));
+    assert_eq!(desired.unidentified.len(), 1);
+    let error = desired.unidentified[0].to_string();
+    assert!(error.starts_with("pipeline.yaml:"), "{error}");
+    assert!(error.contains("this is not valid YAML: "), "{error}");
+    assert!(desired.unreadable.contains(&absolute("pipeline.yaml".as_ref())));
 }
 
 #[test]
 fn ignores_foreign_objects_with_note() {
     let desired = desired("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n");
-    assert!(desired.keys().is_empty() && desired.anonymous.is_empty());
+    assert!(desired.keys().is_empty() && desired.unidentified.is_empty());
     assert_eq!(
         desired.notes,
         ["pipeline.yaml:2: ConfigMap (v1) is left to Kubernetes; vltava up ignores it"]

@@ -6,33 +6,33 @@ use client::{Admin, ClientError, ConfigEntry, TopicDescription, TopicPartition};
 use protocol::ErrorCode;
 
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct Observed {
     /// Number of live brokers.
     pub(super) brokers: usize,
     /// The requested topics that exist, by Kafka name.
-    pub(super) topics: BTreeMap<String, SeenTopic>,
+    pub(super) topics: BTreeMap<String, ObservedTopic>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct SeenTopic {
-    pub(super) partitions: Vec<SeenPartition>,
+pub(super) struct ObservedTopic {
+    pub(super) partitions: Vec<ObservedPartition>,
     /// Topic-level overrides.
     pub(super) config: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct SeenPartition {
+pub(super) struct ObservedPartition {
     pub(super) replicas: usize,
     /// `None` if the size is unknown.
     pub(super) bytes: Option<u64>,
 }
 
 /// Fetches the state of the named topics.
-pub(super) async fn see(admin: &Admin, names: &[String]) -> Result<Seen, ClientError> {
+pub(super) async fn observe(admin: &Admin, names: &[String]) -> Result<Observed, ClientError> {
     let brokers = admin.describe_cluster().await?.brokers.len();
-    let mut seen = Seen { brokers, topics: BTreeMap::new() };
+    let mut observed = Observed { brokers, topics: BTreeMap::new() };
     if names.is_empty() {
-        return Ok(seen);
+        return Ok(observed);
     }
     // Sizes are optional for the comparison.
     let sizes = admin.partition_sizes().await.ok();
@@ -42,33 +42,36 @@ pub(super) async fn see(admin: &Admin, names: &[String]) -> Result<Seen, ClientE
     };
     for topic in admin.describe_topics(names).await? {
         if let Some(partitions) = partitions(&topic, &bytes)? {
-            seen.topics.insert(topic.name, SeenTopic { partitions, config: BTreeMap::new() });
+            observed
+                .topics
+                .insert(topic.name, ObservedTopic { partitions, config: BTreeMap::new() });
         }
     }
-    let there: Vec<String> = seen.topics.keys().cloned().collect();
-    for (name, configs) in admin.describe_topic_configs(&there).await? {
-        let own = configs?.into_iter().filter(ConfigEntry::is_of_topic);
-        if let Some(topic) = seen.topics.get_mut(&name) {
-            topic.config = own.map(|entry| (entry.name, entry.value.unwrap_or_default())).collect();
+    let existing: Vec<String> = observed.topics.keys().cloned().collect();
+    for (name, configs) in admin.describe_topic_configs(&existing).await? {
+        let overrides = configs?.into_iter().filter(ConfigEntry::is_of_topic);
+        if let Some(topic) = observed.topics.get_mut(&name) {
+            topic.config =
+                overrides.map(|entry| (entry.name, entry.value.unwrap_or_default())).collect();
         }
     }
-    Ok(seen)
+    Ok(observed)
 }
 
 /// Returns the partitions, or `None` if the topic does not exist.
 fn partitions(
     topic: &TopicDescription,
     bytes: &impl Fn(&str, i32) -> Option<u64>,
-) -> Result<Option<Vec<SeenPartition>>, ClientError> {
+) -> Result<Option<Vec<ObservedPartition>>, ClientError> {
     match &topic.error {
         Some(error) if error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => Ok(None),
         Some(error) => Err(error.clone().into()),
         None => {
-            let seen = topic.partitions.iter().map(|partition| SeenPartition {
+            let observed = topic.partitions.iter().map(|partition| ObservedPartition {
                 replicas: partition.replicas.len(),
                 bytes: bytes(&topic.name, partition.id),
             });
-            Ok(Some(seen.collect()))
+            Ok(Some(observed.collect()))
         }
     }
 }

@@ -29,7 +29,7 @@ impl Stage {
 ///
 /// In this order, one round of completion checks suffices: a stage receives no more input once its
 /// writers are done.
-pub(crate) fn downstream(mut stages: Vec<Stage>) -> Vec<Stage> {
+pub(crate) fn sort_upstream_first(mut stages: Vec<Stage>) -> Vec<Stage> {
     stages.sort_by(|a, b| a.key.cmp(&b.key));
     let mut ordered: Vec<Stage> = Vec::with_capacity(stages.len());
     while !stages.is_empty() {
@@ -59,7 +59,7 @@ mod tests {
     }
 
     fn names(stages: Vec<Stage>) -> Vec<String> {
-        downstream(stages).into_iter().map(|stage| stage.key.name).collect()
+        sort_upstream_first(stages).into_iter().map(|stage| stage.key.name).collect()
     }
 
     #[test]

@@ -12,8 +12,8 @@ use connect::herder::{ConnectorOffset, Herder, TargetState};
 use crds::connector::resource::ConnectorSpec;
 
 use super::desired::Desired;
+use super::inventory::Inventory;
 use super::load::absolute;
-use super::memory::Memory;
 use super::object::{Declared, Kind, ObjectKey};
 use super::platform::Platform;
 use super::reconcile::file::{self, FileRole};
@@ -31,14 +31,14 @@ pub(super) enum Relocation {
 }
 
 /// Copies the offsets of the sources whose files were moved.
-pub(crate) async fn copy_offsets(platform: &Platform, desired: &Desired, memory: &Memory) {
+pub(crate) async fn copy_offsets(platform: &Platform, desired: &Desired, inventory: &Inventory) {
     let herder = platform.connect.herder();
     for (name, connector) in &desired.connectors {
         let key = ObjectKey::new(Kind::Connector, name.clone());
-        let applied = memory.objects().find(|(applied, _)| **applied == key);
+        let applied = inventory.objects().find(|(applied, _)| **applied == key);
         let (Some((_, applied)), Ok(info)) = (applied, herder.info(name)) else { continue };
         let Some(from) = info.config.get("file") else { continue };
-        let data_dir = &platform.site.data_dir;
+        let data_dir = &platform.env.data_dir;
         let to = match relocation(connector, &applied.file, Path::new(from), data_dir) {
             Some(Relocation::Moved(to)) => to,
             Some(Relocation::MaybeCopied(to)) if is_new_copy(&herder, name, from, &to).await => to,

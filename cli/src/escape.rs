@@ -5,34 +5,34 @@ use std::borrow::Cow;
 
 /// Escapes `text` to a single line.
 pub(crate) fn line(text: &str) -> Cow<'_, str> {
-    without(text, char::is_control)
+    escape_if(text, char::is_control)
 }
 
 /// Escapes `text`, keeping line breaks and indenting continuation lines.
 pub(crate) fn lines(text: &str) -> Cow<'_, str> {
-    let shown = record(text);
-    if shown.contains('\n') { shown.replace('\n', "\n  ").into() } else { shown }
+    let escaped = record(text);
+    if escaped.contains('\n') { escaped.replace('\n', "\n  ").into() } else { escaped }
 }
 
 /// Escapes a record value, keeping line breaks and tabs.
 pub(crate) fn record(text: &str) -> Cow<'_, str> {
-    without(text, |c| c.is_control() && c != '\n' && c != '\t')
+    escape_if(text, |c| c.is_control() && c != '\n' && c != '\t')
 }
 
 /// Escapes a log line, keeping colours. Those in values are escaped during formatting.
 pub(crate) fn log(text: &str) -> Cow<'_, str> {
-    without(text, |c| c.is_control() && c != '\x1b' && c != '\t')
+    escape_if(text, |c| c.is_control() && c != '\x1b' && c != '\t')
 }
 
-fn without(text: &str, is_escaped: impl Fn(char) -> bool) -> Cow<'_, str> {
+fn escape_if(text: &str, is_escaped: impl Fn(char) -> bool) -> Cow<'_, str> {
     if !text.contains(&is_escaped) {
         return Cow::Borrowed(text);
     }
-    let mut shown = String::with_capacity(text.len() + 8);
+    let mut escaped = String::with_capacity(text.len() + 8);
     for c in text.chars() {
-        if is_escaped(c) { shown.extend(c.escape_default()) } else { shown.push(c) }
+        if is_escaped(c) { escaped.extend(c.escape_default()) } else { escaped.push(c) }
     }
-    Cow::Owned(shown)
+    Cow::Owned(escaped)
 }
 
 #[cfg(test)]

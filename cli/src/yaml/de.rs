@@ -14,24 +14,24 @@ use super::suggest::nearest;
 /// Error for a document that does not match its declared type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
-pub(crate) struct ShapeError {
+pub(crate) struct DeserializeError {
     /// `None` until the value that was being read is known.
     pub(crate) at: Option<Position>,
     pub(crate) message: String,
 }
 
-impl ShapeError {
+impl DeserializeError {
     fn at(mut self, position: Position) -> Self {
         self.at.get_or_insert(position);
         self
     }
 }
 
-pub(crate) fn from_node<T: DeserializeOwned>(node: &Node) -> Result<T, ShapeError> {
-    T::deserialize(Reader { node, key: None })
+pub(crate) fn from_node<T: DeserializeOwned>(node: &Node) -> Result<T, DeserializeError> {
+    T::deserialize(NodeDeserializer { node, key: None })
 }
 
-impl de::Error for ShapeError {
+impl de::Error for DeserializeError {
     fn custom<T: fmt::Display>(message: T) -> Self {
         Self { at: None, message: message.to_string() }
     }
@@ -47,11 +47,14 @@ impl de::Error for ShapeError {
             ) => "; put it in quotes",
             _ => "",
         };
-        Self::custom(format_args!("expected {expected}, found {}{hint}", plain(&found)))
+        Self::custom(format_args!(
+            "expected {expected}, found {}{hint}",
+            describe_unexpected(&found)
+        ))
     }
 
     fn invalid_value(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
-        Self::custom(format_args!("expected {expected}, found {}", plain(&found)))
+        Self::custom(format_args!("expected {expected}, found {}", describe_unexpected(&found)))
     }
 
     fn unknown_field(field: &str, fields: &'static [&'static str]) -> Self {
@@ -71,15 +74,15 @@ impl de::Error for ShapeError {
     }
 }
 
-fn unknown(what: &str, word: &str, known: &[&str]) -> String {
+fn unknown(kind: &str, word: &str, known: &[&str]) -> String {
     match (nearest(word, known.iter().copied()), known) {
-        (Some(near), _) => format!("unknown {what} '{word}'; did you mean '{near}'?"),
-        (None, []) => format!("unknown {what} '{word}'; remove it"),
-        (None, _) => format!("unknown {what} '{word}'; use one of: {}", known.join(", ")),
+        (Some(near), _) => format!("unknown {kind} '{word}'; did you mean '{near}'?"),
+        (None, []) => format!("unknown {kind} '{word}'; remove it"),
+        (None, _) => format!("unknown {kind} '{word}'; use one of: {}", known.join(", ")),
     }
 }
 
-fn plain(found: &Unexpected<'_>) -> String {
+fn describe_unexpected(found: &Unexpected<'_>) -> String {
     match found {
         Unexpected::Bool(value) => format!("the boolean {value}"),
         Unexpected::Unsigned(value) => format!("the number {value}"),
@@ -98,12 +101,12 @@ fn plain(found: &Unexpected<'_>) -> String {
 
 /// Deserializer of one node. `key` is the position of its key, used for missing-field errors.
 #[derive(Clone, Copy)]
-struct Reader<'n> {
+struct NodeDeserializer<'n> {
     node: &'n Node,
     key: Option<Position>,
 }
 
-impl Reader<'_> {
+impl NodeDeserializer<'_> {
     fn position(&self) -> Position {
         match self.node.value {
             Value::Map(_) | Value::List(_) | Value::Null => self.key.unwrap_or(self.node.at),
@@ -125,10 +128,10 @@ impl Reader<'_> {
     }
 }
 
-impl<'de, 'n> Deserializer<'de> for Reader<'n> {
-    type Error = ShapeError;
+impl<'de, 'n> Deserializer<'de> for NodeDeserializer<'n> {
+    type Error = DeserializeError;
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ShapeError> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         let position = self.position();
         match &self.node.value {
             Value::Null => visitor.visit_unit(),
@@ -142,10 +145,10 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
                 visitor.visit_map(Entries { entries: entries.iter(), value: None, fields: None })
             }
         }
-        .map_err(|error: ShapeError| error.at(position))
+        .map_err(|error: DeserializeError| error.at(position))
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ShapeError> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DeserializeError> {
         match self.node.value {
             Value::Null => visitor.visit_none(),
             _ => visitor.visit_some(self),
@@ -156,7 +159,7 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
         self,
         _name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, ShapeError> {
+    ) -> Result<V::Value, DeserializeError> {
         let position = self.position();
         visitor.visit_newtype_struct(self).map_err(|error| error.at(position))
     }
@@ -166,7 +169,7 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
         _name: &'static str,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, ShapeError> {
+    ) -> Result<V::Value, DeserializeError> {
         let position = self.position();
         match &self.node.value {
             Value::Map(entries) => visitor.visit_map(Entries {
@@ -176,7 +179,7 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
             }),
             _ => Err(de::Error::invalid_type(self.unexpected(), &"a mapping")),
         }
-        .map_err(|error: ShapeError| error.at(position))
+        .map_err(|error: DeserializeError| error.at(position))
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -184,7 +187,7 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
         _name: &'static str,
         variants: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, ShapeError> {
+    ) -> Result<V::Value, DeserializeError> {
         let position = self.position();
         match &self.node.value {
             Value::String(name) if !variants.contains(&name.as_str()) => {
@@ -197,7 +200,7 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
                 &format!("one of {}", variants.join(", ")).as_str(),
             )),
         }
-        .map_err(|error: ShapeError| error.at(position))
+        .map_err(|error: DeserializeError| error.at(position))
     }
 
     serde::forward_to_deserialize_any! {
@@ -209,13 +212,13 @@ impl<'de, 'n> Deserializer<'de> for Reader<'n> {
 struct Items<'n>(std::slice::Iter<'n, Node>);
 
 impl<'de> SeqAccess<'de> for Items<'_> {
-    type Error = ShapeError;
+    type Error = DeserializeError;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(
         &mut self,
         seed: T,
-    ) -> Result<Option<T::Value>, ShapeError> {
-        self.0.next().map(|node| seed.deserialize(Reader { node, key: None })).transpose()
+    ) -> Result<Option<T::Value>, DeserializeError> {
+        self.0.next().map(|node| seed.deserialize(NodeDeserializer { node, key: None })).transpose()
     }
 
     fn size_hint(&self) -> Option<usize> {
@@ -231,32 +234,32 @@ struct Entries<'n> {
 }
 
 impl<'de> MapAccess<'de> for Entries<'_> {
-    type Error = ShapeError;
+    type Error = DeserializeError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
         &mut self,
         seed: K,
-    ) -> Result<Option<K::Value>, ShapeError> {
+    ) -> Result<Option<K::Value>, DeserializeError> {
         let Some(entry) = self.entries.next() else { return Ok(None) };
         self.value = Some(entry);
         if let Some(fields) = self.fields
             && !fields.contains(&entry.key.as_str())
         {
             return Err(
-                <ShapeError as de::Error>::unknown_field(&entry.key, fields).at(entry.key_at)
+                <DeserializeError as de::Error>::unknown_field(&entry.key, fields).at(entry.key_at)
             );
         }
         seed.deserialize(entry.key.as_str().into_deserializer())
             .map(Some)
-            .map_err(|error: ShapeError| error.at(entry.key_at))
+            .map_err(|error: DeserializeError| error.at(entry.key_at))
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(
         &mut self,
         seed: V,
-    ) -> Result<V::Value, ShapeError> {
+    ) -> Result<V::Value, DeserializeError> {
         let entry = self.value.take().ok_or_else(|| de::Error::custom("a value without a key"))?;
-        let reader = Reader { node: &entry.node, key: Some(entry.key_at) };
+        let reader = NodeDeserializer { node: &entry.node, key: Some(entry.key_at) };
         let position = reader.position();
         seed.deserialize(reader).map_err(|error| error.at(position))
     }
@@ -265,27 +268,27 @@ impl<'de> MapAccess<'de> for Entries<'_> {
 struct Variant<'n>(&'n Entry);
 
 impl<'de, 'n> EnumAccess<'de> for Variant<'n> {
-    type Error = ShapeError;
-    type Variant = Reader<'n>;
+    type Error = DeserializeError;
+    type Variant = NodeDeserializer<'n>;
 
     fn variant_seed<V: DeserializeSeed<'de>>(
         self,
         seed: V,
-    ) -> Result<(V::Value, Reader<'n>), ShapeError> {
+    ) -> Result<(V::Value, NodeDeserializer<'n>), DeserializeError> {
         let name = seed
             .deserialize(self.0.key.as_str().into_deserializer())
-            .map_err(|error: ShapeError| error.at(self.0.key_at))?;
-        Ok((name, Reader { node: &self.0.node, key: Some(self.0.key_at) }))
+            .map_err(|error: DeserializeError| error.at(self.0.key_at))?;
+        Ok((name, NodeDeserializer { node: &self.0.node, key: Some(self.0.key_at) }))
     }
 }
 
-impl<'de> VariantAccess<'de> for Reader<'_> {
-    type Error = ShapeError;
+impl<'de> VariantAccess<'de> for NodeDeserializer<'_> {
+    type Error = DeserializeError;
 
-    fn unit_variant(self) -> Result<(), ShapeError> {
+    fn unit_variant(self) -> Result<(), DeserializeError> {
         match self.node.value {
             Value::Null => Ok(()),
-            _ => Err(ShapeError::at(
+            _ => Err(DeserializeError::at(
                 de::Error::invalid_type(self.unexpected(), &"nothing"),
                 self.position(),
             )),
@@ -295,7 +298,7 @@ impl<'de> VariantAccess<'de> for Reader<'_> {
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(
         self,
         seed: T,
-    ) -> Result<T::Value, ShapeError> {
+    ) -> Result<T::Value, DeserializeError> {
         seed.deserialize(self)
     }
 
@@ -303,7 +306,7 @@ impl<'de> VariantAccess<'de> for Reader<'_> {
         self,
         _len: usize,
         visitor: V,
-    ) -> Result<V::Value, ShapeError> {
+    ) -> Result<V::Value, DeserializeError> {
         self.deserialize_any(visitor)
     }
 
@@ -311,7 +314,7 @@ impl<'de> VariantAccess<'de> for Reader<'_> {
         self,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, ShapeError> {
+    ) -> Result<V::Value, DeserializeError> {
         self.deserialize_struct("", fields, visitor)
     }
 }
@@ -353,11 +356,11 @@ mod tests {
         Count {},
     }
 
-    fn read(text: &str) -> Result<Spec, ShapeError> {
+    fn read(text: &str) -> Result<Spec, DeserializeError> {
         from_node(&documents(text).remove(0).expect("valid YAML").root)
     }
 
-    fn refusal(text: &str) -> (u32, String) {
+    fn error_of(text: &str) -> (u32, String) {
         let error = read(text).expect_err("refused");
         (error.at.expect("a position").line, error.message)
     }
@@ -416,7 +419,7 @@ mod tests {
             ("partitions: 99999999999\n", 1, "expected i32, found the number 99999999999"),
         ];
         for (text, line, message) in cases {
-            assert_eq!(refusal(text), (line, message.to_owned()), "{text}");
+            assert_eq!(error_of(text), (line, message.to_owned()), "{text}");
         }
     }
 }
