@@ -22,12 +22,12 @@ impl ApiError {
     }
 
     /// Converts a non-zero code to an error.
-    pub(crate) fn check(code: i16) -> Result<(), Self> {
+    pub fn check(code: i16) -> Result<(), Self> {
         ErrorCode(code).ok().map_err(Self::new)
     }
 
     /// Adds the resource name if the error is the authorization failure `code`.
-    pub(crate) fn naming(self, code: ErrorCode, name: &str) -> Self {
+    pub(crate) fn with_resource(self, code: ErrorCode, name: &str) -> Self {
         let kind = match code {
             _ if code != self.code => return self,
             ErrorCode::TOPIC_AUTHORIZATION_FAILED => "topic",
@@ -39,11 +39,11 @@ impl ApiError {
 
     /// Like [`Self::check`], for a topic-level error code.
     pub(crate) fn check_topic(code: i16, topic: &str) -> Result<(), Self> {
-        Self::check(code).map_err(|e| e.naming(ErrorCode::TOPIC_AUTHORIZATION_FAILED, topic))
+        Self::check(code).map_err(|e| e.with_resource(ErrorCode::TOPIC_AUTHORIZATION_FAILED, topic))
     }
 
     /// Converts a non-zero code to an error with the broker's message.
-    pub(crate) fn check_with(code: i16, message: Option<&protocol::Str>) -> Result<(), Self> {
+    pub fn check_with(code: i16, message: Option<&protocol::Str>) -> Result<(), Self> {
         let message = message.filter(|m| !m.is_empty()).map(ToString::to_string);
         ErrorCode(code).ok().map_err(|code| Self { code, message })
     }
@@ -98,7 +98,7 @@ impl ClientError {
             Self::Config(_) => false,
             Self::Call(e) => e.is_retriable(),
             Self::Api(e) => e.code.is_retriable(),
-            Self::NoBroker { last, .. } => last.final_refusal().is_none(),
+            Self::NoBroker { last, .. } => last.fatal_auth_error().is_none(),
             Self::UnknownBroker(_) | Self::NoLeader(_) => true,
             Self::Incomplete(_) => false,
         }

@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 
 use client::Admin;
-use protocol::messages::ListGroupsRequest;
 use protocol::messages::list_groups_response::ListedGroup;
 
-use crate::tools::cluster::check;
 use crate::tools::print::Width::Fixed;
 use crate::tools::print::{self, outln};
 
@@ -24,9 +22,8 @@ pub(super) const STATES: [&str; 7] = [
 pub(super) async fn fetch(admin: &Admin) -> anyhow::Result<BTreeMap<String, ListedGroup>> {
     let mut groups = BTreeMap::new();
     for broker in admin.describe_cluster().await?.brokers {
-        let response = admin.request(Some(broker.id), &ListGroupsRequest::default()).await?;
-        check(response.error_code, None)?;
-        groups.extend(response.groups.into_iter().map(|group| (group.group_id.to_string(), group)));
+        let listed = admin.list_groups_at(broker.id).await?;
+        groups.extend(listed.into_iter().map(|group| (group.group_id.to_string(), group)));
     }
     groups.retain(|_, group| matches!(&*group.protocol_type, "" | "consumer"));
     Ok(groups)
@@ -39,11 +36,11 @@ pub(super) async fn print(
 ) -> anyhow::Result<()> {
     let groups = fetch(admin).await?;
     if types.is_none() && states.is_none() {
-        return groups.keys().try_for_each(|id| outln!("{}", crate::visible::line(id)));
+        return groups.keys().try_for_each(|id| outln!("{}", crate::escape::line(id)));
     }
     let selects = |filter: Option<&[String]>, value: &str| {
         let filter = filter.unwrap_or_default();
-        filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
+        filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(value))
     };
     let mut rows = Vec::new();
     for (id, group) in groups {

@@ -11,16 +11,15 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use clap::{ArgGroup, Args};
-use client::{Admin, ClientError, TopicPartition};
+use client::{Admin, ApiError, ClientError, PartitionReassignment, TopicPartition};
+use protocol::messages::AlterPartitionReassignmentsRequest;
 use protocol::messages::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
-use protocol::messages::list_partition_reassignments_response::OngoingPartitionReassignment;
-use protocol::messages::{AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest};
 
 use self::log_dirs::Locations;
 use self::plan::Plan;
-use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions, check};
+use super::cluster::{CHANGE_TIMEOUT_MS, Cluster, ClusterOptions};
 use super::json_file;
 use super::print::{self, join, outln, plural};
 use crate::offsets;
@@ -109,32 +108,23 @@ async fn dispatch(cluster: &Cluster, options: &Options) -> anyhow::Result<()> {
     }
 }
 
-pub(super) type Ongoing = BTreeMap<TopicPartition, OngoingPartitionReassignment>;
+pub(super) type Reassignments = BTreeMap<TopicPartition, PartitionReassignment>;
 
 /// Returns the reassignments in progress.
-pub(super) async fn ongoing(admin: &Admin) -> Result<Ongoing, ClientError> {
-    let request = ListPartitionReassignmentsRequest { timeout_ms: CHANGE_TIMEOUT_MS, topics: None };
-    let response = admin.request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
-    let mut ongoing = Ongoing::new();
-    for topic in response.topics {
-        for moving in topic.partitions {
-            ongoing.insert(TopicPartition::new(topic.name.clone(), moving.partition_index), moving);
-        }
-    }
-    Ok(ongoing)
+pub(super) async fn ongoing(admin: &Admin) -> Result<Reassignments, ClientError> {
+    admin.list_partition_reassignments(Some(CHANGE_TIMEOUT_MS)).await.map(Reassignments::from_iter)
 }
 
-fn list(ongoing: &Ongoing) -> anyhow::Result<()> {
+fn list(ongoing: &Reassignments) -> anyhow::Result<()> {
     if ongoing.is_empty() {
         return outln!("No partition reassignments found.");
     }
     outln!("Current partition reassignments:")?;
-    for (id, moving) in ongoing {
+    for (id, reassignment) in ongoing {
         let sets = [
-            ("replicas", &moving.replicas),
-            ("adding", &moving.adding_replicas),
-            ("removing", &moving.removing_replicas),
+            ("replicas", &reassignment.replicas),
+            ("adding", &reassignment.adding_replicas),
+            ("removing", &reassignment.removing_replicas),
         ];
         let sets = sets
             .into_iter()
@@ -191,7 +181,7 @@ async fn execute(
     cluster: &Cluster,
     options: &Options,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
 ) -> anyhow::Result<()> {
     ensure!(!plan.replicas.is_empty(), "the plan has no partitions");
     if !options.additional && !ongoing.is_empty() {
@@ -249,11 +239,13 @@ async fn alter(
         topics: topics.collect(),
     };
     let response = admin.request(None, &request).await?;
-    check(response.error_code, response.error_message.as_ref())?;
+    ApiError::check_with(response.error_code, response.error_message.as_ref())?;
     let mut failures = Vec::new();
     for topic in response.responses {
         for result in topic.partitions {
-            if let Err(error) = check(result.error_code, result.error_message.as_ref()) {
+            if let Err(error) =
+                ApiError::check_with(result.error_code, result.error_message.as_ref())
+            {
                 failures.push(format!(
                     "{}-{}: {}",
                     topic.name,
@@ -279,7 +271,7 @@ async fn verify(
     cluster: &Cluster,
     options: &Options,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
 ) -> anyhow::Result<()> {
     // Throttles must be cleared even if a topic was deleted during its reassignment.
     let mut topics = cluster.admin.describe_topics(&plan.topics()).await?;
@@ -316,7 +308,7 @@ async fn cancel(
     cluster: &Cluster,
     options: &Options,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
 ) -> anyhow::Result<()> {
     ensure!(
         plan.log_dirs.is_empty() || !cluster.is_controllers(),

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
-use client::ApiError;
+use client::{ApiError, ConfigResourceType};
 use protocol::ErrorCode;
 
-use super::Ongoing;
+use super::Reassignments;
 use super::plan::Plan;
 use crate::tools::cluster::Cluster;
-use crate::tools::config_resource::{Changes, ConfigResource};
+use crate::tools::config_resource::Changes;
 use crate::tools::print::{join, outln, plural};
 
 const RATES: [&str; 2] =
@@ -23,15 +23,17 @@ pub(super) async fn limit_replication(
     cluster: &Cluster,
     current: &Plan,
     plan: &Plan,
-    ongoing: &Ongoing,
+    ongoing: &Reassignments,
     rate: u64,
 ) -> anyhow::Result<()> {
     let (mut sources, mut targets) = (current.replicas.clone(), plan.replicas.clone());
-    for (id, moving) in ongoing {
-        let original =
-            moving.replicas.iter().filter(|broker| !moving.adding_replicas.contains(broker));
+    for (id, reassignment) in ongoing {
+        let original = reassignment
+            .replicas
+            .iter()
+            .filter(|broker| !reassignment.adding_replicas.contains(broker));
         sources.insert(id.clone(), original.copied().collect());
-        targets.entry(id.clone()).or_insert_with(|| moving.adding_replicas.clone());
+        targets.entry(id.clone()).or_insert_with(|| reassignment.adding_replicas.clone());
     }
     let mut topics: BTreeMap<_, [BTreeSet<String>; 2]> = BTreeMap::new();
     let mut brokers = BTreeSet::new();
@@ -48,7 +50,7 @@ pub(super) async fn limit_replication(
             .into_iter()
             .zip(sides)
             .map(|(key, side)| (key.to_owned(), Some(join(side, ","))));
-        ConfigResource::Topic.alter(cluster, topic, &changes.collect()).await?;
+        cluster.alter_configs(ConfigResourceType::Topic, topic, &changes.collect()).await?;
     }
     // An offline source sends nothing, and cannot be configured.
     let online = cluster.node_ids().await?;
@@ -83,7 +85,7 @@ pub(super) async fn clear(cluster: &Cluster, plan: &Plan) -> anyhow::Result<()> 
     outln!("Clearing topic-level throttles on topic{} {}", plural(topics.len()), topics.join(","))?;
     let changes = Changes::from(REPLICAS.map(|key| (key.to_owned(), None)));
     for topic in &topics {
-        match ConfigResource::Topic.alter(cluster, topic, &changes).await {
+        match cluster.alter_configs(ConfigResourceType::Topic, topic, &changes).await {
             Err(error) if error.downcast_ref::<ApiError>().is_some_and(is_unknown_topic) => {}
             result => result?,
         }
@@ -109,7 +111,7 @@ async fn set_rates(
     let changes =
         keys.iter().map(|key| ((*key).to_owned(), rate.map(|rate| rate.to_string()))).collect();
     for broker in brokers {
-        ConfigResource::Broker.alter(cluster, &broker.to_string(), &changes).await?;
+        cluster.alter_configs(ConfigResourceType::Broker, &broker.to_string(), &changes).await?;
     }
     Ok(())
 }

@@ -1,8 +1,4 @@
-//! Administration of topics, configs, offsets and groups.
-//!
-//! Raw requests for operations without a dedicated method.
-//!
-//! Detection of transaction support.
+//! The admin client, with one module per kind of resource.
 
 mod access;
 mod config_values;
@@ -10,22 +6,28 @@ pub(crate) mod configs;
 mod consumer_group;
 mod groups;
 mod offsets;
+mod options;
 mod quorum;
+mod replicas;
 mod streams_group;
 mod topics;
 
 use protocol::{ErrorCode, Request};
 
-use crate::cluster::{Coordinated, Lane, Retry};
+use crate::cluster::{CoordinatorType, Lane, Retry};
 use crate::consumer::decode_assignment;
 use crate::{ApiError, Client, ClientError, Node, TopicPartition};
 
 pub use config_values::same_config_value;
-pub use configs::{ConfigEntry, ConfigOp, TopicConfigs};
+pub use configs::{ConfigEntry, ConfigOp, ConfigResourceType, TopicConfigs, config_source_name};
 pub use groups::{GroupDescription, GroupListing, GroupMemberDescription};
 pub use offsets::{ListedOffset, OffsetSpec, OffsetWithEpoch};
-pub use quorum::{QuorumDescription, RaftVoter};
-pub use topics::{NewTopic, PartitionInfo, TopicDescription, TopicListing};
+pub use options::{AlterOptions, DescribeConfigsOptions};
+pub use quorum::{QuorumDescription, QuorumInfo, RaftVoter};
+pub use replicas::{LogDirDescription, PartitionReassignment, ReplicaInfo};
+pub use topics::{
+    NewPartitions, NewTopic, PartitionInfo, TopicDescription, TopicListing, TopicQuery, TopicSpec,
+};
 
 /// Administration of a cluster. Clones share the client's connections.
 #[derive(Debug, Clone)]
@@ -62,19 +64,14 @@ impl Admin {
         loop {
             match self.client.call_any(request).await {
                 Ok(response) => return Ok(response),
-                Err(e) => retry.again(e).await?,
+                Err(e) => retry.backoff(e).await?,
             }
         }
     }
 
     /// Returns the cluster's id and brokers.
     pub async fn describe_cluster(&self) -> Result<ClusterDescription, ClientError> {
-        let request = protocol::messages::MetadataRequest {
-            topics: Some(Vec::new()),
-            allow_auto_topic_creation: false,
-            ..Default::default()
-        };
-        let response = self.call(&request).await?;
+        let response = self.call(&TopicQuery::new(Some(Vec::new())).0).await?;
         let mut brokers: Vec<Node> = response
             .brokers
             .iter()
@@ -95,7 +92,7 @@ impl Admin {
 
     /// Returns the id of a group's coordinator.
     pub async fn coordinator_of(&self, group: &str) -> Result<i32, ClientError> {
-        self.client.coordinator(Coordinated::Group, group).await
+        self.client.coordinator(CoordinatorType::Group, group).await
     }
 
     /// Sends a request to the given broker, or to any. Retries on connection failures but does not
@@ -108,13 +105,13 @@ impl Admin {
         let Some(broker) = broker else { return self.call(request).await };
         let mut retry = Retry::new(&self.client);
         loop {
-            let once = async {
+            let attempt = async {
                 self.client.fetch_metadata(Some(&[]), false).await?;
                 self.client.call_node(broker, Lane::SHARED, request, i16::MAX).await
             };
-            match once.await {
+            match attempt.await {
                 Ok(response) => return Ok(response),
-                Err(error) => retry.again(error).await?,
+                Err(error) => retry.backoff(error).await?,
             }
         }
     }
@@ -128,16 +125,20 @@ impl Admin {
     ) -> Result<Option<ApiError>, ClientError> {
         let mut retry = Retry::new(&self.client);
         loop {
-            match self.client.find_coordinator(Coordinated::Transactions, transactional_id).await {
+            match self
+                .client
+                .find_coordinator(CoordinatorType::Transactions, transactional_id)
+                .await
+            {
                 Ok(_) => return Ok(None),
-                Err(ClientError::Api(error)) if is_refusal(&error) => return Ok(Some(error)),
-                Err(error) => retry.again(error).await?,
+                Err(ClientError::Api(error)) if is_rejection(&error) => return Ok(Some(error)),
+                Err(error) => retry.backoff(error).await?,
             }
         }
     }
 }
 
-fn is_refusal(error: &ApiError) -> bool {
+fn is_rejection(error: &ApiError) -> bool {
     match error.code {
         // Release 0.1 returns INVALID_REQUEST.
         ErrorCode::INVALID_REQUEST | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED => true,
@@ -154,7 +155,7 @@ mod tests {
 
     #[test]
     fn unavailable_coordinator_is_not_a_rejection() {
-        assert!(!is_refusal(&ApiError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
-        assert!(is_refusal(&ApiError::new(ErrorCode::INVALID_REQUEST)));
+        assert!(!is_rejection(&ApiError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
+        assert!(is_rejection(&ApiError::new(ErrorCode::INVALID_REQUEST)));
     }
 }

@@ -4,12 +4,12 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
-use protocol::Segment;
+use protocol::{DecodeError, Segment};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::mpsc;
 use transport::{ConnectError, Stream};
 
-use super::{Session, Shared, hold, refusal};
+use super::{Session, Shared, auth_error, write_gate};
 
 /// Read size while the frame length is unknown.
 const READ_BYTES: usize = 64 * 1024;
@@ -18,6 +18,21 @@ const GATHER_BYTES: usize = 64 * 1024;
 const LENGTH_BYTES: usize = protocol::frame::LENGTH_BYTES;
 /// A TLS listener's reply to plaintext. Too large to be a valid frame length.
 const TLS_ALERT: [u8; 3] = [0x15, 3, 3];
+
+/// A response frame that ends the connection.
+#[derive(Debug, thiserror::Error)]
+enum FrameError {
+    #[error("the listener speaks TLS; see security.protocol")]
+    Tls,
+    #[error("a frame of negative length")]
+    NegativeLength,
+    #[error("a response of {length} bytes, more than the allowed {limit}")]
+    TooLarge { length: usize, limit: usize },
+    #[error(transparent)]
+    Header(#[from] DecodeError),
+    #[error("a response with unknown correlation id {0}")]
+    UnknownCorrelationId(i32),
+}
 
 /// Runs until the connection is closed, from whichever side.
 pub(super) async fn run(
@@ -30,9 +45,9 @@ pub(super) async fn run(
     let closed = shared.closed.clone();
     let reason = tokio::select! {
         () = closed.cancelled() => "closed".to_owned(),
-        error = read_answers(read, &shared) => error,
+        error = read_responses(read, &shared) => error,
         ended = write_requests(write, session, &shared, requests) => {
-            ended.map_or_else(refusal::reason, |()| "closed".to_owned())
+            ended.map_or_else(auth_error::reason, |()| "closed".to_owned())
         }
     };
     shared.close(&reason);
@@ -48,10 +63,10 @@ async fn write_requests(
     while let Some(request) = requests.recv().await {
         // Throttling may start or the lease may end during reauthentication.
         loop {
-            if !hold::until_writable(shared).await {
+            if !write_gate::until_writable(shared).await {
                 return Ok(());
             }
-            if !session.renew_if_due(&mut socket, shared).await? {
+            if !session.reauthenticate_if_due(&mut socket, shared).await? {
                 break;
             }
         }
@@ -59,7 +74,7 @@ async fn write_requests(
         let mut bytes = 0;
         while let Some(request) = next {
             for segment in request {
-                bytes += put(&mut socket, &mut gathered, segment).await?;
+                bytes += write_segment(&mut socket, &mut gathered, segment).await?;
             }
             next = if bytes < GATHER_BYTES { requests.try_recv().ok() } else { None };
         }
@@ -70,7 +85,7 @@ async fn write_requests(
 }
 
 /// Buffers small segments and writes large ones directly, without a copy. Returns the length.
-async fn put(
+async fn write_segment(
     socket: &mut WriteHalf<Stream>,
     gathered: &mut BytesMut,
     segment: Segment,
@@ -89,51 +104,50 @@ async fn put(
     }
 }
 
-async fn read_answers(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
+async fn read_responses(mut socket: ReadHalf<Stream>, shared: &Shared) -> String {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
-        let wanted = match take_frames(&mut buffer, shared) {
-            Ok(wanted) => wanted,
-            Err(reason) => return reason,
+        let needed = match dispatch_frames(&mut buffer, shared) {
+            Ok(needed) => needed,
+            Err(error) => return error.to_string(),
         };
-        buffer.reserve(wanted.max(1));
+        buffer.reserve(needed.max(1));
         match socket.read_buf(&mut buffer).await {
             Ok(0) => return "the broker closed it".to_owned(),
             Ok(_) => {}
-            Err(e) => return refusal::reason(e),
+            Err(e) => return auth_error::reason(e),
         }
     }
 }
 
 /// Dispatches all complete frames. Returns the number of bytes to read next.
-fn take_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, String> {
+fn dispatch_frames(buffer: &mut BytesMut, shared: &Shared) -> Result<usize, FrameError> {
     loop {
         let Some(length) = buffer.first_chunk::<LENGTH_BYTES>() else { return Ok(READ_BYTES) };
         if length.starts_with(&TLS_ALERT) {
-            return Err("the listener speaks TLS; see security.protocol".to_owned());
+            return Err(FrameError::Tls);
         }
         let length = i32::from_be_bytes(*length);
-        let length = usize::try_from(length).map_err(|_| "a frame of negative length")?;
+        let length = usize::try_from(length).map_err(|_| FrameError::NegativeLength)?;
         if length > shared.config.max_response_bytes {
-            let most = shared.config.max_response_bytes;
-            return Err(format!("a response of {length} bytes, more than the allowed {most}"));
+            return Err(FrameError::TooLarge { length, limit: shared.config.max_response_bytes });
         }
         if buffer.len() < LENGTH_BYTES + length {
             return Ok((LENGTH_BYTES + length - buffer.len()).max(READ_BYTES));
         }
         buffer.advance(LENGTH_BYTES);
-        deliver(buffer.split_to(length).freeze(), shared)?;
+        dispatch(buffer.split_to(length).freeze(), shared)?;
     }
 }
 
-fn deliver(frame: Bytes, shared: &Shared) -> Result<(), String> {
-    let id = protocol::frame::response_correlation_id(&frame).map_err(|e| e.to_string())?;
-    match shared.waiting.lock().answers.remove(&id) {
+fn dispatch(frame: Bytes, shared: &Shared) -> Result<(), FrameError> {
+    let id = protocol::frame::response_correlation_id(&frame)?;
+    match shared.waiting.lock().responders.remove(&id) {
         // The caller may have cancelled, which is not an error.
         Some(waiting) => {
             let _ = waiting.send(frame);
             Ok(())
         }
-        None => Err(format!("a response with unknown correlation id {id}")),
+        None => Err(FrameError::UnknownCorrelationId(id)),
     }
 }

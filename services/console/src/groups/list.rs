@@ -5,8 +5,6 @@ use std::collections::BTreeMap;
 use axum::response::Response;
 use client::{Client, ClientError};
 use futures_util::future::join_all;
-use protocol::ErrorCode;
-use protocol::messages::ListGroupsRequest;
 use serde::Serialize;
 
 use super::batch;
@@ -44,9 +42,8 @@ pub(crate) async fn all(client: &Client) -> Result<(Vec<Group>, Option<Error>)> 
 }
 
 pub(super) async fn coordinated_by(client: &Client, broker: i32) -> Result<Vec<Group>> {
-    let response = client.admin().request(Some(broker), &ListGroupsRequest::default()).await?;
-    ErrorCode(response.error_code).ok()?;
-    let groups = response.groups.iter().map(|group| Group {
+    let listed = client.admin().list_groups_at(broker).await?;
+    let groups = listed.iter().map(|group| Group {
         name: group.group_id.to_string(),
         state: group.group_state.to_string(),
         protocol: if group.group_type.is_empty() { "classic" } else { &group.group_type }
@@ -84,13 +81,13 @@ pub(super) async fn page(cx: Context) -> Result<Response> {
         })
     });
     let (pager, mut rows) = (listing.page(&mut groups), Vec::new());
-    let (shown, prober) = (Vec::from_iter(&groups), cx.state::<Prober>());
+    let (page_groups, prober) = (Vec::from_iter(&groups), cx.state::<Prober>());
     let active: Vec<_> = groups.iter().filter(|group| group.state != "Empty").collect();
     let (mut lags, members) = tokio::join!(
-        lag::of_groups(cx.client(), &prober, &shown),
+        lag::of_groups(cx.client(), &prober, &page_groups),
         batch::fetch::<Members>(cx.client(), &active)
     );
-    for group in shown {
+    for group in page_groups {
         let count = members.get(&group.name).map_or(Some(0), |it| Some(it.as_ref().ok()?.count));
         rows.extend(lags.remove(&group.name).map(|lags| row(&cx, group, count, lags)));
     }

@@ -45,7 +45,7 @@ pub(super) fn of_stage(stage: &Stage, now: Instant) -> Option<Problem> {
     let age = stage.lag.seconds.unwrap_or(0) as f64;
     let stuck = stage.head.as_ref().filter(|head| head.waited(now) >= MAX_HEALTHY_DELAY);
     let group_url = stage.group.as_ref().map(|group| format!("/groups/{}", segment(group)));
-    let if_running = |next_step| match stage.assigns_itself {
+    let if_running = |next_step| match stage.is_manually_assigned {
         true => "Check that its consumers are running. They commit without joining the group.",
         false => next_step,
     };
@@ -138,8 +138,8 @@ pub(super) fn of_manifest(subject: &str, cause: &str) -> Problem {
 
 pub(super) fn of_topic(topic: &Topic) -> Option<Problem> {
     let partitions = || topic.partitions.iter();
-    let offline = partitions().filter(|it| it.leader_id < 0).count();
-    let degraded = partitions().filter(|it| it.isr_nodes.len() < it.replica_nodes.len()).count();
+    let offline = partitions().filter(|it| it.leader < 0).count();
+    let degraded = partitions().filter(|it| it.isr.len() < it.replicas.len()).count();
     let (severity, summary, count, defect) = match (offline, degraded) {
         (0, 0) => return None,
         (0, count) => (Severity::Warn, "Under-replicated", count, "A replica is out of sync"),
@@ -157,8 +157,8 @@ pub(super) fn of_topic(topic: &Topic) -> Option<Problem> {
 
 #[cfg(test)]
 mod tests {
+    use client::PartitionInfo;
     use client::TopicPartition;
-    use protocol::messages::metadata_response::MetadataResponsePartition;
 
     use super::*;
     use crate::groups::lag::Lag;
@@ -185,12 +185,13 @@ mod tests {
     }
 
     #[test]
-    fn asks_to_check_consumers_that_do_not_join_their_group() {
+    fn suggests_checking_manually_assigned_consumers() {
         let lag = Lag { records: Some(1), seconds: Some(600), is_partial: false };
-        for assigns_itself in [false, true] {
-            let stage = Stage { state: State::Running, lag, assigns_itself, ..Stage::default() };
+        for is_manually_assigned in [false, true] {
+            let stage =
+                Stage { state: State::Running, lag, is_manually_assigned, ..Stage::default() };
             let next_step = of_stage(&stage, Instant::now()).unwrap().next_step;
-            assert_eq!(next_step.contains("consumers are running"), assigns_itself);
+            assert_eq!(next_step.contains("consumers are running"), is_manually_assigned);
         }
     }
 
@@ -223,16 +224,18 @@ mod tests {
 
     #[test]
     fn reports_offline_and_under_replicated_topics() {
-        for (leader_id, isr_nodes, expected) in [
+        for (leader, isr, expected) in [
             (0, vec![0, 1], None),
             (0, vec![0], Some("Under-replicated")),
             (-1, vec![0], Some("Offline")),
         ] {
-            let partition = MetadataResponsePartition {
-                leader_id,
-                isr_nodes,
-                replica_nodes: vec![0, 1],
-                ..Default::default()
+            let partition = PartitionInfo {
+                id: 0,
+                leader,
+                leader_epoch: 0,
+                isr,
+                replicas: vec![0, 1],
+                offline: Vec::new(),
             };
             let topic = Topic { partitions: vec![partition], ..Topic::default() };
             assert_eq!(of_topic(&topic).map(|it| it.summary), expected);

@@ -13,7 +13,7 @@ use std::time::Instant;
 use axum::Router;
 use axum::response::Response;
 use axum::routing::get;
-use client::Isolation;
+use client::{Isolation, OffsetSpec};
 use futures_util::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -122,7 +122,7 @@ async fn stages_to_draw(cx: &Context, mut candidates: Vec<Candidate>) -> Vec<Sta
 async fn measure<'a>(cx: &Context, topics: &[&'a Topic]) -> Vec<TopicNode<'a>> {
     let logs: Vec<_> = topics.iter().flat_map(|topic| topic.logs()).collect();
     let ends =
-        metadata::offsets(cx.client(), &logs, metadata::LATEST, Isolation::ReadUncommitted).await;
+        metadata::offsets(cx.client(), &logs, OffsetSpec::Latest, Isolation::ReadUncommitted).await;
     let (rates, now) = (cx.state::<Mutex<Rates>>(), Instant::now());
     let nodes = topics.iter().map(|&topic| {
         let offsets: Vec<_> =
@@ -146,8 +146,8 @@ fn stalled_resources(cx: &Context, candidates: &[Candidate]) -> Vec<Problem> {
     let filter = cx.listing();
     let problems = cx.resources().all().into_iter().filter_map(|resource| {
         let cause = resource.problem().filter(|_| filter.matches(resource.name()))?;
-        let mut namesakes = candidates.iter().filter(|it| it.stage.name == resource.name());
-        let has_stage = namesakes.any(|it| {
+        let mut same_name = candidates.iter().filter(|it| it.stage.name == resource.name());
+        let has_stage = same_name.any(|it| {
             matches!(
                 (resource.kind(), it.stage.kind),
                 ("StreamsApp", Kind::App) | ("Connector", Kind::Source | Kind::Sink)

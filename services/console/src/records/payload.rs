@@ -35,7 +35,7 @@ impl Format {
             Self::Int => i32::from_be_bytes(bytes.try_into().ok()?).to_string(),
             Self::Long => i64::from_be_bytes(bytes.try_into().ok()?).to_string(),
             Self::Double => format!("{:?}", f64::from_be_bytes(bytes.try_into().ok()?)),
-            Self::Binary => hex(bytes),
+            Self::Binary => hex::encode(bytes),
         })
     }
 
@@ -50,7 +50,9 @@ impl Format {
             Self::Int => text.trim().parse::<i32>()?.to_be_bytes().into(),
             Self::Long => text.trim().parse::<i64>()?.to_be_bytes().into(),
             Self::Double => text.trim().parse::<f64>()?.to_be_bytes().into(),
-            Self::Binary => parse_hex(text).ok_or(EncodeError::Hex)?,
+            Self::Binary => {
+                hex::decode(text.replace(char::is_whitespace, "")).map_err(|_| EncodeError::Hex)?
+            }
         };
         Ok(Some(bytes.into()))
     }
@@ -95,7 +97,7 @@ impl Payload {
         let decoded = candidates.iter().find_map(|format| Some((*format, format.decode(bytes)?)));
         let problem = (decoded.is_none() && format.is_some())
             .then(|| "Not valid in the selected format".to_owned());
-        let (format, text) = decoded.unwrap_or_else(|| (Format::Binary, hex(bytes)));
+        let (format, text) = decoded.unwrap_or_else(|| (Format::Binary, hex::encode(bytes)));
         Self { format, text, bytes: bytes.len(), problem, ..Self::default() }
     }
 
@@ -125,31 +127,18 @@ fn check_json(text: &str) -> serde_json::Result<IgnoredAny> {
     serde_json::from_str(text)
 }
 
-fn hex(bytes: &[u8]) -> String {
-    let nibbles = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-    nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect()
-}
-
-fn parse_hex(text: &str) -> Option<Vec<u8>> {
-    let digits =
-        text.chars().filter(|c| !c.is_whitespace()).map(|c| c.to_digit(16)?.try_into().ok());
-    let digits: Vec<u8> = digits.collect::<Option<_>>()?;
-    let (pairs, []) = digits.as_chunks() else { return None };
-    Some(pairs.iter().map(|[high, low]| (high << 4) | low).collect())
-}
-
 /// Spells out the characters that a browser would hide or that would reorder the text.
 pub(crate) fn visible(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
+    let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
         let is_hidden = matches!(c, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
         if is_hidden || (c.is_control() && !matches!(c, '\n' | '\t')) {
-            let _ = write!(shown, "‹U+{:04X}›", u32::from(c));
+            let _ = write!(escaped, "‹U+{:04X}›", u32::from(c));
         } else {
-            shown.push(c);
+            escaped.push(c);
         }
     }
-    shown
+    escaped
 }
 
 /// Indents valid JSON, and stops after `limit` bytes. Parsing it instead would round numbers and
