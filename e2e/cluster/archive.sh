@@ -2,12 +2,12 @@
 # Creates single-layer image archives, without a builder, that Docker and
 # containerd load. Source after lib.sh.
 
-# image_archive FILE NAME FOLDER CONFIG: writes a single-layer image of the directory, with the
+# image_archive FILE NAME DIR CONFIG: writes a single-layer image of the directory, with the
 # given configuration (JSON as in the OCI image specification's `config`).
 image_archive() {
-  local file=$1 name=$2 folder=$3 config=$4 work layer
+  local file=$1 name=$2 dir=$3 config=$4 work layer
   work=$(mktemp -d "$CLUSTER_CACHE/archive.XXXXXX")
-  tar --create --directory "$folder" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner \
+  tar --create --directory "$dir" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner \
     --file "$work/layer.tar" .
   layer=$(sha256sum "$work/layer.tar" | cut -d' ' -f1)
   jq --null-input --arg layer "sha256:$layer" --argjson config "$config" '{
@@ -21,19 +21,19 @@ image_archive() {
   rm -rf "$work"
 }
 
-# copy_programs ROOT FOLDER PATH…: copies files out of a Debian file system together with the shared
+# copy_programs ROOT DIR PATH…: copies files out of a Debian file system together with the shared
 # libraries they need. Plugins loaded at run time must be listed explicitly.
 copy_programs() {
-  local root=$1 folder=$2 path library
+  local root=$1 dir=$2 path library
   shift 2
   for path in "$@"; do
-    mkdir -p "$folder$(dirname "$path")"
-    cp -a "$root$path" "$folder$path"
+    mkdir -p "$dir$(dirname "$path")"
+    cp -a "$root$path" "$dir$path"
     [ -L "$root$path" ] && continue
     chroot "$root" ldd "$path" 2>/dev/null | grep -o '/[^ ]*' | while read -r library; do
-      [ -e "$folder$library" ] && continue
-      mkdir -p "$folder$(dirname "$library")"
-      cp -L "$root$library" "$folder$library"
+      [ -e "$dir$library" ] && continue
+      mkdir -p "$dir$(dirname "$library")"
+      cp -L "$root$library" "$dir$library"
     done || true
   done
 }

@@ -6,7 +6,7 @@
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 
-# name  module folder  package
+# name  module directory  package
 TABLE="
 kind                    kind                   sigs.k8s.io/kind
 kubectl                 kubernetes             k8s.io/kubernetes/cmd/kubectl
@@ -52,13 +52,13 @@ download() {
   local name=$1 package
   package=$(awk -v name="$name" '$1 == name { print $2 }' <<<"$PACKAGES")
   [ -n "$package" ] && command -v micromamba >/dev/null || return 1
-  local folder=$CLUSTER_CACHE/packages/$package
-  if [ ! -x "$folder/bin/$name" ]; then
-    rm -rf "$folder"
-    micromamba create --yes --quiet --prefix "$folder" --override-channels --channel conda-forge "$package" \
+  local dir=$CLUSTER_CACHE/packages/$package
+  if [ ! -x "$dir/bin/$name" ]; then
+    rm -rf "$dir"
+    micromamba create --yes --quiet --prefix "$dir" --override-channels --channel conda-forge "$package" \
       </dev/null &>"$CLUSTER_CACHE/packages.log" || return 1
   fi
-  cp "$folder/bin/$name" "$BIN/$name.new"
+  cp "$dir/bin/$name" "$BIN/$name.new"
 }
 
 build() {
@@ -72,19 +72,19 @@ build() {
   say "built $name in $((SECONDS - start)) s"
 }
 
-provide() {
+install_program() {
   local name=$1 module=$2 package=$3
-  local stamp=$BIN/.$name.hash wanted
-  wanted=$(hash_of "modules/$module" binaries.sh)
-  if [ -x "$BIN/$name" ] && [ "$(cat "$stamp" 2>/dev/null)" = "$wanted" ]; then return; fi
+  local stamp=$BIN/.$name.hash hash
+  hash=$(hash_of "modules/$module" binaries.sh)
+  if [ -x "$BIN/$name" ] && [ "$(cat "$stamp" 2>/dev/null)" = "$hash" ]; then return; fi
   download "$name" || build "$name" "$module" "$package"
   mv "$BIN/$name.new" "$BIN/$name"
-  echo "$wanted" >"$stamp"
+  echo "$hash" >"$stamp"
 }
 
 mkdir -p "$BIN"
 lock binaries
 while read -r name module package; do
   [ -n "$name" ] || continue
-  if [ $# -eq 0 ] || [[ " $* " == *" $name "* ]]; then provide "$name" "$module" "$package"; fi
+  if [ $# -eq 0 ] || [[ " $* " == *" $name "* ]]; then install_program "$name" "$module" "$package"; fi
 done <<<"$TABLE"

@@ -4,8 +4,8 @@
 # Stops the daemon only by its pid file. Does nothing if another daemon is running.
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
-choose_docker
-own_docker || exit 0
+select_docker
+private_docker || exit 0
 
 DATA=$CACHE/docker
 PID_FILE=$DOCKER_RUN/docker.pid

@@ -10,14 +10,14 @@ WORK=$(mktemp -d "$CLUSTER_CACHE/images.XXXXXX")
 trap 'rm -rf "$WORK"' EXIT
 SEARCH_PATH='"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"'
 
-folder() {
+new_root() {
   rm -rf "${WORK:?}/image"
   mkdir -p "$WORK"/image/{etc,tmp,usr/local/bin,usr/bin,usr/sbin,bin,var,run}
   chmod 1777 "$WORK/image/tmp"
   echo "$WORK/image"
 }
 
-busybox_into() {
+add_busybox() {
   local applet
   cp "$ROOTFS/bin/busybox" "$1/bin/busybox"
   for applet in $("$ROOTFS/bin/busybox" --list); do
@@ -25,8 +25,8 @@ busybox_into() {
   done
 }
 
-# program_into FOLDER NAME: copies a program of $BIN. Those from conda-forge name the system's loader, which an image of one program lacks.
-program_into() {
+# add_program DIR NAME: copies a program of $BIN. Those from conda-forge name the system's loader, which an image of one program lacks.
+add_program() {
   local root=$1 name=$2 loader
   cp "$BIN/$name" "$root/usr/local/bin/"
   loader=$(readelf --program-headers "$BIN/$name" 2>/dev/null | sed -n 's/.*program interpreter: \(.*\)]/\1/p')
@@ -39,14 +39,14 @@ program_into() {
 control_plane() {
   local name root
   for name in kube-apiserver kube-controller-manager kube-scheduler; do
-    root=$(folder)
-    program_into "$root" "$name"
+    root=$(new_root)
+    add_program "$root" "$name"
     image_archive "$IMAGES/$name.tar" "registry.k8s.io/$name:$KUBERNETES_VERSION" "$root" "{\"Env\": [$SEARCH_PATH]}"
   done
-  root=$(folder)
-  program_into "$root" etcd
+  root=$(new_root)
+  add_program "$root" etcd
   image_archive "$IMAGES/etcd.tar" "registry.k8s.io/etcd:$ETCD_TAG" "$root" "{\"Env\": [$SEARCH_PATH]}"
-  root=$(folder)
+  root=$(new_root)
   cp "$BIN/coredns" "$root/coredns"
   image_archive "$IMAGES/coredns.tar" "registry.k8s.io/coredns/coredns:$COREDNS_TAG" "$root" '{"Entrypoint": ["/coredns"]}'
 }
@@ -55,14 +55,14 @@ control_plane() {
 # with two endpoints silently breaks, so run ldd on the plugins too.
 kube_proxy() {
   local root plugins
-  root=$(folder)
+  root=$(new_root)
   rm -rf "${root:?}"/{bin,run}
   ln -s usr/bin "$root/bin"
   ln -s usr/sbin "$root/sbin"
   ln -s usr/lib "$root/lib"
   ln -s usr/lib64 "$root/lib64"
   mkdir -p "$root"/{usr/lib,usr/lib64,run}
-  program_into "$root" kube-proxy
+  add_program "$root" kube-proxy
   plugins=$(cd "$ROOTFS" && find usr/lib/*/xtables -name '*.so' -printf '/%p\n')
   # shellcheck disable=SC2086
   copy_programs "$ROOTFS" "$root" /usr/sbin/xtables-nft-multi /usr/sbin/nft /usr/sbin/ipset /usr/sbin/conntrack \
@@ -77,7 +77,7 @@ kube_proxy() {
 
 pause() {
   local root source
-  root=$(folder)
+  root=$(new_root)
   # The source has not been downloaded if the programs came from conda-forge.
   (cd "$HERE/modules/kubernetes" && go mod download k8s.io/kubernetes)
   source=$(cd "$HERE/modules/kubernetes" && GOFLAGS=-mod=readonly go list -m -f '{{.Dir}}' k8s.io/kubernetes)
@@ -88,20 +88,20 @@ pause() {
 
 storage() {
   local root
-  root=$(folder)
-  program_into "$root" local-path-provisioner
+  root=$(new_root)
+  add_program "$root" local-path-provisioner
   image_archive "$IMAGES/local-path-provisioner.tar" "localhost/local-path-provisioner:$LOCAL_PATH_TAG" "$root" \
     "{\"Env\": [$SEARCH_PATH]}"
-  root=$(folder)
-  busybox_into "$root"
+  root=$(new_root)
+  add_busybox "$root"
   image_archive "$IMAGES/busybox.tar" localhost/busybox:1 "$root" "{\"Env\": [$SEARCH_PATH], \"Cmd\": [\"sh\"]}"
 }
 
 network() {
   local root
-  root=$(folder)
-  busybox_into "$root"
-  program_into "$root" kubectl
+  root=$(new_root)
+  add_busybox "$root"
+  add_program "$root" kubectl
   install -m 0755 "$HERE/node/pod-routes.sh" "$root/pod-routes.sh"
   image_archive "$IMAGES/pod-routes.tar" localhost/pod-routes:1 "$root" \
     "{\"Env\": [$SEARCH_PATH], \"Entrypoint\": [\"/bin/sh\", \"/pod-routes.sh\"]}"

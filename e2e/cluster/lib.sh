@@ -34,15 +34,15 @@ lock() {
 }
 
 # Whether an external Docker daemon is running. If so, its network and kind's node image are used.
-foreign_docker() { [ -z "${VLTAVA_OWN_DOCKER:-}" ] && docker info >/dev/null 2>&1; }
+external_docker() { [ -z "${VLTAVA_PRIVATE_DOCKER:-}" ] && docker info >/dev/null 2>&1; }
 
 # Points `docker` and `kind` at the private daemon if no other is running. Debian's client matches Debian's
 # daemon; a newer one earlier in PATH may not.
-choose_docker() {
-  if ! foreign_docker; then
+select_docker() {
+  if ! external_docker; then
     # Short on purpose: the path of a socket may have 107 characters at most.
     DOCKER_RUN=/run/vltava-$(printf '%s' "$CACHE" | sha256sum | cut -c1-8)
-    export DOCKER_HOST=unix://$DOCKER_RUN/docker.sock VLTAVA_OWN_DOCKER=1
+    export DOCKER_HOST=unix://$DOCKER_RUN/docker.sock VLTAVA_PRIVATE_DOCKER=1
     export PATH=/usr/bin:/usr/sbin:$PATH
   fi
   export PATH=$BIN:$PATH
@@ -54,4 +54,4 @@ remove_images() {
     xargs --no-run-if-empty docker image rm >/dev/null 2>&1 || true
 }
 
-own_docker() { [ -n "${VLTAVA_OWN_DOCKER:-}" ]; }
+private_docker() { [ -n "${VLTAVA_PRIVATE_DOCKER:-}" ]; }

@@ -4,7 +4,7 @@
 #   load-release.sh COMMIT    prints the directory of the release's sources on standard output
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
-choose_docker
+select_docker
 commit=${1:?usage: load-release.sh COMMIT}
 release=$CLUSTER_CACHE/release-$commit
 

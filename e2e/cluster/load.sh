@@ -8,7 +8,7 @@
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=archive.sh
 source "$HERE/archive.sh"
-choose_docker
+select_docker
 binary=${1:?usage: load.sh BINARY}
 root=${CHECKOUT:-$(cd "$HERE/../.." && pwd)}
 context=$(mktemp -d "$CLUSTER_CACHE/context.XXXXXX")
@@ -25,7 +25,7 @@ base_image() {
   docker load --quiet --input "$context/base.tar" >&2
 }
 
-if own_docker; then
+if private_docker; then
   base=$(base_image)
   mkdir "$context/binary"
   cp "$binary" "$context/binary/vltava"

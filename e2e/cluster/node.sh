@@ -12,7 +12,7 @@
 #   node.sh in-network NODE PROGRAM...  a program of this machine runs in its network namespace
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
-choose_docker
+select_docker
 
 # The kubelet's static pod directory: removing a manifest stops its pod.
 MANIFEST=/etc/kubernetes/manifests/kube-apiserver.yaml

@@ -4,7 +4,7 @@
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 
-if foreign_docker; then
+if external_docker; then
   "$HERE/binaries.sh" kind kubectl helm
   exit
 fi
@@ -14,9 +14,9 @@ if [ "$(id -u)" != 0 ] || [ ! -f /etc/debian_version ]; then
 fi
 "$HERE/binaries.sh"
 lock node
-wanted=$(hash_of versions.sh rootfs.sh images.sh archive.sh node-image.sh node modules)
+hash=$(hash_of versions.sh rootfs.sh images.sh archive.sh node-image.sh node modules)
 stamp=$CLUSTER_CACHE/node.hash
-if [ "$(cat "$stamp" 2>/dev/null)" != "$wanted" ]; then
+if [ "$(cat "$stamp" 2>/dev/null)" != "$hash" ]; then
   "$HERE/rootfs.sh"
   "$HERE/images.sh"
   "$HERE/node-image.sh"
@@ -24,5 +24,5 @@ if [ "$(cat "$stamp" 2>/dev/null)" != "$wanted" ]; then
   tar --create --numeric-owner --xattrs --directory "$ROOTFS" --file "$CLUSTER_CACHE/node.tar.new" .
   mv "$CLUSTER_CACHE/node.tar.new" "$CLUSTER_CACHE/node.tar"
   rm -rf "$ROOTFS" "$IMAGES"
-  echo "$wanted" >"$stamp"
+  echo "$hash" >"$stamp"
 fi

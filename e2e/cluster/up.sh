@@ -5,12 +5,12 @@
 source "$(dirname "$0")/lib.sh"
 
 "$HERE/prepare.sh"
-choose_docker
+select_docker
 "$HERE/daemon.sh" start
 
 # A node image of ours: imported once into the daemon, under a tag that names its content.
 image=()
-if own_docker; then
+if private_docker; then
   tag=localhost/vltava-node:$(cat "$CLUSTER_CACHE/node.hash")
   if ! docker image inspect "$tag" >/dev/null 2>&1; then
     say "importing the node image"

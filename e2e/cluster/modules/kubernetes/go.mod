@@ -196,7 +196,7 @@ require (
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 
-// Kubernetes names its staging modules at v0.0.0 and replaces them by folders, which only its own checkout has.
+// Kubernetes names its staging modules at v0.0.0 and replaces them with directories, which only its own checkout has.
 replace (
 	k8s.io/api => k8s.io/api v0.34.3
 	k8s.io/apiextensions-apiserver => k8s.io/apiextensions-apiserver v0.34.3
