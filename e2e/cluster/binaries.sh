@@ -22,13 +22,13 @@ coredns                 coredns                .
 local-path-provisioner  local-path-provisioner github.com/rancher/local-path-provisioner
 "
 
-# name  package on conda-forge
+# name  package on conda-forge (kubernetes-server depends on the node's programs)
 PACKAGES="
 kubectl                 kubernetes-client=${KUBERNETES_VERSION#v}
 helm                    kubernetes-helm=3
-kubeadm                 kubernetes-node=${KUBERNETES_VERSION#v}
-kubelet                 kubernetes-node=${KUBERNETES_VERSION#v}
-kube-proxy              kubernetes-node=${KUBERNETES_VERSION#v}
+kubeadm                 kubernetes-server=${KUBERNETES_VERSION#v}
+kubelet                 kubernetes-server=${KUBERNETES_VERSION#v}
+kube-proxy              kubernetes-server=${KUBERNETES_VERSION#v}
 kube-apiserver          kubernetes-server=${KUBERNETES_VERSION#v}
 kube-controller-manager kubernetes-server=${KUBERNETES_VERSION#v}
 kube-scheduler          kubernetes-server=${KUBERNETES_VERSION#v}
@@ -65,10 +65,12 @@ build() {
   local name=$1 module=$2 package=$3
   command -v go >/dev/null || die "Go 1.24 or later is needed to build $name (https://go.dev/doc/install)"
   say "building $name"
-  local start=$SECONDS
+  local start=$SECONDS compile_flags=("-gcflags=all=-dwarf=false")
+  # Kubernetes' client libraries dominate the build of the add-ons, which rarely call them.
+  [ "$module" = kubernetes ] || compile_flags+=("-gcflags=k8s.io/...=-N -l -dwarf=false")
   (cd "$HERE/modules/$module" &&
     CGO_ENABLED=0 GOWORK=off GOFLAGS="-mod=readonly -trimpath -buildvcs=false" nice -n 5 \
-      go build -ldflags "$(link_flags "$module")" -o "$BIN/$name.new" "$package")
+      go build "${compile_flags[@]}" -ldflags "$(link_flags "$module")" -o "$BIN/$name.new" "$package")
   say "built $name in $((SECONDS - start)) s"
 }
 
