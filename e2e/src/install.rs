@@ -43,21 +43,21 @@ pub fn maven_project(name: &str, dependencies: &str) -> String {
 /// Fetches a POM's dependencies, cached by its text, and returns their directory.
 pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
     let (root, _lock) = locked_dir(name)?;
-    let (jars, list) = (root.join("jars"), root.join("pom.xml"));
-    let is_current = fs::read_to_string(&list).is_ok_and(|text| text == project);
+    let (jars, pom) = (root.join("jars"), root.join("pom.xml"));
+    let is_current = fs::read_to_string(&pom).is_ok_and(|text| text == project);
     if !is_current || !jars.is_dir() {
-        let (unfinished, settings) = (root.join("unfinished"), root.join("settings.xml"));
-        empty(&root)?;
-        fs::create_dir(&unfinished)?;
-        fs::write(&list, project)?;
+        let (partial, settings) = (root.join("unfinished"), root.join("settings.xml"));
+        recreate_dir(&root)?;
+        fs::create_dir(&partial)?;
+        fs::write(&pom, project)?;
         fs::write(&settings, MAVEN_SETTINGS)?;
         let mut mvn = Command::new("mvn");
-        mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&list);
+        mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&pom);
         // User settings take precedence.
         mvn.arg("--global-settings").arg(&settings);
         mvn.arg("org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies");
-        run(mvn.arg(format!("-DoutputDirectory={}", unfinished.display())))?;
-        fs::rename(&unfinished, &jars)
+        run(mvn.arg(format!("-DoutputDirectory={}", partial.display())))?;
+        fs::rename(&partial, &jars)
             .with_context(|| format!("cannot move the jars of {name} into place"))?;
     }
     Ok(jars)
@@ -80,7 +80,7 @@ pub fn java_program(class: &str, source: &str, artifacts: &[&str]) -> Result<Str
     let class_path = format!("{}:{}/*", classes.display(), jars.display());
     let is_current = fs::read_to_string(&file).is_ok_and(|text| text == source);
     if !is_current || !classes.join(format!("{class}.class")).is_file() {
-        empty(&classes)?;
+        recreate_dir(&classes)?;
         fs::write(&file, source)?;
         let mut javac = Command::new("javac");
         run(javac.args(["-proc:none", "-cp", &class_path, "-d"]).arg(&classes).arg(&file))?;
@@ -100,7 +100,7 @@ pub fn conda(package: &str, version: &str) -> Result<PathBuf> {
     let (root, _lock) = locked_dir(&format!("{package}-{version}"))?;
     let (prefix, ready) = (root.join("prefix"), root.join("ready"));
     if !ready.is_file() {
-        empty(&root)?;
+        recreate_dir(&root)?;
         let mut micromamba = Command::new("micromamba");
         micromamba.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]);
         run(micromamba.arg(&prefix).arg(format!("{package}={version}")))?;
@@ -114,7 +114,7 @@ pub fn npm(package: &str, version: &str) -> Result<PathBuf> {
     let (root, _lock) = locked_dir(&format!("{package}-{version}"))?;
     let ready = root.join("ready");
     if !ready.is_file() {
-        empty(&root)?;
+        recreate_dir(&root)?;
         let mut npm = node(&conda("nodejs", NODE_VERSION)?.join("npm"))?;
         npm.args(["install", "--silent", "--ignore-scripts", "--no-audit", "--no-update-notifier"]);
         run(npm.arg("--prefix").arg(&root).arg(format!("{package}@{version}")))?;
@@ -139,11 +139,11 @@ fn locked_dir(name: &str) -> Result<(PathBuf, File)> {
     Ok((peers.join(name), lock))
 }
 
-fn empty(folder: &Path) -> Result<()> {
-    if folder.is_dir() {
-        fs::remove_dir_all(folder)?;
+fn recreate_dir(dir: &Path) -> Result<()> {
+    if dir.is_dir() {
+        fs::remove_dir_all(dir)?;
     }
-    Ok(fs::create_dir_all(folder)?)
+    Ok(fs::create_dir_all(dir)?)
 }
 
 /// Runs without a timeout, since downloads can be slow.

@@ -4,7 +4,7 @@
 use anyhow::Result;
 
 use crate::binary::Build;
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::process::{cargo, command, output, run};
 use crate::{peers, workspace};
 
@@ -32,11 +32,11 @@ pub(crate) fn run_bench(Args { arguments }: &Args) -> Result<()> {
     bench.env("BENCH_VLTAVA", Build::Release.binary()?);
     bench.env("BENCH_KAFKA_LIB", peers::kafka::install()?.jars());
     if selected.lines().any(|line| line.starts_with("connect")) {
-        const WHY: &str = "the Connect benchmarks";
+        const PURPOSE: &str = "the Connect benchmarks";
         packages::ensure(&[
-            Need::debian("pg_ctlcluster", "postgresql", WHY),
-            Need::debian("curl", "curl", WHY),
-            Need::elsewhere("micromamba", WHY),
+            Tool::debian("pg_ctlcluster", "postgresql", PURPOSE),
+            Tool::debian("curl", "curl", PURPOSE),
+            Tool::manual("micromamba", PURPOSE),
         ])?;
         bench.env("BENCH_CONNECTORS_LIB", peers::connectors::install()?);
     }

@@ -26,7 +26,7 @@ pub(crate) fn run(check: bool) -> Result<()> {
         write_or_check(&chart.join("templates/crds").join(&name), &template, check, "chart")?;
     }
     match helm()? {
-        Some(helm) => rendered(&helm, &chart),
+        Some(helm) => check_rendered(&helm, &chart),
         None => {
             println!("helm is not installed, so the chart was not rendered");
             Ok(())
@@ -45,15 +45,15 @@ fn template(yaml: &str) -> Result<String> {
 
 /// Finds helm in `PATH`, or the one built by the cluster scripts.
 pub(crate) fn helm() -> Result<Option<PathBuf>> {
-    let built = workspace::cache_dir()?.join("cluster/bin/helm");
-    let candidates = [PathBuf::from("helm"), built];
+    let cached = workspace::cache_dir()?.join("cluster/bin/helm");
+    let candidates = [PathBuf::from("helm"), cached];
     Ok(candidates
         .into_iter()
         .find(|helm| process::output(Command::new(helm).args(["version", "--short"])).is_ok()))
 }
 
 /// Checks the rendered chart, with default values and with every option enabled.
-fn rendered(helm: &Path, chart: &Path) -> Result<()> {
+fn check_rendered(helm: &Path, chart: &Path) -> Result<()> {
     let render = |sets: &[&str]| {
         let mut command = Command::new(helm);
         command
@@ -65,7 +65,7 @@ fn rendered(helm: &Path, chart: &Path) -> Result<()> {
         process::output(&mut command)
     };
     let defaults = render(&[])?;
-    for needed in [
+    for expected in [
         "kind: ClusterRole\n",
         "helm.sh/resource-policy: keep",
         "readOnlyRootFilesystem: true",
@@ -76,11 +76,11 @@ fn rendered(helm: &Path, chart: &Path) -> Result<()> {
         "value: release-vltava-eviction",
         "kind: PodDisruptionBudget\n",
     ] {
-        ensure!(defaults.contains(needed), "the rendered chart lacks {needed:?}");
+        ensure!(defaults.contains(expected), "the rendered chart lacks {expected:?}");
     }
     let definitions = defaults.matches("kind: CustomResourceDefinition\n").count();
     ensure!(definitions == ::crds::all().len(), "the rendered chart has {definitions} definitions");
-    let everything = render(&[
+    let all_enabled = render(&[
         "watchNamespace=shop",
         "networkPolicy.enabled=true",
         "metrics.service=true",
@@ -95,7 +95,7 @@ fn rendered(helm: &Path, chart: &Path) -> Result<()> {
         "extraVolumes[0].name=more",
         "extraVolumeMounts[0].name=more",
     ])?;
-    for needed in [
+    for expected in [
         "--namespace=shop",
         "kind: NetworkPolicy",
         "kind: PodMonitor",
@@ -107,11 +107,11 @@ fn rendered(helm: &Path, chart: &Path) -> Result<()> {
         "volumes:",
         "volumeMounts:",
     ] {
-        ensure!(everything.contains(needed), "the chart with everything on lacks {needed:?}");
+        ensure!(all_enabled.contains(expected), "the chart with everything on lacks {expected:?}");
     }
-    if everything.contains("kind: ClusterRoleBinding")
-        || everything.contains("kind: CustomResourceDefinition")
-        || everything.contains("kind: ValidatingWebhookConfiguration")
+    if all_enabled.contains("kind: ClusterRoleBinding")
+        || all_enabled.contains("kind: CustomResourceDefinition")
+        || all_enabled.contains("kind: ValidatingWebhookConfiguration")
     {
         bail!("a single-namespace chart without CRDs must not contain cluster-scoped resources");
     }

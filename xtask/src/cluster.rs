@@ -8,7 +8,7 @@ use std::process::Command as Process;
 use anyhow::{Context, Result};
 
 use crate::binary::Build;
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::process::{self, command, output};
 use crate::workspace;
 
@@ -32,53 +32,50 @@ pub(crate) struct Name {
 pub(crate) fn run(command: &Command) -> Result<()> {
     match command {
         Command::Up(Name { name }) => {
-            packages::ensure(&needs())?;
-            let cluster = Cluster::named(name)?;
+            packages::ensure(&tools())?;
+            let cluster = Cluster::new(name)?;
             cluster.up()?;
             println!("\nto use it:\n  export KUBECONFIG={}", cluster.kubeconfig().display());
-            println!(
-                "  export PATH={}:$PATH   # kubectl, helm, kind",
-                cluster.programs().display()
-            );
+            println!("  export PATH={}:$PATH   # kubectl, helm, kind", cluster.bin_dir().display());
             Ok(())
         }
         Command::Load(Name { name }) => {
-            let image = Cluster::named(name)?.load(Build::Test, &Build::Test.binary()?)?;
+            let image = Cluster::new(name)?.load(Build::Test, &Build::Test.binary()?)?;
             let (repository, tag) = image.rsplit_once(':').context("the image has no tag")?;
             println!(
                 "\nloaded; to install the operator with it:\n  helm upgrade --install vltava charts/vltava --namespace vltava-system --create-namespace --set image.repository={repository} --set image.tag={tag}"
             );
             Ok(())
         }
-        Command::Down(Name { name }) => Cluster::named(name)?.down(),
+        Command::Down(Name { name }) => Cluster::new(name)?.down(),
     }
 }
 
 /// Returns the required programs. Without a running Docker, they include the tools to build a node,
 /// which requires root on Debian.
-pub(crate) fn needs() -> Vec<Need> {
-    let mut needs = vec![Need::elsewhere(
+pub(crate) fn tools() -> Vec<Tool> {
+    let mut tools = vec![Tool::manual(
         "go",
         "Kubernetes, kind and helm are built from Go modules; 1.24 or later",
     )];
-    if !docker_runs() {
-        needs.extend([
-            Need::debian(
+    if !is_docker_running() {
+        tools.extend([
+            Tool::debian(
                 "dockerd",
                 "docker.io",
                 "nodes are containers; a running Docker serves as well",
             ),
-            Need::debian("debootstrap", "debootstrap", "the node image"),
-            Need::debian("jq", "jq", "image archives"),
-            Need::debian("iptables", "iptables", "Docker's bridge"),
-            Need::debian("ip", "iproute2", "Docker's bridge"),
-            Need::debian("ps", "procps", "the scripts that make the node image"),
+            Tool::debian("debootstrap", "debootstrap", "the node image"),
+            Tool::debian("jq", "jq", "image archives"),
+            Tool::debian("iptables", "iptables", "Docker's bridge"),
+            Tool::debian("ip", "iproute2", "Docker's bridge"),
+            Tool::debian("ps", "procps", "the scripts that make the node image"),
         ]);
     }
-    needs
+    tools
 }
 
-fn docker_runs() -> bool {
+fn is_docker_running() -> bool {
     output(command("docker").arg("info")).is_ok()
 }
 
@@ -95,7 +92,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn named(name: &str) -> Result<Self> {
+    pub(crate) fn new(name: &str) -> Result<Self> {
         Ok(Self { name: name.to_owned(), cache: workspace::cache_dir()?.join("cluster") })
     }
 
@@ -132,15 +129,15 @@ impl Cluster {
     }
 
     /// Returns the directory with the cluster's versions of kubectl, helm and kind.
-    pub(crate) fn programs(&self) -> PathBuf {
+    pub(crate) fn bin_dir(&self) -> PathBuf {
         self.cache.join("bin")
     }
 
     /// Returns the environment variables that point tests at the cluster and image.
     pub(crate) fn environment(&self, image: &str) -> Result<Vec<(&'static str, OsString)>> {
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let programs = self.programs();
-        let path = std::iter::once(programs.as_path().to_path_buf())
+        let bin_dir = self.bin_dir();
+        let path = std::iter::once(bin_dir.as_path().to_path_buf())
             .chain(std::env::split_paths(&path).filter(|dir| dir != Path::new("")));
         Ok(vec![
             ("KUBECONFIG", self.kubeconfig().into()),

@@ -4,29 +4,29 @@
 use anyhow::Result;
 
 use crate::binary::Build;
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::{peers, process};
 
-pub(crate) const NEEDS: &[Need] = &[
-    Need::debian("pg_ctlcluster", "postgresql", "change data capture"),
-    Need::debian("mariadb-install-db", "mariadb-server-core", "change data capture"),
-    Need::debian("mariadb", "mariadb-client-core", "change data capture"),
-    Need::debian("curl", "curl", "Connect's REST API"),
-    Need::debian("javac", "default-jdk-headless", "servers that are written in Java"),
-    Need::debian("mvn", "maven", "fetching those servers"),
-    Need::debian("python3", "python3", "Confluent's serializers"),
+pub(crate) const TOOLS: &[Tool] = &[
+    Tool::debian("pg_ctlcluster", "postgresql", "change data capture"),
+    Tool::debian("mariadb-install-db", "mariadb-server-core", "change data capture"),
+    Tool::debian("mariadb", "mariadb-client-core", "change data capture"),
+    Tool::debian("curl", "curl", "Connect's REST API"),
+    Tool::debian("javac", "default-jdk-headless", "servers that are written in Java"),
+    Tool::debian("mvn", "maven", "fetching those servers"),
+    Tool::debian("python3", "python3", "Confluent's serializers"),
     packages::MICROMAMBA,
 ];
 
-const HDFS_NEEDS: &[Need] = &[
-    Need::debian("krb5kdc", "krb5-kdc", "HDFS with Kerberos"),
-    Need::debian("kadmin.local", "krb5-admin-server", "HDFS with Kerberos"),
-    Need::debian("kinit", "krb5-user", "HDFS with Kerberos"),
+const HDFS_TOOLS: &[Tool] = &[
+    Tool::debian("krb5kdc", "krb5-kdc", "HDFS with Kerberos"),
+    Tool::debian("kadmin.local", "krb5-admin-server", "HDFS with Kerberos"),
+    Tool::debian("kinit", "krb5-user", "HDFS with Kerberos"),
 ];
 
 /// Suites whose servers start in seconds. The others need Hadoop, OpenSearch, Elasticsearch or
 /// Artemis.
-const LIGHT: [&str; 4] = ["cdc::", "mirror::", "objects::", "rest::"];
+const QUICK_SUITES: [&str; 4] = ["cdc::", "mirror::", "objects::", "rest::"];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -39,20 +39,20 @@ pub(crate) struct Args {
 }
 
 /// Runs the subset included in `cargo xtask test`.
-pub(crate) fn run_light() -> Result<()> {
+pub(crate) fn run_quick() -> Result<()> {
     test(
         Build::Test,
-        &Args { filters: LIGHT.map(str::to_owned).into(), skip: vec!["large::".to_owned()] },
+        &Args { filters: QUICK_SUITES.map(str::to_owned).into(), skip: vec!["large::".to_owned()] },
     )
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    packages::ensure(HDFS_NEEDS)?;
+    packages::ensure(HDFS_TOOLS)?;
     test(Build::Release, args)
 }
 
 fn test(build: Build, args: &Args) -> Result<()> {
-    packages::ensure(NEEDS)?;
+    packages::ensure(TOOLS)?;
     let (kafka, vltava) = (peers::kafka::install()?, build.binary()?);
     process::run(
         process::suite("servers", &[])

@@ -9,24 +9,24 @@ use anyhow::{Context as _, Result, bail};
 /// # Errors
 /// If a file cannot be written, or, with `check`, is stale.
 pub(crate) fn run(check: bool) -> Result<()> {
-    let folder = crate::workspace::root().join("crds");
+    let dir = crate::workspace::root().join("crds");
     for (name, text) in ::crds::render::files()? {
-        write_or_check(&folder.join(name), &text, check, "crds")?;
+        write_or_check(&dir.join(name), &text, check, "crds")?;
     }
     Ok(())
 }
 
 /// Writes a generated file if it differs. With `check`, returns an error instead.
 pub(crate) fn write_or_check(path: &Path, text: &str, check: bool, command: &str) -> Result<()> {
-    if std::fs::read_to_string(path).is_ok_and(|found| found == text) {
+    if std::fs::read_to_string(path).is_ok_and(|current| current == text) {
         return Ok(());
     }
     if check {
         bail!("{} is stale: run `cargo xtask {command}`", path.display());
     }
-    if let Some(folder) = path.parent() {
-        std::fs::create_dir_all(folder)
-            .with_context(|| format!("failed to create {}", folder.display()))?;
+    if let Some(dir) = path.parent() {
+        std::fs::create_dir_all(dir)
+            .with_context(|| format!("failed to create {}", dir.display()))?;
     }
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))
 }

@@ -3,11 +3,11 @@
 use anyhow::Result;
 use e2e::install::conda;
 
-use crate::process::{self, command, have};
+use crate::process::{self, command, is_installed};
 use crate::{packages, workspace};
 
 pub(crate) fn build() -> Result<()> {
-    let mdbook = if have("mdbook") {
+    let mdbook = if is_installed("mdbook") {
         "mdbook".into()
     } else {
         packages::ensure(&[packages::MICROMAMBA])?;

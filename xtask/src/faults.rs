@@ -7,24 +7,24 @@ use std::path::PathBuf;
 use anyhow::Result;
 
 use crate::binary::Build;
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::peers;
 use crate::process::{cargo, command, run};
 use crate::workspace;
 
 /// Fault injection and monitoring tools. The clients are in [`peers`].
-pub(crate) const NEEDS: &[Need] = &[
-    Need::debian("ip", "iproute2", "network namespaces"),
-    Need::debian("nsenter", "util-linux", "running programs in them"),
-    Need::debian("setpriv", "util-linux", "ending them with the harness"),
-    Need::debian("mount", "mount", "disks that fill up and fail"),
-    Need::debian("nft", "nftables", "cutting connections"),
-    Need::debian("mkfs.ext4", "e2fsprogs", "disks that fail"),
-    Need::debian("faketime", "faketime", "clocks that jump"),
-    Need::debian("java", "default-jre-headless", "the Java load"),
-    Need::debian("javac", "default-jdk-headless", "compiling the Java load"),
-    Need::debian("mvn", "maven", "fetching Kafka's own clients"),
-    Need::debian("python3", "python3", "the load by librdkafka"),
+pub(crate) const TOOLS: &[Tool] = &[
+    Tool::debian("ip", "iproute2", "network namespaces"),
+    Tool::debian("nsenter", "util-linux", "running programs in them"),
+    Tool::debian("setpriv", "util-linux", "ending them with the harness"),
+    Tool::debian("mount", "mount", "disks that fill up and fail"),
+    Tool::debian("nft", "nftables", "cutting connections"),
+    Tool::debian("mkfs.ext4", "e2fsprogs", "disks that fail"),
+    Tool::debian("faketime", "faketime", "clocks that jump"),
+    Tool::debian("java", "default-jre-headless", "the Java load"),
+    Tool::debian("javac", "default-jdk-headless", "compiling the Java load"),
+    Tool::debian("mvn", "maven", "fetching Kafka's own clients"),
+    Tool::debian("python3", "python3", "the load by librdkafka"),
 ];
 
 #[derive(Debug, clap::Args)]
@@ -62,35 +62,35 @@ pub(crate) fn run_faults(args: &Args) -> Result<()> {
     if args.list {
         return run(cargo().args(["run", "--locked", "--quiet", "--package", "faults", "list"]));
     }
-    packages::ensure(NEEDS)?;
-    let mut more =
+    packages::ensure(TOOLS)?;
+    let mut arguments =
         vec!["--set".to_owned(), args.set.clone(), "--seed".into(), args.seed.to_string()];
     for brokers in &args.brokers {
-        more.extend(["--brokers".into(), brokers.to_string()]);
+        arguments.extend(["--brokers".into(), brokers.to_string()]);
     }
     for scenario in &args.scenario {
-        more.extend(["--scenario".into(), scenario.clone()]);
+        arguments.extend(["--scenario".into(), scenario.clone()]);
     }
     if let Some(out) = &args.out {
-        more.extend(["--out".into(), workspace::root().join(out).display().to_string()]);
+        arguments.extend(["--out".into(), workspace::root().join(out).display().to_string()]);
     }
     if let Some(older) = &args.older {
-        more.extend(["--older".into(), std::path::absolute(older)?.display().to_string()]);
+        arguments.extend(["--older".into(), std::path::absolute(older)?.display().to_string()]);
     }
-    for (flag, given) in [("--control", args.control), ("--against-kafka", args.against_kafka)] {
-        more.extend(given.then(|| flag.to_owned()));
+    for (flag, is_set) in [("--control", args.control), ("--against-kafka", args.against_kafka)] {
+        arguments.extend(is_set.then(|| flag.to_owned()));
     }
-    harness(&more)
+    run_harness(&arguments)
 }
 
 /// Builds the broker and the harness, and runs it with these arguments.
-pub(crate) fn harness(arguments: &[impl AsRef<OsStr>]) -> Result<()> {
+pub(crate) fn run_harness(arguments: &[impl AsRef<OsStr>]) -> Result<()> {
     let kafka = peers::kafka::install()?;
     let python = peers::python::install_librdkafka()?;
     let vltava = Build::Test.binary()?;
     run(cargo().args(["build", "--locked", "--bin=faults"]).args(Build::Test.arguments()))?;
-    let built = workspace::target_dir().join("debug");
-    run(command(built.join("faults"))
+    let bin_dir = workspace::target_dir().join("debug");
+    run(command(bin_dir.join("faults"))
         .arg("run")
         .arg("--vltava")
         .arg(vltava)

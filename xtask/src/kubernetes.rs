@@ -9,7 +9,7 @@ use clap::ValueEnum;
 
 use crate::binary::Build;
 use crate::cluster::{self, Cluster};
-use crate::packages::Need;
+use crate::packages::Tool;
 use crate::{packages, process, workspace};
 
 /// Environment variable naming the file to which each scenario appends its result.
@@ -53,22 +53,22 @@ const SCENARIOS: [&str; 10] = [
     "three_brokers::",
 ];
 
-const LONG_NEEDS: &[Need] =
-    &[Need::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
+const LONG_TOOLS: &[Tool] =
+    &[Tool::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
 
-pub(crate) fn needs() -> Vec<Need> {
-    let mut needs = cluster::needs();
-    needs.push(Need::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
-    needs.push(Need::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
-    needs.push(Need::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
-    needs.push(Need::debian("kcat", "kcat", "clients outside Kubernetes"));
-    needs
+pub(crate) fn tools() -> Vec<Tool> {
+    let mut tools = cluster::tools();
+    tools.push(Tool::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
+    tools.push(Tool::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
+    tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
+    tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));
+    tools
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    packages::ensure(&needs())?;
+    packages::ensure(&tools())?;
     if args.set == Set::Long {
-        packages::ensure(LONG_NEEDS)?;
+        packages::ensure(LONG_TOOLS)?;
     }
     let only = args.only.as_deref().map_or(SCENARIOS.to_vec(), |only| vec![only]);
     Session::new(&args.name, args.set, args.keep_cluster).test(&only)
@@ -101,12 +101,12 @@ impl Session {
         ensure!(listed.contains(": test"), "no test matches {filters:?}");
         if self.environment.is_empty() {
             let binary = build.binary()?;
-            let cluster = self.cluster.insert(Cluster::named(&self.name)?);
+            let cluster = self.cluster.insert(Cluster::new(&self.name)?);
             cluster.up()?;
             self.environment = cluster.environment(&cluster.load(build, &binary)?)?;
             self.environment.push(("VLTAVA", binary.into()));
         }
-        let table = Table::fresh()?;
+        let table = Table::create()?;
         let result = process::run(
             process::suite("kubernetes", features)
                 .args(["--test-threads=1", "--nocapture"])
@@ -142,7 +142,7 @@ impl Drop for Session {
 struct Table(PathBuf);
 
 impl Table {
-    fn fresh() -> Result<Self> {
+    fn create() -> Result<Self> {
         let path = workspace::target_dir().join("scenarios.tsv");
         std::fs::write(&path, "").with_context(|| format!("cannot write {}", path.display()))?;
         Ok(Self(path))
@@ -153,7 +153,7 @@ impl Table {
     }
 
     fn text(&self) -> Result<String> {
-        Ok(aligned(&std::fs::read_to_string(&self.0)?))
+        Ok(format_table(&std::fs::read_to_string(&self.0)?))
     }
 }
 
@@ -161,7 +161,7 @@ const HEADER: &str =
     "scenario\ttime s\tsent\tacknowledged\tfailed\tlost\tduplicated\tout of order\tlongest gap ms";
 
 /// Formats a table with the first column left-aligned and numbers right-aligned.
-fn aligned(lines: &str) -> String {
+fn format_table(lines: &str) -> String {
     let rows: Vec<Vec<&str>> = std::iter::once(HEADER)
         .chain(lines.lines())
         .map(|line| line.split('\t').collect())
@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn table_has_one_line_per_scenario() {
-        let text = aligned(
+        let text = format_table(
             "trio\t90\t1000\t1000\t0\t0\t0\t0\t70\nnode-off\t200\t9\t9\t0\t0\t0\t0\t6000\n",
         );
         let lines: Vec<&str> = text.lines().collect();

@@ -5,32 +5,32 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 
-use crate::process::{command, have, output, run};
+use crate::process::{command, is_installed, output, run};
 
 /// A program that a stage needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Need {
+pub(crate) struct Tool {
     /// The program, as found in `PATH`.
     pub(crate) program: &'static str,
     /// The Debian package, or `None` if Debian's version is too old.
     pub(crate) package: Option<&'static str>,
     /// The program's purpose, shown when it is missing.
-    pub(crate) why: &'static str,
+    pub(crate) purpose: &'static str,
 }
 
-pub(crate) const MICROMAMBA: Need = Need::elsewhere("micromamba", "programs from conda-forge");
+pub(crate) const MICROMAMBA: Tool = Tool::manual("micromamba", "programs from conda-forge");
 
-impl Need {
+impl Tool {
     pub(crate) const fn debian(
         program: &'static str,
         package: &'static str,
-        why: &'static str,
+        purpose: &'static str,
     ) -> Self {
-        Self { program, package: Some(package), why }
+        Self { program, package: Some(package), purpose }
     }
 
-    pub(crate) const fn elsewhere(program: &'static str, why: &'static str) -> Self {
-        Self { program, package: None, why }
+    pub(crate) const fn manual(program: &'static str, purpose: &'static str) -> Self {
+        Self { program, package: None, purpose }
     }
 }
 
@@ -41,15 +41,15 @@ pub(crate) fn can_install() -> bool {
 }
 
 /// Installs missing programs where possible and fails with a list of the rest.
-pub(crate) fn ensure(needs: &[Need]) -> Result<()> {
-    let missing = |needs: &[Need]| -> Vec<Need> {
-        needs.iter().filter(|need| !have(need.program)).copied().collect()
+pub(crate) fn ensure(tools: &[Tool]) -> Result<()> {
+    let missing = |tools: &[Tool]| -> Vec<Tool> {
+        tools.iter().filter(|tool| !is_installed(tool.program)).copied().collect()
     };
-    let installable: Vec<&str> = missing(needs).iter().filter_map(|need| need.package).collect();
+    let installable: Vec<&str> = missing(tools).iter().filter_map(|tool| tool.package).collect();
     if !installable.is_empty() && can_install() {
         install(&installable)?;
     }
-    let missing = missing(needs);
+    let missing = missing(tools);
     if !missing.is_empty() {
         bail!("{}", describe(&missing));
     }
@@ -69,11 +69,11 @@ pub(crate) fn install(packages: &[&str]) -> Result<()> {
         .env("DEBIAN_FRONTEND", "noninteractive"))
 }
 
-fn describe(missing: &[Need]) -> String {
+fn describe(missing: &[Tool]) -> String {
     let mut text = String::from("missing on this machine:");
-    for need in missing {
-        text.push_str(&format!("\n  {} ({})", need.program, need.why));
-        if let Some(package) = need.package {
+    for tool in missing {
+        text.push_str(&format!("\n  {} ({})", tool.program, tool.purpose));
+        if let Some(package) = tool.package {
             text.push_str(&format!(", Debian's package {package}"));
         }
     }
@@ -87,13 +87,13 @@ mod tests {
 
     #[test]
     fn reports_missing_program_with_purpose_and_package() {
-        let need = Need::debian("no-such-program", "no-such-package", "to be missed");
-        let text = describe(&[need]);
+        let tool = Tool::debian("no-such-program", "no-such-package", "to be missed");
+        let text = describe(&[tool]);
         assert!(text.contains("no-such-program (to be missed), Debian's package no-such-package"));
     }
 
     #[test]
     fn succeeds_when_all_programs_are_installed() {
-        assert!(ensure(&[Need::elsewhere("sh", "every script")]).is_ok());
+        assert!(ensure(&[Tool::manual("sh", "every script")]).is_ok());
     }
 }

@@ -50,10 +50,11 @@ pub(crate) fn suite(name: &str, features: &[&str]) -> Command {
 
 /// Echoes and runs the command with inherited output. Fails on a non-zero exit status.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
-    println!("$ {}", shown(command));
-    let status = command.status().with_context(|| format!("cannot start `{}`", shown(command)))?;
+    println!("$ {}", display(command));
+    let status =
+        command.status().with_context(|| format!("cannot start `{}`", display(command)))?;
     if !status.success() {
-        bail!("`{}` failed ({status})", shown(command));
+        bail!("`{}` failed ({status})", display(command));
     }
     Ok(())
 }
@@ -63,16 +64,16 @@ pub(crate) fn output(command: &mut Command) -> Result<String> {
     let output = command
         .stdin(Stdio::null())
         .output()
-        .with_context(|| format!("cannot start `{}`", shown(command)))?;
+        .with_context(|| format!("cannot start `{}`", display(command)))?;
     if !output.status.success() {
         let stderr = String::from_utf8_lossy(&output.stderr);
-        bail!("`{}` failed ({})\n{}", shown(command), output.status, stderr.trim());
+        bail!("`{}` failed ({})\n{}", display(command), output.status, stderr.trim());
     }
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
 /// Returns whether `program` is in `PATH` or Debian's `sbin` directories.
-pub(crate) fn have(program: &str) -> bool {
+pub(crate) fn is_installed(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
         .chain(["/usr/sbin".into(), "/sbin".into()])
@@ -80,7 +81,7 @@ pub(crate) fn have(program: &str) -> bool {
 }
 
 /// Formats the command for display, with paths relative to the repository root.
-fn shown(command: &Command) -> String {
+fn display(command: &Command) -> String {
     let root = workspace::root();
     let mut text = String::new();
     for word in std::iter::once(command.get_program()).chain(command.get_args()) {

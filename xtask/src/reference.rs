@@ -18,20 +18,20 @@ use crate::workspace;
 /// # Errors
 /// If a page cannot be generated or written, or, with `check`, is stale.
 pub(crate) fn run(check: bool) -> Result<()> {
-    let folder = workspace::root().join("docs/reference");
+    let dir = workspace::root().join("docs/reference");
     // This also builds the examples that print pages.
     let vltava = Build::Test.binary()?;
     let mut cli = String::from("# Command line\n\nGenerated from `vltava --help`.\n");
     help(&mut cli, &vltava, &[])?;
-    write_or_check(&folder.join("cli.md"), &cli, check, "generate")?;
-    write_or_check(&folder.join("crds.md"), &crds_page(), check, "generate")?;
-    write_or_check(&folder.join("reasons.md"), &reasons_page(), check, "generate")?;
-    write_or_check(&folder.join("config.md"), &printed("config-reference")?, check, "generate")?;
-    write_or_check(&folder.join("streams.md"), &printed("streams_reference")?, check, "generate")
+    write_or_check(&dir.join("cli.md"), &cli, check, "generate")?;
+    write_or_check(&dir.join("crds.md"), &crds_page(), check, "generate")?;
+    write_or_check(&dir.join("reasons.md"), &reasons_page(), check, "generate")?;
+    write_or_check(&dir.join("config.md"), &run_example("config-reference")?, check, "generate")?;
+    write_or_check(&dir.join("streams.md"), &run_example("streams_reference")?, check, "generate")
 }
 
 /// Runs an example that prints a page, so that `xtask` need not depend on its package.
-fn printed(example: &str) -> Result<String> {
+fn run_example(example: &str) -> Result<String> {
     let program = workspace::target_dir().join("debug/examples").join(example);
     let page = output(&mut command(program)).with_context(|| format!("failed to run {example}"))?;
     Ok(format!("{page}\n"))
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_and_its_fields_are_on_the_page() {
+    fn crds_page_lists_every_kind_and_its_fields() {
         let page = crds_page();
         for kind in
             ["Cluster", "Topic", "User", "Connect", "Connector", "StreamsApp", "SchemaRegistry"]

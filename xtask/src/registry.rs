@@ -3,17 +3,17 @@
 
 use anyhow::Result;
 
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::{peers, process};
 
-const NEEDS: &[Need] = &[
-    Need::debian("javac", "default-jdk-headless", "Apicurio Registry and Flink's serializers"),
-    Need::debian("mvn", "maven", "building Apicurio Registry"),
-    Need::debian("python3", "python3", "generating pairs of schemas"),
+const TOOLS: &[Tool] = &[
+    Tool::debian("javac", "default-jdk-headless", "Apicurio Registry and Flink's serializers"),
+    Tool::debian("mvn", "maven", "building Apicurio Registry"),
+    Tool::debian("python3", "python3", "generating pairs of schemas"),
 ];
 
 pub(crate) fn run() -> Result<()> {
-    packages::ensure(NEEDS)?;
+    packages::ensure(TOOLS)?;
     process::run(
         process::suite("java", &[])
             .env("APICURIO_JAR", peers::apicurio::install()?)

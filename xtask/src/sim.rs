@@ -7,7 +7,7 @@ use anyhow::Result;
 use crate::process::{cargo, run};
 
 /// Default seed ranges do not overlap unless runs use more than this many seeds per second.
-const SEEDS_A_SECOND: u64 = 1_000;
+const SEEDS_PER_SECOND: u64 = 1_000;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -27,7 +27,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run_sim(args: &Args) -> Result<()> {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let first = args.first.unwrap_or(since.as_secs() * SEEDS_A_SECOND);
+    let first = args.first.unwrap_or(since.as_secs() * SEEDS_PER_SECOND);
     let mut command = cargo();
     command.args(["run", "--locked", "--quiet", "--release", "--package", "sim"]);
     command.args(["--features=hooks", "--"]);

@@ -4,7 +4,7 @@ use anyhow::{Context, bail};
 use serde_json::Value;
 
 use super::schema::{Field, Kind, Message, Type};
-use super::versions::{Versions, When};
+use super::versions::{Condition, Versions};
 
 /// A field in the context of the struct and the message that it belongs to.
 pub(super) struct RustField<'a> {
@@ -20,9 +20,9 @@ impl<'a> RustField<'a> {
         field: &'a Field,
         message: &'a Message,
         struct_name: &'a str,
-        known: Versions,
+        valid: Versions,
     ) -> Self {
-        Self { field, message, struct_name, present: field.versions.and(known) }
+        Self { field, message, struct_name, present: field.versions.and(valid) }
     }
 
     pub(super) fn name(&self) -> String {
@@ -59,20 +59,24 @@ impl<'a> RustField<'a> {
             Some(Value::String(text)) => Some(text.clone()),
             Some(other) => Some(other.to_string()),
         };
-        let (plain, natural) = self.plain_default(value.as_deref())?;
+        let (plain, is_rust_default) = self.plain_default(value.as_deref())?;
         // In Kafka, records default to null, not empty.
         if self.field.ty == Type::Records && self.is_option() {
             return Ok(("None".to_owned(), true));
         }
-        Ok(if self.is_option() { (format!("Some({plain})"), false) } else { (plain, natural) })
+        Ok(if self.is_option() {
+            (format!("Some({plain})"), false)
+        } else {
+            (plain, is_rust_default)
+        })
     }
 
     fn plain_default(&self, value: Option<&str>) -> anyhow::Result<(String, bool)> {
-        let natural = |text: &str| Ok((text.to_owned(), true));
+        let is_rust_default = |text: &str| Ok((text.to_owned(), true));
         match (&self.field.ty, value) {
-            (Type::Bool, None | Some("false")) => natural("false"),
+            (Type::Bool, None | Some("false")) => is_rust_default("false"),
             (Type::Bool, Some("true")) => Ok(("true".to_owned(), false)),
-            (Type::Float64, None) => natural("0.0"),
+            (Type::Float64, None) => is_rust_default("0.0"),
             (
                 Type::Int8 | Type::Int16 | Type::Int32 | Type::Int64 | Type::Uint16 | Type::Uint32,
                 value,
@@ -85,13 +89,13 @@ impl<'a> RustField<'a> {
                 .with_context(|| format!("default {value} of {}", self.field.name))?;
                 Ok((number.to_string(), number == 0))
             }
-            (Type::String, None | Some("")) => natural("Str::EMPTY"),
+            (Type::String, None | Some("")) => is_rust_default("Str::EMPTY"),
             (Type::String, Some(text)) => Ok((format!("Str::from_static({text:?})"), false)),
-            (Type::Bytes, None) => natural("Bytes::new()"),
-            (Type::Records, None) if self.is_response_records() => natural("Records::Null"),
-            (Type::Records, None) => natural("Bytes::new()"),
-            (Type::Uuid, None) => natural("Uuid::ZERO"),
-            (Type::Array(_), None) => natural("Vec::new()"),
+            (Type::Bytes, None) => is_rust_default("Bytes::new()"),
+            (Type::Records, None) if self.is_response_records() => is_rust_default("Records::Null"),
+            (Type::Records, None) => is_rust_default("Bytes::new()"),
+            (Type::Uuid, None) => is_rust_default("Uuid::ZERO"),
+            (Type::Array(_), None) => is_rust_default("Vec::new()"),
             (Type::Struct(name), None) => Ok((format!("{name}::default()"), true)),
             (ty, Some(value)) => bail!("default {value} of {}, a {ty:?}", self.field.name),
         }
@@ -137,8 +141,8 @@ impl<'a> RustField<'a> {
         })
     }
 
-    pub(super) fn present_when(&self, known: Versions) -> When {
-        When::new(self.present, known)
+    pub(super) fn presence_condition(&self, valid: Versions) -> Condition {
+        Condition::new(self.present, valid)
     }
 
     /// Returns an expression that is true when lengths are compact. It may use the local `flex`.
@@ -146,23 +150,23 @@ impl<'a> RustField<'a> {
         if self.field.never_flexible {
             return "false";
         }
-        match When::new(self.message.flexible, self.present) {
-            When::Always => "true",
-            When::Never => "false",
-            When::If(_) => "flex",
+        match Condition::new(self.message.flexible, self.present) {
+            Condition::Always => "true",
+            Condition::Never => "false",
+            Condition::If(_) => "flex",
         }
     }
 
     /// Returns an expression that decodes the field from `d`.
     pub(super) fn read(&self) -> String {
-        let nullable = When::new(self.field.nullable, self.present);
+        let nullable = Condition::new(self.field.nullable, self.present);
         let compact = self.compact();
         if self.is_response_records() {
             return match nullable {
-                When::Always => format!("d.nullable_records({compact})?"),
-                When::Never => format!("d.records({compact})?"),
-                When::If(when) => format!(
-                    "if {when} {{ d.nullable_records({compact})? }} else {{ d.records({compact})? }}"
+                Condition::Always => format!("d.nullable_records({compact})?"),
+                Condition::Never => format!("d.records({compact})?"),
+                Condition::If(condition) => format!(
+                    "if {condition} {{ d.nullable_records({compact})? }} else {{ d.records({compact})? }}"
                 ),
             };
         }
@@ -174,9 +178,11 @@ impl<'a> RustField<'a> {
             _ => format!("if d.i8()? < 0 {{ None }} else {{ Some({plain}) }}"),
         };
         match nullable {
-            When::Never => plain,
-            When::Always => or_null(),
-            When::If(when) => format!("if {when} {{ {} }} else {{ Some({plain}) }}", or_null()),
+            Condition::Never => plain,
+            Condition::Always => or_null(),
+            Condition::If(condition) => {
+                format!("if {condition} {{ {} }} else {{ Some({plain}) }}", or_null())
+            }
         }
     }
 
@@ -187,11 +193,11 @@ impl<'a> RustField<'a> {
         let compact = self.compact();
         if self.is_response_records() {
             let write = format!("e.nullable_records(&{place}, {compact})?;");
-            return match When::new(self.field.nullable, self.present) {
-                When::Always => write,
-                when => format!(
+            return match Condition::new(self.field.nullable, self.present) {
+                Condition::Always => write,
+                condition => format!(
                     "if {place} == Records::Null{} {{ return Err({}); }} {write}",
-                    and_not(&when),
+                    and_not(&condition),
                     self.null_error()
                 ),
             };
@@ -199,12 +205,12 @@ impl<'a> RustField<'a> {
         if !self.is_option() {
             return write_plain(&self.field.ty, &place, self.is_number(), compact);
         }
-        let nullable = When::new(self.field.nullable, self.present);
+        let nullable = Condition::new(self.field.nullable, self.present);
         let check = match &nullable {
-            When::Always => String::new(),
-            when => format!(
+            Condition::Always => String::new(),
+            condition => format!(
                 "if {place}.is_none(){} {{ return Err({}); }} ",
-                and_not(when),
+                and_not(condition),
                 self.null_error()
             ),
         };
@@ -240,10 +246,10 @@ impl<'a> RustField<'a> {
     }
 }
 
-fn and_not(when: &When) -> String {
-    match when {
-        When::Never => String::new(),
-        when => format!(" && !({})", when.expression()),
+fn and_not(condition: &Condition) -> String {
+    match condition {
+        Condition::Never => String::new(),
+        condition => format!(" && !({})", condition.expression()),
     }
 }
 
@@ -327,10 +333,10 @@ fn min_bytes(ty: &Type, message: &Message, version: i16) -> usize {
         Type::Bytes | Type::Records | Type::Array(_) => 4,
         Type::Struct(name) => {
             let Some(found) = message.structs.iter().find(|s| s.name == *name) else { return 1 };
-            let there = found.fields.iter().filter(|f| {
+            let present = found.fields.iter().filter(|f| {
                 f.versions.contains(version) && !f.tagged.is_some_and(|(_, t)| t.contains(version))
             });
-            let fields = there.map(|f| match f.ty {
+            let fields = present.map(|f| match f.ty {
                 Type::Struct(_) if f.nullable.contains(version) => 1,
                 _ => min_bytes(&f.ty, message, version),
             });

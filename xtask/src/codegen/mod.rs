@@ -19,15 +19,15 @@ use anyhow::{Context, bail};
 /// is an error.
 pub(crate) fn run(check: bool) -> anyhow::Result<()> {
     let protocol = Path::new(env!("CARGO_MANIFEST_DIR")).join("../common/protocol");
-    let wanted = generate(&protocol.join("schemas"))?;
+    let expected = generate(&protocol.join("schemas"))?;
     let target = protocol.join("src/generated");
-    let stale = stale_files(&target, &wanted)?;
+    let stale = stale_files(&target, &expected)?;
     if check {
         if let Some(first) = stale.first() {
             bail!(
                 "{} of {} generated files are out of date, such as {}: run `cargo xtask codegen`",
                 stale.len(),
-                wanted.len(),
+                expected.len(),
                 first.display()
             );
         }
@@ -35,7 +35,7 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
     }
     fs::create_dir_all(&target)?;
     for path in stale {
-        match path.file_name().and_then(|name| wanted.get(name.to_str()?)) {
+        match path.file_name().and_then(|name| expected.get(name.to_str()?)) {
             Some(text) => fs::write(&path, text)?,
             None => fs::remove_file(&path)?,
         }
@@ -44,9 +44,9 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
 }
 
 /// Returns the files that are outdated, missing or obsolete.
-fn stale_files(target: &Path, wanted: &BTreeMap<String, String>) -> anyhow::Result<Vec<PathBuf>> {
+fn stale_files(target: &Path, expected: &BTreeMap<String, String>) -> anyhow::Result<Vec<PathBuf>> {
     let mut stale = Vec::new();
-    for (name, text) in wanted {
+    for (name, text) in expected {
         let path = target.join(name);
         if fs::read_to_string(&path).ok().as_ref() != Some(text) {
             stale.push(path);
@@ -55,7 +55,7 @@ fn stale_files(target: &Path, wanted: &BTreeMap<String, String>) -> anyhow::Resu
     if target.is_dir() {
         for entry in fs::read_dir(target)? {
             let path = entry?.path();
-            if path.file_name().is_some_and(|n| !wanted.contains_key(&*n.to_string_lossy())) {
+            if path.file_name().is_some_and(|n| !expected.contains_key(&*n.to_string_lossy())) {
                 stale.push(path);
             }
         }
@@ -66,8 +66,8 @@ fn stale_files(target: &Path, wanted: &BTreeMap<String, String>) -> anyhow::Resu
 /// Returns the generated contents by file name.
 fn generate(schemas: &Path) -> anyhow::Result<BTreeMap<String, String>> {
     let mut messages = Vec::new();
-    for folder in [schemas, &schemas.join("own")] {
-        for entry in fs::read_dir(folder).with_context(|| folder.display().to_string())? {
+    for dir in [schemas, &schemas.join("own")] {
+        for entry in fs::read_dir(dir).with_context(|| dir.display().to_string())? {
             let path = entry?.path();
             if path.extension().is_some_and(|e| e == "json") {
                 let text = fs::read_to_string(&path)?;

@@ -110,8 +110,11 @@ pub(super) fn api_key(messages: &[Message]) -> anyhow::Result<String> {
         let key = message.api_key.context("apiKey of a request")?;
         let api = message.name.strip_suffix("Request").context("a request's name")?;
         let response = format!("{api}Response");
-        let answer = messages.iter().find(|m| m.name == response).context(response)?;
-        ensure!(answer.api_key == Some(key) && answer.versions == message.versions, "{api}");
+        let response_message = messages.iter().find(|m| m.name == response).context(response)?;
+        ensure!(
+            response_message.api_key == Some(key) && response_message.versions == message.versions,
+            "{api}"
+        );
         apis.push((key, api, message));
     }
     apis.sort_by_key(|(key, ..)| *key);

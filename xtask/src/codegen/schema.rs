@@ -175,9 +175,9 @@ fn collect(
     common: &[RawStruct],
     structs: &mut Vec<Struct>,
 ) -> anyhow::Result<()> {
-    if let Some(known) = structs.iter_mut().find(|s| s.name == name) {
-        known.versions.first = known.versions.first.min(versions.first);
-        known.versions.last = known.versions.last.max(versions.last);
+    if let Some(existing) = structs.iter_mut().find(|s| s.name == name) {
+        existing.versions.first = existing.versions.first.min(versions.first);
+        existing.versions.last = existing.versions.last.max(versions.last);
     } else {
         let fields = fields.iter().map(field).collect::<anyhow::Result<_>>()?;
         structs.push(Struct { name: name.to_owned(), versions, fields });
@@ -186,8 +186,8 @@ fn collect(
         let Some(nested) = parse_type(&raw.r#type)?.struct_name() else { continue };
         let versions = field_versions(raw)?.and(versions);
         let fields = if raw.fields.is_empty() {
-            let named = common.iter().find(|s| s.name == nested);
-            &named.with_context(|| format!("struct {nested} is not defined"))?.fields
+            let definition = common.iter().find(|s| s.name == nested);
+            &definition.with_context(|| format!("struct {nested} is not defined"))?.fields
         } else {
             &raw.fields
         };

@@ -4,27 +4,31 @@ use std::fmt::Write as _;
 
 use super::field::RustField;
 use super::schema::{Message, Struct};
-use super::versions::When;
+use super::versions::Condition;
 
-pub(super) fn emit(message: &Message, of: &Struct) -> anyhow::Result<String> {
-    let fields: Vec<RustField<'_>> = of
+pub(super) fn emit(message: &Message, definition: &Struct) -> anyhow::Result<String> {
+    let fields: Vec<RustField<'_>> = definition
         .fields
         .iter()
-        .filter(|f| !f.versions.and(of.versions).is_empty())
-        .map(|f| RustField::new(f, message, &of.name, of.versions))
+        .filter(|f| !f.versions.and(definition.versions).is_empty())
+        .map(|f| RustField::new(f, message, &definition.name, definition.versions))
         .collect();
-    let mut text = definition(message, of, &fields)?;
-    let name = &of.name;
+    let mut text = declaration(message, definition, &fields)?;
+    let name = &definition.name;
     writeln!(text, "\nimpl {name} {{")?;
-    text += &read(message, of, &fields)?;
+    text += &read(message, definition, &fields)?;
     text += "\n";
-    text += &write(message, of, &fields)?;
+    text += &write(message, definition, &fields)?;
     text += "}\n";
     Ok(text)
 }
 
-fn definition(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Result<String> {
-    let name = &of.name;
+fn declaration(
+    message: &Message,
+    definition: &Struct,
+    fields: &[RustField<'_>],
+) -> anyhow::Result<String> {
+    let name = &definition.name;
     let defaults = fields.iter().map(RustField::default).collect::<anyhow::Result<Vec<_>>>()?;
     let derived = defaults.iter().all(|(_, natural)| *natural);
     let mut text = String::new();
@@ -66,14 +70,20 @@ fn about(field: &RustField<'_>) -> String {
 }
 
 /// Returns the `let flex` statement if `body` uses the variable.
-fn flex(message: &Message, of: &Struct, body: &str) -> String {
-    match When::new(message.flexible, of.versions) {
-        When::If(when) if body.contains("flex") => format!("        let flex = {when};\n"),
+fn flex(message: &Message, definition: &Struct, body: &str) -> String {
+    match Condition::new(message.flexible, definition.versions) {
+        Condition::If(condition) if body.contains("flex") => {
+            format!("        let flex = {condition};\n")
+        }
         _ => String::new(),
     }
 }
 
-fn read(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Result<String> {
+fn read(
+    message: &Message,
+    definition: &Struct,
+    fields: &[RustField<'_>],
+) -> anyhow::Result<String> {
     let mut body = String::new();
     for field in fields {
         let name = field.name();
@@ -82,21 +92,22 @@ fn read(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Res
             writeln!(body, "        let mut {name} = {default};")?;
             continue;
         }
-        match field.present_when(of.versions) {
-            When::If(when) => {
+        match field.presence_condition(definition.versions) {
+            Condition::If(condition) => {
                 let read = field.read();
                 writeln!(
                     body,
-                    "        let {name} = if {when} {{ {read} }} else {{ {default} }};"
+                    "        let {name} = if {condition} {{ {read} }} else {{ {default} }};"
                 )?;
             }
             _ => writeln!(body, "        let {name} = {};", field.read())?,
         }
     }
-    body += &read_tagged(message, of, fields)?;
+    body += &read_tagged(message, definition, fields)?;
     let names: Vec<String> = fields.iter().map(RustField::name).collect();
     let v = if uses_version(&body)
-        || When::new(message.flexible, of.versions) != When::Always && body.contains("flex")
+        || Condition::new(message.flexible, definition.versions) != Condition::Always
+            && body.contains("flex")
     {
         "v"
     } else {
@@ -105,17 +116,21 @@ fn read(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Res
     let d = if body.contains("d.") { "d" } else { "_d" };
     Ok(format!(
         "    fn read({d}: &mut Decoder, {v}: i16) -> Result<Self, DecodeError> {{\n{}{body}        Ok(Self {{ {} }})\n    }}\n",
-        flex(message, of, &body),
+        flex(message, definition, &body),
         names.join(", ")
     ))
 }
 
-fn read_tagged(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Result<String> {
+fn read_tagged(
+    message: &Message,
+    definition: &Struct,
+    fields: &[RustField<'_>],
+) -> anyhow::Result<String> {
     let mut arms = String::new();
     for field in fields {
         let Some((tag, _)) = field.field.tagged else { continue };
-        let guard = match field.present_when(flexible_versions(message, of)) {
-            When::If(when) => format!(" if {when}"),
+        let guard = match field.presence_condition(flexible_versions(message, definition)) {
+            Condition::If(condition) => format!(" if {condition}"),
             _ => String::new(),
         };
         writeln!(arms, "                {tag}{guard} => {} = {},", field.name(), field.read())?;
@@ -127,40 +142,47 @@ fn read_tagged(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyh
             "d.tagged_fields(|tag, d| {{\n            match tag {{\n{arms}                _ => {{}}\n            }}\n            Ok(())\n        }})?;"
         )
     };
-    Ok(match When::new(message.flexible, of.versions) {
-        When::Always => format!("        {code}\n"),
-        When::Never => String::new(),
-        When::If(_) => format!("        if flex {{ {code} }}\n"),
+    Ok(match Condition::new(message.flexible, definition.versions) {
+        Condition::Always => format!("        {code}\n"),
+        Condition::Never => String::new(),
+        Condition::If(_) => format!("        if flex {{ {code} }}\n"),
     })
 }
 
-fn flexible_versions(message: &Message, of: &Struct) -> super::versions::Versions {
-    message.flexible.and(of.versions)
+fn flexible_versions(message: &Message, definition: &Struct) -> super::versions::Versions {
+    message.flexible.and(definition.versions)
 }
 
-fn write(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Result<String> {
+fn write(
+    message: &Message,
+    definition: &Struct,
+    fields: &[RustField<'_>],
+) -> anyhow::Result<String> {
     let mut body = String::new();
     for field in fields {
-        let when = field.present_when(of.versions);
-        let refuse =
+        let condition = field.presence_condition(definition.versions);
+        let reject =
             format!("if {} {{ return Err({}); }}", field.is_set()?, field.unsupported_error());
-        match (when, field.field.tagged.is_some(), field.field.ignorable) {
-            (When::Always, true, _) | (When::Never, ..) | (When::If(_), true, true) => {}
-            (When::If(when), true, false) => {
-                writeln!(body, "        if !({when}) {{ {refuse} }}")?;
+        match (condition, field.field.tagged.is_some(), field.field.ignorable) {
+            (Condition::Always, true, _)
+            | (Condition::Never, ..)
+            | (Condition::If(_), true, true) => {}
+            (Condition::If(condition), true, false) => {
+                writeln!(body, "        if !({condition}) {{ {reject} }}")?;
             }
-            (When::Always, false, _) => writeln!(body, "        {}", field.write())?,
-            (When::If(when), false, true) => {
-                writeln!(body, "        if {when} {{ {} }}", field.write())?;
+            (Condition::Always, false, _) => writeln!(body, "        {}", field.write())?,
+            (Condition::If(condition), false, true) => {
+                writeln!(body, "        if {condition} {{ {} }}", field.write())?;
             }
-            (When::If(when), false, false) => {
-                writeln!(body, "        if {when} {{ {} }} else {refuse}", field.write())?;
+            (Condition::If(condition), false, false) => {
+                writeln!(body, "        if {condition} {{ {} }} else {reject}", field.write())?;
             }
         }
     }
-    body += &write_tagged(message, of, fields)?;
+    body += &write_tagged(message, definition, fields)?;
     let v = if uses_version(&body)
-        || When::new(message.flexible, of.versions) != When::Always && body.contains("flex")
+        || Condition::new(message.flexible, definition.versions) != Condition::Always
+            && body.contains("flex")
     {
         "v"
     } else {
@@ -169,13 +191,13 @@ fn write(message: &Message, of: &Struct, fields: &[RustField<'_>]) -> anyhow::Re
     let e = if body.contains("e.") { "e" } else { "_e" };
     Ok(format!(
         "    fn write(&self, {e}: &mut Encoder, {v}: i16) -> Result<(), EncodeError> {{\n{}{body}        Ok(())\n    }}\n",
-        flex(message, of, &body)
+        flex(message, definition, &body)
     ))
 }
 
 fn write_tagged(
     message: &Message,
-    of: &Struct,
+    definition: &Struct,
     fields: &[RustField<'_>],
 ) -> anyhow::Result<String> {
     let mut tagged: Vec<(u32, &RustField<'_>)> =
@@ -185,8 +207,8 @@ fn write_tagged(
     let mut count = Vec::new();
     for (tag, field) in tagged {
         let name = field.name();
-        let is_set = match field.present_when(flexible_versions(message, of)) {
-            When::If(when) => format!("{when} && {}", field.is_set()?),
+        let is_set = match field.presence_condition(flexible_versions(message, definition)) {
+            Condition::If(condition) => format!("{condition} && {}", field.is_set()?),
             _ => field.is_set()?,
         };
         writeln!(code, "            let has_{name} = {is_set};")?;
@@ -205,12 +227,12 @@ fn write_tagged(
             )?;
         }
     }
-    Ok(match (When::new(message.flexible, of.versions), count.is_empty()) {
-        (When::Never, _) => String::new(),
-        (When::Always, true) => format!("        {code}\n"),
-        (When::If(_), true) => format!("        if flex {{ {code} }}\n"),
-        (When::Always, false) => format!("        {{\n{code}        }}\n"),
-        (When::If(_), false) => format!("        if flex {{\n{code}        }}\n"),
+    Ok(match (Condition::new(message.flexible, definition.versions), count.is_empty()) {
+        (Condition::Never, _) => String::new(),
+        (Condition::Always, true) => format!("        {code}\n"),
+        (Condition::If(_), true) => format!("        if flex {{ {code} }}\n"),
+        (Condition::Always, false) => format!("        {{\n{code}        }}\n"),
+        (Condition::If(_), false) => format!("        if flex {{\n{code}        }}\n"),
     })
 }
 

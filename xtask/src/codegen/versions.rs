@@ -33,33 +33,37 @@ impl Versions {
     }
 
     pub(super) fn and(self, other: Self) -> Self {
-        let both = Self { first: self.first.max(other.first), last: self.last.min(other.last) };
-        if both.is_empty() { Self::NONE } else { both }
+        let overlap = Self { first: self.first.max(other.first), last: self.last.min(other.last) };
+        if overlap.is_empty() { Self::NONE } else { overlap }
     }
 }
 
 /// The condition under which generated code applies, within a known version range.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum When {
+pub(super) enum Condition {
     Always,
     Never,
     /// A Rust expression over `v`.
     If(String),
 }
 
-impl When {
+impl Condition {
     /// `v ∈ wanted`, given `v ∈ known`.
-    pub(super) fn new(wanted: Versions, known: Versions) -> Self {
-        let both = wanted.and(known);
-        if both.is_empty() {
+    pub(super) fn new(selected: Versions, valid: Versions) -> Self {
+        let overlap = selected.and(valid);
+        if overlap.is_empty() {
             return Self::Never;
         }
-        match (both.first == known.first, both.last == known.last) {
+        match (overlap.first == valid.first, overlap.last == valid.last) {
             (true, true) => Self::Always,
-            (true, false) => Self::If(format!("v <= {}", both.last)),
-            (false, true) => Self::If(format!("v >= {}", both.first)),
-            (false, false) if both.first == both.last => Self::If(format!("v == {}", both.first)),
-            (false, false) => Self::If(format!("({}..={}).contains(&v)", both.first, both.last)),
+            (true, false) => Self::If(format!("v <= {}", overlap.last)),
+            (false, true) => Self::If(format!("v >= {}", overlap.first)),
+            (false, false) if overlap.first == overlap.last => {
+                Self::If(format!("v == {}", overlap.first))
+            }
+            (false, false) => {
+                Self::If(format!("({}..={}).contains(&v)", overlap.first, overlap.last))
+            }
         }
     }
 
@@ -87,12 +91,12 @@ mod tests {
 
     #[test]
     fn conditions_omit_redundant_bounds() {
-        let known = Versions { first: 2, last: 9 };
-        let when = |text: &str| When::new(Versions::parse(text).unwrap(), known);
-        assert_eq!(when("0+"), When::Always);
-        assert_eq!(when("0-1"), When::Never);
-        assert_eq!(when("3+").expression(), "v >= 3");
-        assert_eq!(when("0-3").expression(), "v <= 3");
-        assert_eq!(when("3-7").expression(), "(3..=7).contains(&v)");
+        let valid = Versions { first: 2, last: 9 };
+        let condition = |text: &str| Condition::new(Versions::parse(text).unwrap(), valid);
+        assert_eq!(condition("0+"), Condition::Always);
+        assert_eq!(condition("0-1"), Condition::Never);
+        assert_eq!(condition("3+").expression(), "v >= 3");
+        assert_eq!(condition("0-3").expression(), "v <= 3");
+        assert_eq!(condition("3-7").expression(), "(3..=7).contains(&v)");
     }
 }

@@ -88,7 +88,7 @@ impl Inventory {
             let declared =
                 format!("Declared licence: {}", package.license.as_deref().unwrap_or("none"));
             texts.entry(declared).or_default().push(&package.name);
-            for text in legal_texts(&package.manifest_path.with_file_name(""))? {
+            for text in license_texts(&package.manifest_path.with_file_name(""))? {
                 texts.entry(text).or_default().push(&package.name);
             }
         }
@@ -106,15 +106,15 @@ impl Inventory {
 }
 
 /// Reads the licences and notices under `dir`, including those of bundled C code.
-fn legal_texts(dir: &Path) -> Result<BTreeSet<String>> {
+fn license_texts(dir: &Path) -> Result<BTreeSet<String>> {
     let mut texts = BTreeSet::new();
     for name in workspace::file_names(dir)? {
         let (path, name) = (dir.join(&name), name.to_uppercase());
-        let is_legal =
+        let is_license_file =
             ["COPYING", "COPYRIGHT", "LICEN", "NOTICE"].iter().any(|start| name.starts_with(start));
         if path.is_dir() {
-            texts.extend(legal_texts(&path)?);
-        } else if is_legal && !name.ends_with(".RS") {
+            texts.extend(license_texts(&path)?);
+        } else if is_license_file && !name.ends_with(".RS") {
             texts.insert(String::from_utf8_lossy(&std::fs::read(path)?).into_owned());
         }
     }
@@ -132,7 +132,10 @@ mod tests {
         for name in ["LICENSE-MIT", "c/COPYING", "c/main.c", "notice.rs"] {
             std::fs::write(root.path().join(name), name).unwrap();
         }
-        assert_eq!(Vec::from_iter(legal_texts(root.path()).unwrap()), ["LICENSE-MIT", "c/COPYING"]);
+        assert_eq!(
+            Vec::from_iter(license_texts(root.path()).unwrap()),
+            ["LICENSE-MIT", "c/COPYING"]
+        );
     }
 
     #[test]

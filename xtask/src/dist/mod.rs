@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 
 use self::inventory::Inventory;
 use crate::binary::Build;
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::process::{self, command, output};
 use crate::test::check_default_ports;
 use crate::{chart, cluster, crds, workspace};
@@ -19,11 +19,11 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The namespace of the operator in `install.yaml`.
 const NAMESPACE: &str = "vltava-system";
 
-const NEEDS: &[Need] = &[
-    Need::debian("dpkg-shlibdeps", "dpkg-dev", "the Debian package"),
-    Need::debian("python3", "python3", "testing the examples"),
-    Need::debian("jq", "jq", "the image"),
-    Need::debian("/usr/share/doc/libgssapi-krb5-2/copyright", "libgssapi-krb5-2", "the image"),
+const TOOLS: &[Tool] = &[
+    Tool::debian("dpkg-shlibdeps", "dpkg-dev", "the Debian package"),
+    Tool::debian("python3", "python3", "testing the examples"),
+    Tool::debian("jq", "jq", "the image"),
+    Tool::debian("/usr/share/doc/libgssapi-krb5-2/copyright", "libgssapi-krb5-2", "the image"),
 ];
 
 #[derive(Debug, clap::Args)]
@@ -37,7 +37,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    packages::ensure(NEEDS)?;
+    packages::ensure(TOOLS)?;
     check_default_ports()?;
     crds::run(true).and_then(|()| chart::run(true))?;
     let arch = output(command("dpkg").arg("--print-architecture"))?;

@@ -7,7 +7,7 @@ pub(crate) mod flink;
 pub(crate) mod kafka;
 pub(crate) mod python;
 
-use crate::packages::Need;
+use crate::packages::Tool;
 
 /// An absolute path, because a library cannot be found through `PATH`.
 const GSSAPI_PLUGIN: &str = if cfg!(target_arch = "aarch64") {
@@ -16,26 +16,26 @@ const GSSAPI_PLUGIN: &str = if cfg!(target_arch = "aarch64") {
     "/usr/lib/x86_64-linux-gnu/sasl2/libgssapiv2.so"
 };
 
-/// Prerequisites of the installers and clients.
-pub(crate) const NEEDS: &[Need] = &[
-    Need::debian("kcat", "kcat", "one of the clients under test"),
-    Need::debian("java", "default-jre-headless", "Kafka's own clients"),
-    Need::debian("javac", "default-jdk-headless", "authentication and authorization tests"),
-    Need::debian("openssl", "openssl", "certificates for those tests"),
-    Need::debian("krb5kdc", "krb5-kdc", "the Kerberos authentication test"),
-    Need::debian("kadmin.local", "krb5-admin-server", "the principals of that test"),
-    Need::debian("kinit", "krb5-user", "kcat's tickets"),
-    Need::debian(GSSAPI_PLUGIN, "libsasl2-modules-gssapi-mit", "Kerberos authentication in kcat"),
-    Need::debian(
+/// Tools for the installers and clients.
+pub(crate) const TOOLS: &[Tool] = &[
+    Tool::debian("kcat", "kcat", "one of the clients under test"),
+    Tool::debian("java", "default-jre-headless", "Kafka's own clients"),
+    Tool::debian("javac", "default-jdk-headless", "authentication and authorization tests"),
+    Tool::debian("openssl", "openssl", "certificates for those tests"),
+    Tool::debian("krb5kdc", "krb5-kdc", "the Kerberos authentication test"),
+    Tool::debian("kadmin.local", "krb5-admin-server", "the principals of that test"),
+    Tool::debian("kinit", "krb5-user", "kcat's tickets"),
+    Tool::debian(GSSAPI_PLUGIN, "libsasl2-modules-gssapi-mit", "Kerberos authentication in kcat"),
+    Tool::debian(
         "/usr/lib/python3/dist-packages/gssapi/__init__.py",
         "python3-gssapi",
         "Kerberos authentication in kafka-python",
     ),
-    Need::debian(
+    Tool::debian(
         "/usr/lib/python3/dist-packages/confluent_kafka/__init__.py",
         "python3-confluent-kafka",
         "Kerberos authentication in librdkafka",
     ),
-    Need::debian("mvn", "maven", "fetching Kafka's own clients"),
-    Need::debian("python3", "python3", "kafka-python"),
+    Tool::debian("mvn", "maven", "fetching Kafka's own clients"),
+    Tool::debian("python3", "python3", "kafka-python"),
 ];

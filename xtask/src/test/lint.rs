@@ -3,12 +3,12 @@
 use anyhow::Result;
 use e2e::install::conda;
 
-use crate::packages::{MICROMAMBA, Need};
+use crate::packages::{MICROMAMBA, Tool};
 use crate::process::{self, cargo, checking_cargo, command, output};
 
-pub(super) const NEEDS: &[Need] = &[
-    Need::debian("shellcheck", "shellcheck", "checking scripts"),
-    Need::debian("c++", "g++", "libFuzzer"),
+pub(super) const TOOLS: &[Tool] = &[
+    Tool::debian("shellcheck", "shellcheck", "checking scripts"),
+    Tool::debian("c++", "g++", "libFuzzer"),
     MICROMAMBA,
 ];
 

@@ -74,7 +74,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     if stages.contains(&Stage::Laptop) {
         check_default_ports()?;
     }
-    packages::ensure(&stages.iter().flat_map(|stage| stage.needs()).collect::<Vec<_>>())?;
+    packages::ensure(&stages.iter().flat_map(|stage| stage.tools()).collect::<Vec<_>>())?;
 
     // The build replaces this executable, after which `current_exe` names a deleted file.
     let xtask = std::env::current_exe()?;
@@ -189,7 +189,7 @@ mod tests {
     #[test]
     fn the_two_tiers_cover_every_stage_except_rollouts() {
         let basic = Args::default().stages();
-        assert!(basic.iter().all(|stage| stage.needs().is_empty()));
+        assert!(basic.iter().all(|stage| stage.tools().is_empty()));
         let extended = Args { affected: true, ..Args::default() }.stages();
         let all = Args { all: true, skip: vec![Stage::Rollouts], ..Args::default() };
         assert_eq!([basic, extended].concat(), all.stages());

@@ -8,7 +8,7 @@ use e2e::install::conda;
 
 use super::{api, lint};
 use crate::binary::Build;
-use crate::packages::{MICROMAMBA, Need};
+use crate::packages::{MICROMAMBA, Tool};
 use crate::process::{cargo, command, run, suite};
 use crate::{chart, connectors, faults, generated, kubernetes, peers};
 
@@ -74,7 +74,7 @@ impl Stage {
         matches!(self, Self::Simulation | Self::Lint | Self::Api)
     }
 
-    pub(super) fn needs(self) -> Vec<Need> {
+    pub(super) fn tools(self) -> Vec<Tool> {
         match self {
             Self::Build
             | Self::Unit
@@ -83,16 +83,16 @@ impl Stage {
             | Self::Simulation
             | Self::Api => vec![],
             Self::Faults => {
-                [faults::NEEDS, &[Need::debian("kcat", "kcat", "reading results")]].concat()
+                [faults::TOOLS, &[Tool::debian("kcat", "kcat", "reading results")]].concat()
             }
-            Self::Clients => peers::NEEDS.to_vec(),
-            Self::Connect | Self::Connectors => connectors::NEEDS.to_vec(),
-            Self::Smoke | Self::Kubernetes | Self::Rollouts => kubernetes::needs(),
+            Self::Clients => peers::TOOLS.to_vec(),
+            Self::Connect | Self::Connectors => connectors::TOOLS.to_vec(),
+            Self::Smoke | Self::Kubernetes | Self::Rollouts => kubernetes::tools(),
             Self::Console => {
-                [peers::NEEDS, &[Need::debian("chromium", "chromium", "browser tests"), MICROMAMBA]]
+                [peers::TOOLS, &[Tool::debian("chromium", "chromium", "browser tests"), MICROMAMBA]]
                     .concat()
             }
-            Self::Lint => lint::NEEDS.to_vec(),
+            Self::Lint => lint::TOOLS.to_vec(),
         }
     }
 
@@ -127,8 +127,8 @@ impl Stage {
             Self::Simulation => run(&mut suite("simulation", &["sim/hooks"])),
             Self::Faults => {
                 // The control run loses records on purpose, which proves that the checker works.
-                faults::harness(&["--brokers=1", "--control", "--scenario=control-truncated"])?;
-                faults::harness(&["--brokers=3", "--set=short"])?;
+                faults::run_harness(&["--brokers=1", "--control", "--scenario=control-truncated"])?;
+                faults::run_harness(&["--brokers=3", "--set=short"])?;
                 run(&mut e2e("crashes")?)
             }
             Self::Clients => {
@@ -145,7 +145,7 @@ impl Stage {
                     .env("LIBRDKAFKA_PYTHON", peers::python::install_serializers()?));
                 compared.and(run(e2e("connect")?.env("KAFKA_CLASSPATH", classpath)))
             }
-            Self::Connectors => connectors::run_light(),
+            Self::Connectors => connectors::run_quick(),
             Self::Console => {
                 let path =
                     format!("{}:{}", conda("nodejs", "22")?.display(), std::env::var("PATH")?);
