@@ -14,7 +14,6 @@ pub mod delivery;
 pub mod disk;
 pub mod duckdb;
 pub mod event_time;
-pub mod install;
 pub mod kubectl;
 pub mod lake;
 pub mod link;
@@ -37,3 +36,5 @@ pub mod vltava;
 pub mod volume;
 pub mod wait;
 pub mod witness;
+
+pub use test_install as install;

@@ -1,7 +1,7 @@
 //! `cargo xtask docs`: builds the manual as a searchable site.
 
 use anyhow::Result;
-use e2e::install::conda;
+use test_install::conda;
 
 use crate::process::{self, command, is_installed};
 use crate::{packages, workspace};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-pub(crate) use e2e::install::cache_dir;
+pub(crate) use test_install::cache_dir;
 
 pub(crate) fn root() -> PathBuf {
     // Cargo sets the variable at run time. Fall back to the compile-time value when run directly.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
-use e2e::install;
+use test_install as install;
 
 /// Fetches the jars and returns their directory.
 pub(crate) fn install() -> Result<PathBuf> {

@@ -2,7 +2,7 @@
 //! Confluent's own serializers.
 
 use anyhow::Result;
-use e2e::install;
+use test_install as install;
 
 /// Fetches the jars and returns the value of `java -cp`.
 pub(crate) fn install() -> Result<String> {

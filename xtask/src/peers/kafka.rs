@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use e2e::install;
+use test_install as install;
 
 /// The version whose messages our codec is generated from.
 pub(crate) const VERSION: &str = "4.3.1";

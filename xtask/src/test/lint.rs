@@ -1,7 +1,7 @@
 //! Static checks of the code, the scripts and the dependencies.
 
 use anyhow::Result;
-use e2e::install::conda;
+use test_install::conda;
 
 use crate::packages::{MICROMAMBA, Tool};
 use crate::process::{self, cargo, checking_cargo, command, output};

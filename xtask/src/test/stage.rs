@@ -4,7 +4,7 @@ use std::fmt;
 
 use anyhow::Result;
 use clap::ValueEnum;
-use e2e::install::conda;
+use test_install::conda;
 
 use super::{api, lint};
 use crate::binary::Build;
