@@ -1,4 +1,5 @@
 //! Checks of the repository's structure and of its manual.
 
+mod doctests;
 mod manual;
 mod workspace;

@@ -27,7 +27,7 @@ fn cargo(arguments: &[&str]) -> Result<String> {
     process::run(Command::new(env!("CARGO")).current_dir(repository("")).args(arguments), "")
 }
 
-fn metadata() -> Result<Value> {
+pub(crate) fn metadata() -> Result<Value> {
     Ok(serde_json::from_str(&cargo(&["metadata", "--no-deps", "--format-version=1"])?)?)
 }
 

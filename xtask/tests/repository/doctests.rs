@@ -1,0 +1,72 @@
+//! `doctest = false` saves a rustdoc run, but must not hide a doctest.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
+
+use crate::workspace::metadata;
+
+/// Returns whether rustdoc treats a code block with this info string as Rust.
+fn is_rust(info: &str) -> bool {
+    let attributes = ["compile_fail", "edition", "ignore", "no_run", "rust", "should_panic"];
+    let first = info.split([',', ' ']).next().unwrap_or_default();
+    first.is_empty() || attributes.iter().any(|attribute| first.starts_with(attribute))
+}
+
+fn has_doctest(source: &str) -> bool {
+    let mut markdown = String::new();
+    for line in source.lines().map(str::trim_start) {
+        if let Some(text) = line.strip_prefix("///").or_else(|| line.strip_prefix("//!")) {
+            markdown += text.strip_prefix(' ').unwrap_or(text);
+        } else if line.starts_with("/**") || line.contains("[doc = include_str!") {
+            // These are not parsed, so assume that they have one.
+            return true;
+        }
+        markdown.push('\n');
+    }
+    Parser::new(&markdown).any(|event| match event {
+        Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(info))) => is_rust(&info),
+        Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)) => true,
+        _ => false,
+    })
+}
+
+fn files_with_doctests(path: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
+    if path.is_dir() {
+        for entry in fs::read_dir(path)? {
+            files_with_doctests(&entry?.path(), found)?;
+        }
+    } else if path.extension() == Some("rs".as_ref()) && has_doctest(&fs::read_to_string(path)?) {
+        found.push(path.to_owned());
+    }
+    Ok(())
+}
+
+#[test]
+fn recognizes_doctests() {
+    for source in
+        ["/// ```\n/// f();\n/// ```", "  //! ```no_run\n  //! ```", "/// A\n///\n///     f();"]
+    {
+        assert!(has_doctest(source), "{source}");
+    }
+    for source in ["/// ```text\n///     a\n/// ```\nfn f() {}\n/// B", "// ```\n// ```"] {
+        assert!(!has_doctest(source), "{source}");
+    }
+}
+
+#[test]
+fn libraries_with_doctests_run_them() -> Result<()> {
+    let mut skipped = Vec::new();
+    for package in metadata()?["packages"].as_array().context("no packages")? {
+        for target in package["targets"].as_array().context("no targets")? {
+            if target["kind"][0] == "lib" && target["doctest"] == false {
+                let root = Path::new(target["src_path"].as_str().context("no source")?);
+                files_with_doctests(root.parent().context("no directory")?, &mut skipped)?;
+            }
+        }
+    }
+    ensure!(skipped.is_empty(), "remove `doctest = false` from the crates of {skipped:#?}");
+    Ok(())
+}
