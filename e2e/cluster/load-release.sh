@@ -13,7 +13,7 @@ if [ ! -x "$release/vltava" ]; then
   rm -rf "$release"
   mkdir -p "$release"
   git -C "$HERE/../.." archive "$commit" | tar -x -C "$release"
-  (cd "$release" && CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --package vltava --target-dir target)
+  (cd "$release" && cargo build --locked --package vltava --features kubernetes --target-dir target)
   strip -o "$release/vltava" "$release/target/debug/vltava"
   rm -r "$release/target"
 fi

@@ -29,9 +29,7 @@ if private_docker; then
   base=$(base_image)
   mkdir "$context/binary"
   cp "$binary" "$context/binary/vltava"
-  if grep -q vltava-links "$root/Dockerfile"; then
-    "$binary" links "$context/binary/vltava-links" --target /vltava
-  fi
+  "$binary" links "$context/binary/vltava-links" --target /vltava
   image=localhost/vltava:$(cat "$context/binary/vltava" "$root/Dockerfile" | sha256sum | cut -c1-12)
   DOCKER_BUILDKIT=1 docker build --quiet --tag "$image" --file "$root/Dockerfile" \
     --build-arg BINARY=prebuilt --build-arg RUNTIME_IMAGE="$base" "$context/binary" >&2
