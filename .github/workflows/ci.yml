@@ -4,6 +4,8 @@ on:
   pull_request:
   push:
     branches: [main]
+  schedule:
+    - cron: "17 2 * * *"
   workflow_call:
 
 permissions:
@@ -12,7 +14,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: rust:1.95-bookworm
       # The tests create network namespaces and start a Docker daemon for kind, whose data cannot
@@ -20,6 +22,10 @@ jobs:
       options: --privileged --init --volume /mnt/vltava:/cache
     env:
       VLTAVA_CACHE: /cache
+      CARGO_TARGET_DIR: /cache/target
+      CARGO_INCREMENTAL: "0"
+      # The nightly run and releases run every stage. A change runs what fits in the time budget.
+      RUN_ALL: ${{ github.event_name == 'schedule' || github.ref_type == 'tag' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -34,18 +40,15 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$PWD"
-      # A pull request runs the stages that it can affect. Other events run all of them.
-      - run: .ci/run ${BASE:+--since "$BASE"}
+      - run: .ci/run --since "$BASE"
+        if: env.RUN_ALL != 'true'
         env:
-          BASE: ${{ github.event.pull_request.base.sha }}
-      - run: cargo xtask dist --quick
-        env: {CARGO_TARGET_DIR: /cache/target, CARGO_INCREMENTAL: "0"}
-      - run: cargo xtask test --only rollouts
-        if: github.event_name != 'pull_request'
-        env: {CARGO_TARGET_DIR: /cache/target, CARGO_INCREMENTAL: "0"}
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+      - run: cargo xtask test --all
+        if: env.RUN_ALL == 'true'
       - run: cargo xtask connectors
-        if: github.ref_type == 'tag'
-        env: {CARGO_TARGET_DIR: /cache/target, CARGO_INCREMENTAL: "0"}
+        if: env.RUN_ALL == 'true'
+      - run: cargo xtask dist --quick
 
   advisories:
     runs-on: ubuntu-24.04

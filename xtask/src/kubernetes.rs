@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use crate::binary::Build;
 use crate::cluster::{self, Cluster};
 use crate::packages::Tool;
-use crate::{packages, process, workspace};
+use crate::{harness, packages, process, workspace};
 
 /// Environment variable naming the file to which each scenario appends its result.
 const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
@@ -71,7 +71,11 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         packages::ensure(LONG_TOOLS)?;
     }
     let only = args.only.as_deref().map_or(SCENARIOS.to_vec(), |only| vec![only]);
-    Session::new(&args.name, args.set, args.keep_cluster).test(&only)
+    let build = match args.set {
+        Set::Short => Build::Test,
+        Set::Long => Build::ReleaseWithFailPoints,
+    };
+    Session::new(&args.name, args.set, build, args.keep_cluster).test(&only)
 }
 
 /// A kind cluster that is created for the first test and removed on drop.
@@ -79,6 +83,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 pub(crate) struct Session {
     name: String,
     set: Set,
+    build: Build,
     keep: bool,
     cluster: Option<Cluster>,
     /// The environment of the tests; empty until the image is loaded.
@@ -86,33 +91,26 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub(crate) fn new(name: &str, set: Set, keep: bool) -> Self {
-        Self { name: name.to_owned(), set, keep, cluster: None, environment: Vec::new() }
+    pub(crate) fn new(name: &str, set: Set, build: Build, keep: bool) -> Self {
+        Self { name: name.to_owned(), set, build, keep, cluster: None, environment: Vec::new() }
     }
 
     /// Runs the tests that `filters` select and prints the results of their load generators.
     pub(crate) fn test(&mut self, filters: &[&str]) -> Result<()> {
-        let (build, features): (_, &[_]) = match self.set {
-            Set::Short => (Build::Test, &[]),
-            Set::Long => (Build::ReleaseWithFailPoints, &["e2e/kubernetes-long"]),
-        };
-        let listed =
-            process::output(process::suite("kubernetes", features).args(filters).arg("--list"))?;
+        let features: &[_] = if self.set == Set::Long { &["e2e/kubernetes-long"] } else { &[] };
+        let suite = || harness::e2e("kubernetes", features);
+        let listed = process::output(suite()?.args(filters).arg("--list"))?;
         ensure!(listed.contains(": test"), "no test matches {filters:?}");
         if self.environment.is_empty() {
-            let binary = build.binary()?;
+            let binary = self.build.binary()?;
             let cluster = self.cluster.insert(Cluster::new(&self.name)?);
             cluster.up()?;
-            self.environment = cluster.environment(&cluster.load(build, &binary)?)?;
+            self.environment = cluster.environment(&cluster.load(self.build, &binary)?)?;
             self.environment.push(("VLTAVA", binary.into()));
         }
         let table = Table::create()?;
         let result = process::run(
-            process::suite("kubernetes", features)
-                .args(["--test-threads=1", "--nocapture"])
-                .args(filters)
-                .env(TABLE_VARIABLE, &table.0)
-                .envs(self.environment.clone()),
+            suite()?.args(filters).env(TABLE_VARIABLE, &table.0).envs(self.environment.clone()),
         );
         if !table.is_empty()? {
             println!("{}", table.text()?);

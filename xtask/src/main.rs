@@ -14,6 +14,7 @@ mod dist;
 mod docs;
 mod faults;
 mod generated;
+mod harness;
 mod kubernetes;
 mod packages;
 mod peers;

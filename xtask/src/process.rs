@@ -31,13 +31,6 @@ pub(crate) fn cargo() -> Command {
     cargo
 }
 
-/// Returns [`cargo`] with the target directory of Clippy and rustdoc.
-pub(crate) fn checking_cargo() -> Command {
-    let mut cargo = cargo();
-    cargo.env("CARGO_TARGET_DIR", workspace::check_dir());
-    cargo
-}
-
 /// Returns the command that runs every crate's test target called `name`. Further arguments go to
 /// the test harness.
 pub(crate) fn suite(name: &str, features: &[&str]) -> Command {

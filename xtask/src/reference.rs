@@ -20,7 +20,7 @@ use crate::workspace;
 pub(crate) fn run(check: bool) -> Result<()> {
     let dir = workspace::root().join("docs/reference");
     // This also builds the examples that print pages.
-    let vltava = Build::Test.binary()?;
+    let vltava = Build::Basic.binary()?;
     let mut cli = String::from("# Command line\n\nGenerated from `vltava --help`.\n");
     help(&mut cli, &vltava, &[])?;
     write_or_check(&dir.join("cli.md"), &cli, check, "generate")?;

@@ -1,9 +1,14 @@
-//! Paths of the repository, the external cache and cargo's target directory.
+//! The repository's packages, and the paths of its cache and target directory.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
 pub(crate) use test_install::cache_dir;
+
+use crate::process;
 
 pub(crate) fn root() -> PathBuf {
     // Cargo sets the variable at run time. Fall back to the compile-time value when run directly.
@@ -20,10 +25,41 @@ pub(crate) fn target_dir() -> PathBuf {
     }
 }
 
-/// Returns the target directory of Clippy and rustdoc. It is separate so that they do not hold
-/// Cargo's lock while tests run.
-pub(crate) fn check_dir() -> PathBuf {
-    target_dir().join("check")
+/// A member of the workspace.
+#[derive(Debug, Clone, Deserialize)]
+pub(crate) struct Package {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) features: BTreeMap<String, Vec<String>>,
+    /// The absolute path of the package's directory.
+    #[serde(rename = "manifest_path", deserialize_with = "parent_dir")]
+    pub(crate) dir: PathBuf,
+}
+
+impl Package {
+    /// Returns whether only optional connectors of the binary use this package.
+    pub(crate) fn is_optional_connector(&self) -> bool {
+        self.dir.strip_prefix(root()).is_ok_and(is_optional_connector_path)
+    }
+}
+
+/// Returns whether a path, relative to the root, is part of the optional connectors.
+pub(crate) fn is_optional_connector_path(path: &Path) -> bool {
+    let dirs = ["connect/connectors", "connect/file-formats", "connect/file-layout"];
+    dirs.iter().any(|dir| path.starts_with(dir))
+}
+
+fn parent_dir<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PathBuf, D::Error> {
+    let mut path = PathBuf::deserialize(deserializer)?;
+    path.pop();
+    Ok(path)
+}
+
+/// Returns the members of the workspace in `checkout`.
+pub(crate) fn packages(checkout: &Path) -> Result<Vec<Package>> {
+    let metadata = ["metadata", "--no-deps", "--format-version=1"];
+    let json = process::output(process::cargo().current_dir(checkout).args(metadata))?;
+    Ok(Vec::deserialize(&serde_json::from_str::<Value>(&json)?["packages"])?)
 }
 
 /// Replaces `dir` with an empty directory.

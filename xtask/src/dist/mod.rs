@@ -13,7 +13,7 @@ use crate::binary::Build;
 use crate::packages::{self, Tool};
 use crate::process::{self, command, output};
 use crate::test::check_default_ports;
-use crate::{chart, cluster, crds, workspace};
+use crate::{chart, cluster, crds, harness, workspace};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The namespace of the operator in `install.yaml`.
@@ -141,11 +141,7 @@ fn link_statically(destination: &Path) -> Result<()> {
 
 /// Runs the quick starts, the examples and the crash test with the binary under `prefix`.
 fn verify(prefix: &Path) -> Result<()> {
-    process::run(
-        process::suite("laptop", &[])
-            .arg("--test-threads=1")
-            .env("VLTAVA", prefix.join("bin/vltava")),
-    )
+    process::run(harness::e2e("laptop", &[])?.env("VLTAVA", prefix.join("bin/vltava")))
 }
 
 /// Writes the packaged chart and `install.yaml`, both with `image` as the default repository.

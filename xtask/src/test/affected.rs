@@ -1,14 +1,11 @@
-//! Decides which stages a change can affect.
+//! Measures how strongly a change affects each optional stage.
 //!
-//! A change is measured from a given revision, or from the last commit at which the stage passed
-//! on this machine. Without either, the stage is affected.
+//! The change to a stage is everything since it last passed. A stage that the budget excludes
+//! therefore gains priority with each further change.
 
-use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use anyhow::Result;
-
-use super::Stage;
+use super::{Stage, api};
 use crate::process::{command, output};
 use crate::workspace;
 
@@ -19,7 +16,10 @@ const CHECKED_ELSEWHERE: &[&str] = &[
     "testing/bench/",
     "testing/fuzz/",
     "testing/sim/",
+    "xtask/rustdoc-json.sh",
     "xtask/src/dist/",
+    "xtask/src/test/api/",
+    "xtask/src/test/lint.rs",
     "xtask/tests/",
 ];
 const KUBERNETES: &[&str] = &["charts/", "e2e/cluster/", "operator/"];
@@ -33,16 +33,45 @@ const OWNERS: &[(&str, Stage)] = &[
     ("e2e/tests/clients/", Stage::Clients),
     ("e2e/tests/connect/", Stage::Connect),
     ("e2e/tests/crashes/", Stage::Faults),
+    ("e2e/tests/kubernetes/scenarios", Stage::Rollouts),
+    ("e2e/tests/kubernetes/security", Stage::Rollouts),
     ("e2e/tests/kubernetes/", Stage::Kubernetes),
     ("e2e/tests/laptop/examples.rs", Stage::Clients),
     ("testing/faults/", Stage::Faults),
-    ("xtask/rustdoc-json.sh", Stage::Api),
-    ("xtask/src/test/api.rs", Stage::Api),
-    ("xtask/src/test/lint.rs", Stage::Lint),
     ("/tests/peers/", Stage::Connect),
     ("/tests/servers/", Stage::Connectors),
     ("/tests.rs", Stage::Unit),
 ];
+/// The weight of a file that a stage exists to test, relative to one that it merely depends on.
+const SUBJECT_WEIGHT: usize = 10;
+
+/// Returns the directories that `stage` exists to test.
+fn subjects(stage: Stage) -> &'static [&'static str] {
+    match stage {
+        Stage::Features => &["connect/connectors/", "connect/file-", "cli/src/plugins.rs"],
+        Stage::Faults => &["broker/", "streams/src/runtime/"],
+        Stage::Clients => {
+            &["broker/src/api/", "broker/groups/", "common/protocol/", "common/security/"]
+        }
+        Stage::Connect => &["connect/", "services/registry/", "streams/"],
+        Stage::Connectors => &["connect/connectors/", "services/rest-proxy/"],
+        Stage::Kubernetes | Stage::Rollouts => &["charts/", "crds/", "e2e/cluster/", "operator/"],
+        _ => &[],
+    }
+}
+
+fn owner(path: &str) -> Option<Stage> {
+    OWNERS.iter().find(|(fragment, _)| path.contains(fragment)).map(|&(_, stage)| stage)
+}
+
+/// Returns how strongly changes to `paths` affect `stage`, or zero if they cannot.
+fn impact<'a>(paths: impl Iterator<Item = &'a str>, stage: Stage) -> usize {
+    let is_subject = |path: &str| {
+        owner(path) == Some(stage) || subjects(stage).iter().any(|dir| path.starts_with(dir))
+    };
+    let affecting = paths.filter(|path| affects(path, stage));
+    affecting.map(|path| if is_subject(path) { SUBJECT_WEIGHT } else { 1 }).sum()
+}
 
 /// Returns whether a change to `path` can alter the result of `stage`. Unlisted paths can.
 fn affects(path: &str, stage: Stage) -> bool {
@@ -62,9 +91,14 @@ fn affects(path: &str, stage: Stage) -> bool {
             lines.any(|(reader, code)| code.contains(path) && affects(reader, stage))
         });
     }
-    if let Some((_, owner)) = OWNERS.iter().find(|(fragment, _)| path.contains(fragment)) {
+    let is_tested_with_features =
+        path.starts_with("cli/") || workspace::is_optional_connector_path(path.as_ref());
+    if stage == Stage::Features && is_tested_with_features {
+        return true;
+    }
+    if let Some(owner) = owner(path) {
         let is_product = path.starts_with("services/console/src/");
-        return *owner == stage || (is_product && matches!(stage, Stage::Kubernetes | Stage::Api));
+        return owner == stage || (is_product && stage == Stage::Kubernetes);
     }
     if path.contains("/tests/") && !path.starts_with("e2e/") && !path.starts_with("xtask/") {
         // A crate's `peers` and `servers` suites can share fixtures with its integration tests.
@@ -75,46 +109,27 @@ fn affects(path: &str, stage: Stage) -> bool {
         Stage::Faults => under(KUBERNETES) || under(&["connect/", "services/"]),
         Stage::Clients | Stage::Connect | Stage::Console => under(KUBERNETES),
         Stage::Connectors => under(KUBERNETES) || under(&["streams/"]),
-        Stage::Api => under(&["charts/", "cli/", "e2e/", "examples/", "testing/"]),
+        Stage::Features => under(KUBERNETES) || under(&["e2e/"]),
         _ => false,
     };
     !is_unrelated && !under(CHECKED_ELSEWHERE)
 }
 
-/// Returns the revision since which nothing has affected `stage`, or `None` if it must run.
-pub(super) fn unaffected_since(stage: Stage, base: Option<&str>) -> Option<String> {
-    if stage.is_basic() || matches!(stage, Stage::Lint | Stage::Smoke) {
-        return None;
-    }
-    let base = match base {
-        Some(base) => base.to_owned(),
-        None => std::fs::read_to_string(record(stage).ok()?).ok()?,
-    };
-    let changed = git(&["diff", "--name-only", "--no-renames", &base, "--"])?;
-    let untracked = git(&["ls-files", "--others", "--exclude-standard"])?;
-    let mut paths = changed.lines().chain(untracked.lines());
-    (!paths.any(|path| affects(path, stage))).then_some(base)
+/// Returns the [`impact`] of the changes since `base`, or else since the previous release, which
+/// passed every stage. If Git cannot list them, the impact is the highest possible.
+pub(super) fn impact_since(stage: Stage, base: Option<&str>) -> usize {
+    let base = base.unwrap_or(api::BASELINE);
+    let changed = git(&["diff", "--name-only", "--no-renames", base, "--"]);
+    let untracked = git(&["ls-files", "--others", "--exclude-standard"]);
+    changed.zip(untracked).map_or(usize::MAX, |(changed, untracked)| {
+        impact(changed.lines().chain(untracked.lines()), stage)
+    })
 }
 
 /// Returns the current commit, unless the working tree differs from it.
 pub(super) fn clean_head() -> Option<String> {
     git(&["status", "--porcelain"]).filter(String::is_empty)?;
     git(&["rev-parse", "--short=12", "HEAD"])
-}
-
-/// Records the commit at which `stage` passed. `None` clears the record.
-pub(super) fn set_last_pass(stage: Stage, commit: Option<&str>) -> Result<()> {
-    let path = record(stage)?;
-    match commit {
-        Some(commit) => std::fs::write(path, commit)?,
-        None if path.exists() => std::fs::remove_file(path)?,
-        None => {}
-    }
-    Ok(())
-}
-
-fn record(stage: Stage) -> Result<PathBuf> {
-    Ok(workspace::cache_dir()?.join(format!("{stage}.passed")))
 }
 
 fn git(arguments: &[&str]) -> Option<String> {
@@ -125,13 +140,14 @@ fn git(arguments: &[&str]) -> Option<String> {
 mod tests {
     use super::*;
 
-    const OPTIONAL: [Stage; 6] = [
+    const OPTIONAL: [Stage; 7] = [
+        Stage::Features,
         Stage::Faults,
         Stage::Clients,
         Stage::Connect,
         Stage::Connectors,
         Stage::Kubernetes,
-        Stage::Api,
+        Stage::Rollouts,
     ];
 
     fn affected(path: &str) -> Vec<Stage> {
@@ -147,17 +163,24 @@ mod tests {
 
     #[test]
     fn leaves_affect_only_their_stages() {
-        assert_eq!(affected("operator/src/run.rs"), [Stage::Kubernetes, Stage::Api]);
+        assert_eq!(affected("operator/src/run.rs"), [Stage::Kubernetes, Stage::Rollouts]);
+        assert_eq!(affected("connect/connectors/jms/src/tests.rs"), [Stage::Features]);
         assert_eq!(affected("e2e/tests/kubernetes/main.rs"), [Stage::Kubernetes]);
-        assert_eq!(affected("services/console/src/lib.rs"), [Stage::Kubernetes, Stage::Api]);
+        assert_eq!(affected("services/console/src/lib.rs"), [Stage::Kubernetes]);
         assert!(affects("docs/install.md", Stage::Kubernetes));
         // Without Git, as in a source archive, every page affects every stage.
         assert_eq!(affected("CHANGELOG.md").is_empty(), workspace::root().join(".git").exists());
     }
 
     #[test]
-    fn never_skips_the_smoke_test_or_for_an_unknown_revision() {
-        assert_eq!(unaffected_since(Stage::Smoke, Some("HEAD")), None);
-        assert_eq!(unaffected_since(Stage::Faults, Some("no-such-revision")), None);
+    fn the_subject_of_a_stage_outweighs_its_dependencies() {
+        let paths = ["broker/storage/src/lib.rs", "connect/src/lib.rs", "connect/src/config.rs"];
+        let stages = [Stage::Connect, Stage::Faults, Stage::Console];
+        assert_eq!(stages.map(|stage| impact(paths.into_iter(), stage)), [21, 10, 3]);
+    }
+
+    #[test]
+    fn an_unknown_revision_affects_every_stage() {
+        assert_eq!(impact_since(Stage::Faults, Some("no-such-revision")), usize::MAX);
     }
 }

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::process::{cargo, checking_cargo, command, run};
+use crate::process::{cargo, command, run};
 use crate::workspace;
 
 /// The commit of the previous release.
-const BASELINE: &str = "760a10e0";
+pub(super) const BASELINE: &str = "760a10e0";
 const TOOL: &str = "cargo-semver-checks@0.51.0";
 /// The tool's packages that parse and query the JSON. Optimising the rest only lengthens its build.
 const HOT: [&str; 5] = [
@@ -90,10 +90,10 @@ fn use_current_profiles(manifest: &Path) -> Result<()> {
 
 /// Documents the product crates of a checkout and returns the output directory.
 fn document(checkout: &Path) -> Result<PathBuf> {
-    let out = workspace::check_dir().join("doc");
+    let out = workspace::target_dir().join("doc");
     // A stale file would hide the removal of a crate.
     workspace::recreate_dir(&out)?;
-    run(checking_cargo()
+    run(cargo()
         .current_dir(checkout)
         .args([
             "doc",

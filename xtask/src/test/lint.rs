@@ -4,7 +4,7 @@ use anyhow::Result;
 use test_install::conda;
 
 use crate::packages::{MICROMAMBA, Tool};
-use crate::process::{self, cargo, checking_cargo, command, output};
+use crate::process::{self, cargo, command, output};
 
 pub(super) const TOOLS: &[Tool] = &[
     Tool::debian("shellcheck", "shellcheck", "checking scripts"),
@@ -14,10 +14,15 @@ pub(super) const TOOLS: &[Tool] = &[
 
 pub(super) fn run() -> Result<()> {
     process::run(cargo().args(["fmt", "--all", "--check"]))?;
-    // `--all-targets` omits the suites that have `test = false`.
-    for targets in ["--all-targets", "--test=*"] {
-        let clippy = ["clippy", "--locked", "--keep-going", "--all-features", targets];
-        process::run(checking_cargo().args(clippy).args(["--", "--deny=warnings"]))?;
+    for selection in [
+        &["--all-features", "--all-targets"][..],
+        // The suites that have `test = false`. This reuses the libraries of the first pass.
+        &["--all-features", "--test=*"],
+        // The README's `cargo run`: no optional features, and no code that the simulator replaces.
+        &["--bin=vltava"],
+    ] {
+        let clippy = ["clippy", "--locked", "--keep-going"];
+        process::run(cargo().args(clippy).args(selection).args(["--", "--deny=warnings"]))?;
     }
     let scripts = output(command("git").args(["ls-files", "*.sh", "*/DEBIAN/p*", ".ci/run"]))?;
     process::run(command("shellcheck").arg("--severity=warning").args(scripts.lines()))?;

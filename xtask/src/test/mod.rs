@@ -2,9 +2,13 @@
 
 mod affected;
 mod api;
-mod background;
+mod budget;
+mod history;
+mod job;
 mod lint;
+mod report;
 mod stage;
+mod unit;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
@@ -14,23 +18,39 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 
-use self::background::Job;
+use self::budget::Candidate;
+use self::history::Pass;
+use self::job::Job;
+use self::report::{Outcome, Report};
 use self::stage::Stage;
+use crate::binary::Build;
+use crate::cluster::Cluster;
 use crate::kubernetes::{Session, Set};
 use crate::packages;
 
+const CLUSTER: &str = "vltava-test";
+/// The time by which an optional stage may exceed the budget before it is stopped.
+const MAX_OVERRUN: Duration = Duration::from_mins(15);
+
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Args {
-    /// Add the extended tier: lints, real databases, peer clients and kind. Installs them on
-    /// Debian, and needs root
+    /// Add the extended tier: lints, optional connectors, real databases, peer clients and kind.
+    /// Installs them on Debian, and needs root
     #[arg(long, group = "selection")]
     all: bool,
-    /// Run lint, smoke, and the extended stages that changes since their last pass can affect
+    /// Run smoke, lint and api. Then run the other extended stages that the changes since their last
+    /// pass affect most, within the budget
     #[arg(long, group = "selection")]
     affected: bool,
     /// With --affected, consider the changes since this revision instead
     #[arg(long, value_name = "REV", requires = "affected")]
     since: Option<String>,
+    /// With --affected, omit optional stages that are not expected to finish within this time
+    #[arg(long, value_name = "MINUTES", default_value_t = 55, requires = "affected")]
+    budget: u32,
+    /// With --affected, the part of the budget that earlier commands have used
+    #[arg(long, value_name = "SECONDS", default_value_t = 0, requires = "affected")]
+    elapsed: u32,
     /// Run only these stages
     #[arg(long, value_name = "STAGE", value_delimiter = ',', group = "selection")]
     only: Vec<Stage>,
@@ -38,56 +58,75 @@ pub(crate) struct Args {
     #[arg(long, value_name = "STAGE", value_delimiter = ',')]
     skip: Vec<Stage>,
     /// Leave the kind cluster running
-    #[arg(long)]
+    #[arg(long, conflicts_with = "affected")]
     keep_cluster: bool,
 }
 
 impl Args {
-    fn stages(&self) -> Vec<Stage> {
-        let is_selected = |stage: &Stage| match self {
+    /// Returns the stages that run however long they take.
+    fn required_stages(&self) -> Vec<Stage> {
+        self.stages(|stage| match self {
             Self { all: true, .. } => true,
-            Self { affected: true, .. } => !stage.is_basic() && *stage != Stage::Rollouts,
-            Self { only, .. } if !only.is_empty() => only.contains(stage),
+            Self { affected: true, .. } => {
+                stage == Stage::Build || !stage.is_basic() && !stage.is_optional()
+            }
+            Self { only, .. } if !only.is_empty() => only.contains(&stage),
             _ => stage.is_basic(),
-        };
-        let stages = Stage::value_variants().iter().copied();
-        stages.filter(is_selected).filter(|stage| !self.skip.contains(stage)).collect()
+        })
     }
-}
 
-#[derive(Debug)]
-enum Outcome {
-    Passed(Duration),
-    Failed(Duration),
-    Skipped(String),
+    /// Returns the stages that compete for the budget.
+    fn optional_stages(&self) -> Vec<Stage> {
+        self.stages(|stage| self.affected && stage.is_optional())
+    }
+
+    fn stages(&self, is_selected: impl Fn(Stage) -> bool) -> Vec<Stage> {
+        let stages = Stage::value_variants().iter().copied();
+        stages.filter(|&stage| is_selected(stage) && !self.skip.contains(&stage)).collect()
+    }
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let mut report = BTreeMap::new();
-    let mut stages = args.stages();
-    for &stage in stages.iter().filter(|_| args.affected) {
-        if let Some(base) = affected::unaffected_since(stage, args.since.as_deref()) {
-            report.insert(stage, Outcome::Skipped(format!("unaffected since {base}")));
-        }
-    }
-    stages.retain(|stage| !report.contains_key(stage));
+    let budget = Duration::from_mins(args.budget.into());
+    let deadline = Instant::now() + budget.saturating_sub(Duration::from_secs(args.elapsed.into()));
+    // The build can replace this executable, after which `current_exe` names a deleted file.
+    let xtask = std::env::current_exe()?;
+    let candidates = args.optional_stages().into_iter().map(|stage| {
+        let pass = history::last_pass(stage);
+        let estimate = budget::estimate(stage, pass.as_ref().map(|pass| pass.duration));
+        let base = args.since.clone().or(pass.and_then(|pass| pass.commit));
+        Candidate { stage, impact: affected::impact_since(stage, base.as_deref()), estimate }
+    });
+    let candidates = candidates.collect();
+
+    let mut report = run_required(&xtask, &args.required_stages(), args.keep_cluster)?;
+    run_optional(&xtask, candidates, deadline, &mut report)?;
+    println!("\n{}", report::summary(&report));
+    ensure!(!report.values().any(Outcome::is_failure), "a stage failed");
+    Ok(())
+}
+
+fn run_required(xtask: &Path, stages: &[Stage], keep_cluster: bool) -> Result<Report> {
     if stages.contains(&Stage::Laptop) {
         check_default_ports()?;
     }
     packages::ensure(&stages.iter().flat_map(|stage| stage.tools()).collect::<Vec<_>>())?;
 
-    // The build replaces this executable, after which `current_exe` names a deleted file.
-    let xtask = std::env::current_exe()?;
-    let mut jobs = None;
     let uses_kind = stages.iter().any(|stage| stage.uses_kind());
     let mut node_image = uses_kind
-        .then(|| Job::start("cluster-prepare", "e2e/cluster/prepare.sh".as_ref(), &[]))
+        .then(|| Job::background("cluster-prepare", "e2e/cluster/prepare.sh".as_ref(), &[]))
         .transpose()?;
-    let mut kind = Session::new("vltava-test", Set::Short, args.keep_cluster);
-    let first_commit = affected::clean_head();
+    // The stages on kind share one image. Only the smoke test needs no optional connector.
+    let needs_connectors = stages.iter().any(|stage| stage.uses_kind() && stage.is_optional());
+    let image = if needs_connectors { Build::Test } else { Build::Basic };
+    let mut kind = Session::new(CLUSTER, Set::Short, image, keep_cluster);
+
+    let commit = affected::clean_head();
+    let mut jobs = None;
+    let mut report = Report::new();
     for (index, &stage) in stages.iter().enumerate() {
-        if matches!(report.get(&Stage::Build), Some(Outcome::Failed(_))) {
-            report.insert(stage, Outcome::Skipped("the build failed".to_owned()));
+        if report.get(&Stage::Build).is_some_and(Outcome::is_failure) {
+            report.insert(stage, Outcome::Skipped("the build failed"));
             continue;
         }
         println!("\n=== [{}/{}] {stage} ===", index + 1, stages.len());
@@ -95,39 +134,56 @@ pub(crate) fn run(args: &Args) -> Result<()> {
             kind.close();
         }
         if stage != Stage::Build && jobs.is_none() {
-            jobs = Some(start_background_stages(&xtask, &stages[index..])?);
+            jobs = Some(start_background_stages(xtask, &stages[index..])?);
         }
-        let start = Instant::now();
-        let (commit, result) = match jobs.as_mut().and_then(|jobs| jobs.remove(&stage)) {
-            Some(job) => (first_commit.clone(), job.wait()),
-            None => {
-                let prepared = node_image.take_if(|_| stage.uses_kind()).map_or(Ok(()), Job::wait);
-                // The stages on kind share one image, which an earlier commit may have built.
-                let is_tested =
-                    |head: &String| !stage.uses_kind() || first_commit.as_ref() == Some(head);
-                (
-                    affected::clean_head().filter(is_tested),
-                    prepared.and_then(|()| stage.run(&mut kind)),
-                )
+        let outcome = if let Some(job) = jobs.as_mut().and_then(|jobs| jobs.remove(&stage)) {
+            job.wait(Duration::MAX)?
+        } else {
+            let start = Instant::now();
+            if let Some(job) = node_image.take_if(|_| stage.uses_kind()) {
+                // If it failed, creating the cluster repeats it and fails the stage.
+                println!("cluster-prepare {}", job.wait(Duration::MAX)?);
             }
+            let result = stage.run(&mut kind).inspect_err(|error| eprintln!("error: {error:#}"));
+            // Binaries are built once, so they do not include a commit made during the run.
+            let commit = affected::clean_head().filter(|head| Some(head) == commit.as_ref());
+            let duration = start.elapsed();
+            history::record(stage, result.is_ok().then_some(Pass { commit, duration }))?;
+            Outcome::finished(result.is_ok(), duration)
         };
-        if !stage.is_basic() {
-            affected::set_last_pass(stage, commit.as_deref().filter(|_| result.is_ok()))?;
-        }
-        let outcome = match result {
-            Ok(()) => Outcome::Passed(start.elapsed()),
-            Err(error) => {
-                eprintln!("error: {error:#}");
-                Outcome::Failed(start.elapsed())
-            }
-        };
-        print!("{}", row(stage, &outcome));
+        println!("{stage:<11} {outcome}");
         report.insert(stage, outcome);
     }
-    kind.close();
-    println!("\n{}", summary(&report));
-    let has_failed = report.values().any(|outcome| matches!(outcome, Outcome::Failed(_)));
-    ensure!(!has_failed, "to repeat a failed stage, run `cargo xtask test --only STAGE`");
+    Ok(report)
+}
+
+/// Runs each stage in a child process, so that it can be stopped if it overruns.
+fn run_optional(
+    xtask: &Path,
+    mut candidates: Vec<Candidate>,
+    deadline: Instant,
+    report: &mut Report,
+) -> Result<()> {
+    let remaining = || deadline.saturating_duration_since(Instant::now());
+    while !report.values().any(Outcome::is_failure)
+        && let Some(stage) = budget::take_next(&mut candidates, remaining())
+    {
+        let job = Job::foreground(xtask, &["test", "--only", &stage.to_string()])?;
+        let outcome = job.wait(remaining() + MAX_OVERRUN)?;
+        if stage.uses_kind() && matches!(outcome, Outcome::Omitted(_)) {
+            Cluster::new(CLUSTER)?.down()?;
+        }
+        report.insert(stage, outcome);
+    }
+    for Candidate { stage, impact, estimate } in candidates {
+        let outcome = if impact == 0 {
+            Outcome::Skipped("unaffected")
+        } else {
+            let (needed, left) = (estimate.as_secs() / 60, remaining().as_secs() / 60);
+            Outcome::Omitted(format!("needs about {needed} min; the run ended with {left} left"))
+        };
+        report.insert(stage, outcome);
+    }
     Ok(())
 }
 
@@ -146,58 +202,34 @@ fn start_background_stages(xtask: &Path, stages: &[Stage]) -> Result<BTreeMap<St
     if !stages.iter().all(|stage| stage.can_run_in_background()) {
         for &stage in stages.iter().filter(|stage| stage.can_run_in_background()) {
             let name = stage.to_string();
-            jobs.insert(stage, Job::start(&name, xtask, &["test", "--only", &name])?);
+            jobs.insert(stage, Job::background(&name, xtask, &["test", "--only", &name])?);
         }
     }
     Ok(jobs)
 }
 
-fn row(stage: Stage, outcome: &Outcome) -> String {
-    match outcome {
-        Outcome::Passed(time) => format!("{stage:<11} passed  {:>5} s\n", time.as_secs()),
-        Outcome::Failed(time) => format!("{stage:<11} FAILED  {:>5} s\n", time.as_secs()),
-        Outcome::Skipped(reason) => format!("{stage:<11} skipped: {reason}\n"),
-    }
-}
-
-fn summary(report: &BTreeMap<Stage, Outcome>) -> String {
-    let rows: String = report.iter().map(|(&stage, outcome)| row(stage, outcome)).collect();
-    let passed = report.values().filter(|outcome| matches!(outcome, Outcome::Passed(_))).count();
-    let failed = report.values().filter(|outcome| matches!(outcome, Outcome::Failed(_))).count();
-    let skipped = report.len() - passed - failed;
-    format!("{rows}stages: {passed} passed, {failed} failed, {skipped} skipped")
-}
-
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]
-    fn summary_lists_and_counts_stages() {
-        let report = BTreeMap::from([
-            (Stage::Build, Outcome::Passed(Duration::from_secs(2))),
-            (Stage::Unit, Outcome::Failed(Duration::from_secs(70))),
-            (Stage::Api, Outcome::Skipped("unaffected".to_owned())),
-        ]);
-        let expected = "build       passed      2 s\n\
-                        unit        FAILED     70 s\n\
-                        api         skipped: unaffected\n\
-                        stages: 1 passed, 1 failed, 1 skipped";
-        assert_eq!(summary(&report), expected);
-    }
-
-    #[test]
-    fn the_two_tiers_cover_every_stage_except_rollouts() {
-        let basic = Args::default().stages();
+    fn ci_always_runs_smoke_lint_and_api_and_considers_every_other_stage() {
+        let basic = Args::default().required_stages();
         assert!(basic.iter().all(|stage| stage.tools().is_empty()));
-        let extended = Args { affected: true, ..Args::default() }.stages();
-        let all = Args { all: true, skip: vec![Stage::Rollouts], ..Args::default() };
-        assert_eq!([basic, extended].concat(), all.stages());
+        let ci = Args { affected: true, ..Args::default() };
+        assert_eq!(ci.required_stages(), [Stage::Build, Stage::Smoke, Stage::Lint, Stage::Api]);
+        let considered = [basic, ci.required_stages(), ci.optional_stages()].concat();
+        let all = Args { all: true, ..Args::default() }.required_stages();
+        assert_eq!(BTreeSet::from_iter(considered), BTreeSet::from_iter(all));
     }
 
     #[test]
     fn only_and_skip_select_stages() {
         let (only, skip) = (vec![Stage::Lint, Stage::Unit], vec![Stage::Unit]);
-        assert_eq!(Args { only, skip, ..Args::default() }.stages(), [Stage::Lint]);
+        let args = Args { only, skip, ..Args::default() };
+        assert_eq!(args.required_stages(), [Stage::Lint]);
+        assert_eq!(args.optional_stages(), []);
     }
 }

@@ -6,18 +6,18 @@ use anyhow::Result;
 use clap::ValueEnum;
 use test_install::conda;
 
-use super::{api, lint};
-use crate::binary::Build;
+use super::{api, lint, unit};
+use crate::binary::{Build, basic_selection};
 use crate::packages::{MICROMAMBA, Tool};
-use crate::process::{cargo, command, run, suite};
-use crate::{chart, connectors, faults, generated, kubernetes, peers};
+use crate::process::{command, run, suite};
+use crate::{chart, cluster, connectors, faults, generated, harness, kubernetes, peers};
 
 /// A group of tests. Stages run in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(super) enum Stage {
-    /// Compile the tests and the binary
+    /// Compile the tests and the binary, without the optional connectors
     Build,
-    /// `cargo test`: the unit, property and integration tests of every crate
+    /// The unit, property and integration tests of those crates
     Unit,
     /// Check that generated code, YAML and reference pages are current
     Generated,
@@ -25,6 +25,8 @@ pub(super) enum Stage {
     Laptop,
     /// Simulate clusters from fixed seeds, with and without planted bugs
     Simulation,
+    /// The tests of the optional connectors, and of the binary with all features and with none
+    Features,
     /// Kill, partition and restart brokers and Streams workers under load
     Faults,
     /// Kafka's Java clients and tools, librdkafka, kcat and kafka-python
@@ -39,7 +41,7 @@ pub(super) enum Stage {
     Smoke,
     /// The operator's scenarios on kind
     Kubernetes,
-    /// The scenarios on kind that restart a cluster repeatedly. Too slow for --affected
+    /// The scenarios on kind that restart a cluster repeatedly
     Rollouts,
     /// rustfmt, Clippy on all targets, script checks and dependency licences
     Lint,
@@ -51,25 +53,26 @@ pub(super) enum Stage {
 const SMOKE_TEST: &str = "pipeline::";
 /// The tests that [`Stage::Rollouts`] runs.
 const ROLLOUT_TESTS: [&str; 2] = ["scenarios::", "security::"];
-/// The binary's integration tests that need optional features.
-const FEATURE_TESTS: &[&str] = &["kafka_tools::", "kubectl::", "registry_runs"];
-/// Most tests wait for timers and sockets, so one test per core would leave the CPU idle.
-const MIN_TEST_THREADS: usize = 6;
 /// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
 const PYTHON_TEST: &str = "dashboard";
 
 impl Stage {
-    /// Returns whether the stage needs only Rust and a C compiler.
+    /// Returns whether the README's command runs the stage. It then needs only Rust and a C compiler.
     pub(super) fn is_basic(self) -> bool {
         self <= Self::Simulation
+    }
+
+    /// Returns whether CI runs the stage only if it is affected and there is time for it.
+    pub(super) fn is_optional(self) -> bool {
+        !self.is_basic() && !matches!(self, Self::Smoke | Self::Lint | Self::Api)
     }
 
     pub(super) fn uses_kind(self) -> bool {
         matches!(self, Self::Smoke | Self::Kubernetes | Self::Rollouts)
     }
 
-    /// Returns whether the stage has no timeouts and does not hold Cargo's lock, so that it can
-    /// use the CPU time that other stages leave.
+    /// Returns whether the stage has no timeouts, so that it can use the CPU time that other stages
+    /// leave.
     pub(super) fn can_run_in_background(self) -> bool {
         matches!(self, Self::Simulation | Self::Lint | Self::Api)
     }
@@ -81,13 +84,15 @@ impl Stage {
             | Self::Generated
             | Self::Laptop
             | Self::Simulation
+            | Self::Features
             | Self::Api => vec![],
             Self::Faults => {
                 [faults::TOOLS, &[Tool::debian("kcat", "kcat", "reading results")]].concat()
             }
             Self::Clients => peers::TOOLS.to_vec(),
             Self::Connect | Self::Connectors => connectors::TOOLS.to_vec(),
-            Self::Smoke | Self::Kubernetes | Self::Rollouts => kubernetes::tools(),
+            Self::Smoke => cluster::tools(),
+            Self::Kubernetes | Self::Rollouts => kubernetes::tools(),
             Self::Console => {
                 [peers::TOOLS, &[Tool::debian("chromium", "chromium", "browser tests"), MICROMAMBA]]
                     .concat()
@@ -98,42 +103,26 @@ impl Stage {
 
     pub(super) fn run(self, kind: &mut kubernetes::Session) -> Result<()> {
         match self {
+            // Afterwards, the stages that always run need not wait for a background compilation.
             Self::Build => {
-                run(cargo().args(["test", "--locked", "--no-run"]))?;
-                run(cargo().args([
-                    "test",
-                    "--locked",
-                    "--no-run",
-                    "--test=simulation",
-                    "--features=sim/hooks",
-                ]))?;
-                Build::Test.binary().map(drop)
+                harness::compile(&basic_selection()?)?;
+                e2e("laptop", Build::Basic)?;
+                e2e("kubernetes", Build::Basic).map(drop)
             }
-            Self::Unit => {
-                let threads = std::thread::available_parallelism()?.get().max(MIN_TEST_THREADS);
-                let test = |selection: &[&str]| {
-                    run(cargo()
-                        .args(["test", "--locked", "--no-fail-fast", "--quiet"])
-                        .args(selection)
-                        .env("RUST_TEST_THREADS", threads.to_string()))
-                };
-                let full = "--features=vltava/full";
-                test(&[])
-                    .and(test(&[full, "--bin=vltava"]))
-                    .and(test(&[&[full, "--test=it", "--"], FEATURE_TESTS].concat()))
-            }
+            Self::Unit => unit::run_basic(),
             Self::Generated => generated::check(),
-            Self::Laptop => run(e2e("laptop")?.args(["--skip", PYTHON_TEST])),
+            Self::Laptop => run(e2e("laptop", Build::Basic)?.args(["--skip", PYTHON_TEST])),
             Self::Simulation => run(&mut suite("simulation", &["sim/hooks"])),
+            Self::Features => unit::run_features(),
             Self::Faults => {
                 // The control run loses records on purpose, which proves that the checker works.
                 faults::run_harness(&["--brokers=1", "--control", "--scenario=control-truncated"])?;
                 faults::run_harness(&["--brokers=3", "--set=short"])?;
-                run(&mut e2e("crashes")?)
+                run(&mut e2e("crashes", Build::Basic)?)
             }
             Self::Clients => {
-                run(e2e("laptop")?.arg(PYTHON_TEST))?;
-                run(e2e("clients")?
+                run(e2e("laptop", Build::Test)?.arg(PYTHON_TEST))?;
+                run(e2e("clients", Build::Test)?
                     .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath())
                     .env("KAFKA_PYTHON", peers::python::install()?)
                     .env("LIBRDKAFKA_PYTHON", peers::python::install_librdkafka()?))
@@ -143,7 +132,7 @@ impl Stage {
                 let compared = run(suite("peers", &[])
                     .env("KAFKA_CLASSPATH", &classpath)
                     .env("LIBRDKAFKA_PYTHON", peers::python::install_serializers()?));
-                compared.and(run(e2e("connect")?.env("KAFKA_CLASSPATH", classpath)))
+                compared.and(run(e2e("connect", Build::Test)?.env("KAFKA_CLASSPATH", classpath)))
             }
             Self::Connectors => connectors::run_quick(),
             Self::Console => {
@@ -173,10 +162,9 @@ impl fmt::Display for Stage {
     }
 }
 
-/// Returns the command for a suite of the `e2e` crate. Its tests run serially because each starts
-/// several servers.
-fn e2e(name: &str) -> Result<std::process::Command> {
-    let mut command = suite(name, &[]);
-    command.args(["--test-threads=1", "--nocapture"]).env("VLTAVA", Build::Test.binary()?);
+/// Returns the command for a suite of the `e2e` crate that tests this build of the binary.
+fn e2e(suite: &str, build: Build) -> Result<std::process::Command> {
+    let mut command = harness::e2e(suite, &[])?;
+    command.env("VLTAVA", build.binary()?);
     Ok(command)
 }
