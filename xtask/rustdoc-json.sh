@@ -1,5 +1,5 @@
 #!/bin/sh
-# A rustdoc that writes the JSON for cargo-semver-checks. Setting RUSTC_BOOTSTRAP here and not for
-# all of Cargo keeps the dependencies from being rebuilt.
+# A rustdoc that writes the JSON for the API check. Setting RUSTC_BOOTSTRAP here and not for all of
+# Cargo keeps the dependencies from being rebuilt.
 RUSTC_BOOTSTRAP=1 exec rustdoc "$@" -Z unstable-options --output-format json \
-  --document-private-items --document-hidden-items --cap-lints allow
+  --document-hidden-items --cap-lints allow
