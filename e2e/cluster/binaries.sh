@@ -6,7 +6,7 @@
 # shellcheck source=lib.sh
 source "$(dirname "$0")/lib.sh"
 
-# name  module folder  package
+# name  module directory  package
 TABLE="
 kind                    kind                   sigs.k8s.io/kind
 kubectl                 kubernetes             k8s.io/kubernetes/cmd/kubectl
@@ -22,13 +22,13 @@ coredns                 coredns                .
 local-path-provisioner  local-path-provisioner github.com/rancher/local-path-provisioner
 "
 
-# name  package on conda-forge
+# name  package on conda-forge (kubernetes-server depends on the node's programs)
 PACKAGES="
 kubectl                 kubernetes-client=${KUBERNETES_VERSION#v}
 helm                    kubernetes-helm=3
-kubeadm                 kubernetes-node=${KUBERNETES_VERSION#v}
-kubelet                 kubernetes-node=${KUBERNETES_VERSION#v}
-kube-proxy              kubernetes-node=${KUBERNETES_VERSION#v}
+kubeadm                 kubernetes-server=${KUBERNETES_VERSION#v}
+kubelet                 kubernetes-server=${KUBERNETES_VERSION#v}
+kube-proxy              kubernetes-server=${KUBERNETES_VERSION#v}
 kube-apiserver          kubernetes-server=${KUBERNETES_VERSION#v}
 kube-controller-manager kubernetes-server=${KUBERNETES_VERSION#v}
 kube-scheduler          kubernetes-server=${KUBERNETES_VERSION#v}
@@ -52,39 +52,41 @@ download() {
   local name=$1 package
   package=$(awk -v name="$name" '$1 == name { print $2 }' <<<"$PACKAGES")
   [ -n "$package" ] && command -v micromamba >/dev/null || return 1
-  local folder=$CLUSTER_CACHE/packages/$package
-  if [ ! -x "$folder/bin/$name" ]; then
-    rm -rf "$folder"
-    micromamba create --yes --quiet --prefix "$folder" --override-channels --channel conda-forge "$package" \
+  local dir=$CLUSTER_CACHE/packages/$package
+  if [ ! -x "$dir/bin/$name" ]; then
+    rm -rf "$dir"
+    micromamba create --yes --quiet --prefix "$dir" --override-channels --channel conda-forge "$package" \
       </dev/null &>"$CLUSTER_CACHE/packages.log" || return 1
   fi
-  cp "$folder/bin/$name" "$BIN/$name.new"
+  cp "$dir/bin/$name" "$BIN/$name.new"
 }
 
 build() {
   local name=$1 module=$2 package=$3
   command -v go >/dev/null || die "Go 1.24 or later is needed to build $name (https://go.dev/doc/install)"
   say "building $name"
-  local start=$SECONDS
+  local start=$SECONDS compile_flags=("-gcflags=all=-dwarf=false")
+  # Kubernetes' client libraries dominate the build of the add-ons, which rarely call them.
+  [ "$module" = kubernetes ] || compile_flags+=("-gcflags=k8s.io/...=-N -l -dwarf=false")
   (cd "$HERE/modules/$module" &&
     CGO_ENABLED=0 GOWORK=off GOFLAGS="-mod=readonly -trimpath -buildvcs=false" nice -n 5 \
-      go build -ldflags "$(link_flags "$module")" -o "$BIN/$name.new" "$package")
+      go build "${compile_flags[@]}" -ldflags "$(link_flags "$module")" -o "$BIN/$name.new" "$package")
   say "built $name in $((SECONDS - start)) s"
 }
 
-provide() {
+install_program() {
   local name=$1 module=$2 package=$3
-  local stamp=$BIN/.$name.hash wanted
-  wanted=$(hash_of "modules/$module" binaries.sh)
-  if [ -x "$BIN/$name" ] && [ "$(cat "$stamp" 2>/dev/null)" = "$wanted" ]; then return; fi
+  local stamp=$BIN/.$name.hash hash
+  hash=$(hash_of "modules/$module" binaries.sh)
+  if [ -x "$BIN/$name" ] && [ "$(cat "$stamp" 2>/dev/null)" = "$hash" ]; then return; fi
   download "$name" || build "$name" "$module" "$package"
   mv "$BIN/$name.new" "$BIN/$name"
-  echo "$wanted" >"$stamp"
+  echo "$hash" >"$stamp"
 }
 
 mkdir -p "$BIN"
 lock binaries
 while read -r name module package; do
   [ -n "$name" ] || continue
-  if [ $# -eq 0 ] || [[ " $* " == *" $name "* ]]; then provide "$name" "$module" "$package"; fi
+  if [ $# -eq 0 ] || [[ " $* " == *" $name "* ]]; then install_program "$name" "$module" "$package"; fi
 done <<<"$TABLE"

@@ -8,7 +8,7 @@
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=archive.sh
 source "$HERE/archive.sh"
-choose_docker
+select_docker
 binary=${1:?usage: load.sh BINARY}
 root=${CHECKOUT:-$(cd "$HERE/../.." && pwd)}
 context=$(mktemp -d "$CLUSTER_CACHE/context.XXXXXX")
@@ -25,13 +25,11 @@ base_image() {
   docker load --quiet --input "$context/base.tar" >&2
 }
 
-if own_docker; then
+if private_docker; then
   base=$(base_image)
   mkdir "$context/binary"
   cp "$binary" "$context/binary/vltava"
-  if grep -q vltava-links "$root/Dockerfile"; then
-    "$binary" links "$context/binary/vltava-links" --target /vltava
-  fi
+  "$binary" links "$context/binary/vltava-links" --target /vltava
   image=localhost/vltava:$(cat "$context/binary/vltava" "$root/Dockerfile" | sha256sum | cut -c1-12)
   DOCKER_BUILDKIT=1 docker build --quiet --tag "$image" --file "$root/Dockerfile" \
     --build-arg BINARY=prebuilt --build-arg RUNTIME_IMAGE="$base" "$context/binary" >&2

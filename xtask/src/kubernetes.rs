@@ -9,8 +9,8 @@ use clap::ValueEnum;
 
 use crate::binary::Build;
 use crate::cluster::{self, Cluster};
-use crate::packages::Need;
-use crate::{packages, process, workspace};
+use crate::packages::Tool;
+use crate::{harness, packages, process, workspace};
 
 /// Environment variable naming the file to which each scenario appends its result.
 const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
@@ -53,25 +53,29 @@ const SCENARIOS: [&str; 10] = [
     "three_brokers::",
 ];
 
-const LONG_NEEDS: &[Need] =
-    &[Need::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
+const LONG_TOOLS: &[Tool] =
+    &[Tool::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
 
-pub(crate) fn needs() -> Vec<Need> {
-    let mut needs = cluster::needs();
-    needs.push(Need::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
-    needs.push(Need::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
-    needs.push(Need::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
-    needs.push(Need::debian("kcat", "kcat", "clients outside Kubernetes"));
-    needs
+pub(crate) fn tools() -> Vec<Tool> {
+    let mut tools = cluster::tools();
+    tools.push(Tool::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
+    tools.push(Tool::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
+    tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
+    tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));
+    tools
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    packages::ensure(&needs())?;
+    packages::ensure(&tools())?;
     if args.set == Set::Long {
-        packages::ensure(LONG_NEEDS)?;
+        packages::ensure(LONG_TOOLS)?;
     }
     let only = args.only.as_deref().map_or(SCENARIOS.to_vec(), |only| vec![only]);
-    Session::new(&args.name, args.set, args.keep_cluster).test(&only)
+    let build = match args.set {
+        Set::Short => Build::Test,
+        Set::Long => Build::ReleaseWithFailPoints,
+    };
+    Session::new(&args.name, args.set, build, args.keep_cluster).test(&only)
 }
 
 /// A kind cluster that is created for the first test and removed on drop.
@@ -79,6 +83,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 pub(crate) struct Session {
     name: String,
     set: Set,
+    build: Build,
     keep: bool,
     cluster: Option<Cluster>,
     /// The environment of the tests; empty until the image is loaded.
@@ -86,33 +91,26 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub(crate) fn new(name: &str, set: Set, keep: bool) -> Self {
-        Self { name: name.to_owned(), set, keep, cluster: None, environment: Vec::new() }
+    pub(crate) fn new(name: &str, set: Set, build: Build, keep: bool) -> Self {
+        Self { name: name.to_owned(), set, build, keep, cluster: None, environment: Vec::new() }
     }
 
     /// Runs the tests that `filters` select and prints the results of their load generators.
     pub(crate) fn test(&mut self, filters: &[&str]) -> Result<()> {
-        let (build, features): (_, &[_]) = match self.set {
-            Set::Short => (Build::Test, &[]),
-            Set::Long => (Build::ReleaseWithFailPoints, &["e2e/kubernetes-long"]),
-        };
-        let listed =
-            process::output(process::suite("kubernetes", features).args(filters).arg("--list"))?;
+        let features: &[_] = if self.set == Set::Long { &["e2e/kubernetes-long"] } else { &[] };
+        let suite = || harness::e2e("kubernetes", features);
+        let listed = process::output(suite()?.args(filters).arg("--list"))?;
         ensure!(listed.contains(": test"), "no test matches {filters:?}");
         if self.environment.is_empty() {
-            let binary = build.binary()?;
-            let cluster = self.cluster.insert(Cluster::named(&self.name)?);
+            let binary = self.build.binary()?;
+            let cluster = self.cluster.insert(Cluster::new(&self.name)?);
             cluster.up()?;
-            self.environment = cluster.environment(&cluster.load(build, &binary)?)?;
+            self.environment = cluster.environment(&cluster.load(self.build, &binary)?)?;
             self.environment.push(("VLTAVA", binary.into()));
         }
-        let table = Table::fresh()?;
+        let table = Table::create()?;
         let result = process::run(
-            process::suite("kubernetes", features)
-                .args(["--test-threads=1", "--nocapture"])
-                .args(filters)
-                .env(TABLE_VARIABLE, &table.0)
-                .envs(self.environment.clone()),
+            suite()?.args(filters).env(TABLE_VARIABLE, &table.0).envs(self.environment.clone()),
         );
         if !table.is_empty()? {
             println!("{}", table.text()?);
@@ -142,7 +140,7 @@ impl Drop for Session {
 struct Table(PathBuf);
 
 impl Table {
-    fn fresh() -> Result<Self> {
+    fn create() -> Result<Self> {
         let path = workspace::target_dir().join("scenarios.tsv");
         std::fs::write(&path, "").with_context(|| format!("cannot write {}", path.display()))?;
         Ok(Self(path))
@@ -153,7 +151,7 @@ impl Table {
     }
 
     fn text(&self) -> Result<String> {
-        Ok(aligned(&std::fs::read_to_string(&self.0)?))
+        Ok(format_table(&std::fs::read_to_string(&self.0)?))
     }
 }
 
@@ -161,7 +159,7 @@ const HEADER: &str =
     "scenario\ttime s\tsent\tacknowledged\tfailed\tlost\tduplicated\tout of order\tlongest gap ms";
 
 /// Formats a table with the first column left-aligned and numbers right-aligned.
-fn aligned(lines: &str) -> String {
+fn format_table(lines: &str) -> String {
     let rows: Vec<Vec<&str>> = std::iter::once(HEADER)
         .chain(lines.lines())
         .map(|line| line.split('\t').collect())
@@ -189,7 +187,7 @@ mod tests {
 
     #[test]
     fn table_has_one_line_per_scenario() {
-        let text = aligned(
+        let text = format_table(
             "trio\t90\t1000\t1000\t0\t0\t0\t0\t70\nnode-off\t200\t9\t9\t0\t0\t0\t0\t6000\n",
         );
         let lines: Vec<&str> = text.lines().collect();

@@ -10,20 +10,20 @@ use anyhow::{Context, Result, ensure};
 
 use self::inventory::Inventory;
 use crate::binary::Build;
-use crate::packages::{self, Need};
+use crate::packages::{self, Tool};
 use crate::process::{self, command, output};
 use crate::test::check_default_ports;
-use crate::{chart, cluster, crds, workspace};
+use crate::{chart, cluster, crds, harness, workspace};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The namespace of the operator in `install.yaml`.
 const NAMESPACE: &str = "vltava-system";
 
-const NEEDS: &[Need] = &[
-    Need::debian("dpkg-shlibdeps", "dpkg-dev", "the Debian package"),
-    Need::debian("python3", "python3", "testing the examples"),
-    Need::debian("jq", "jq", "the image"),
-    Need::debian("/usr/share/doc/libgssapi-krb5-2/copyright", "libgssapi-krb5-2", "the image"),
+const TOOLS: &[Tool] = &[
+    Tool::debian("dpkg-shlibdeps", "dpkg-dev", "the Debian package"),
+    Tool::debian("python3", "python3", "testing the examples"),
+    Tool::debian("jq", "jq", "the image"),
+    Tool::debian("/usr/share/doc/libgssapi-krb5-2/copyright", "libgssapi-krb5-2", "the image"),
 ];
 
 #[derive(Debug, clap::Args)]
@@ -37,7 +37,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    packages::ensure(NEEDS)?;
+    packages::ensure(TOOLS)?;
     check_default_ports()?;
     crds::run(true).and_then(|()| chart::run(true))?;
     let arch = output(command("dpkg").arg("--print-architecture"))?;
@@ -141,11 +141,7 @@ fn link_statically(destination: &Path) -> Result<()> {
 
 /// Runs the quick starts, the examples and the crash test with the binary under `prefix`.
 fn verify(prefix: &Path) -> Result<()> {
-    process::run(
-        process::suite("laptop", &[])
-            .arg("--test-threads=1")
-            .env("VLTAVA", prefix.join("bin/vltava")),
-    )
+    process::run(harness::e2e("laptop", &[])?.env("VLTAVA", prefix.join("bin/vltava")))
 }
 
 /// Writes the packaged chart and `install.yaml`, both with `image` as the default repository.

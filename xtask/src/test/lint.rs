@@ -1,23 +1,28 @@
 //! Static checks of the code, the scripts and the dependencies.
 
 use anyhow::Result;
-use e2e::install::conda;
+use test_install::conda;
 
-use crate::packages::{MICROMAMBA, Need};
-use crate::process::{self, cargo, checking_cargo, command, output};
+use crate::packages::{MICROMAMBA, Tool};
+use crate::process::{self, cargo, command, output};
 
-pub(super) const NEEDS: &[Need] = &[
-    Need::debian("shellcheck", "shellcheck", "checking scripts"),
-    Need::debian("c++", "g++", "libFuzzer"),
+pub(super) const TOOLS: &[Tool] = &[
+    Tool::debian("shellcheck", "shellcheck", "checking scripts"),
+    Tool::debian("c++", "g++", "libFuzzer"),
     MICROMAMBA,
 ];
 
 pub(super) fn run() -> Result<()> {
     process::run(cargo().args(["fmt", "--all", "--check"]))?;
-    // `--all-targets` omits the suites that have `test = false`.
-    for targets in ["--all-targets", "--test=*"] {
-        let clippy = ["clippy", "--locked", "--keep-going", "--all-features", targets];
-        process::run(checking_cargo().args(clippy).args(["--", "--deny=warnings"]))?;
+    for selection in [
+        &["--all-features", "--all-targets"][..],
+        // The suites that have `test = false`. This reuses the libraries of the first pass.
+        &["--all-features", "--test=*"],
+        // The README's `cargo run`: no optional features, and no code that the simulator replaces.
+        &["--bin=vltava"],
+    ] {
+        let clippy = ["clippy", "--locked", "--keep-going"];
+        process::run(cargo().args(clippy).args(selection).args(["--", "--deny=warnings"]))?;
     }
     let scripts = output(command("git").args(["ls-files", "*.sh", "*/DEBIAN/p*", ".ci/run"]))?;
     process::run(command("shellcheck").arg("--severity=warning").args(scripts.lines()))?;

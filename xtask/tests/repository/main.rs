@@ -1,5 +1,6 @@
 //! Checks of the repository's structure and of its manual.
 
+mod doctests;
 mod manual;
 mod modules;
 mod workspace;
