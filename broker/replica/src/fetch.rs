@@ -1,3 +1,4 @@
+use planted_bugs::planted;
 #[cfg(doc)]
 use storage::Log;
 use storage::log::{OffsetPosition, Read, ReadError};
@@ -78,32 +79,20 @@ impl Replica {
     ) -> Result<Noted, ServeError> {
         let registered = self.admit_fetch(fetch, registered)?;
         let (held, end) = (self.held_by(fetch), self.log.end_offset());
-        #[cfg(feature = "planted")]
-        let (early, keeps_end) = (
-            self.has(crate::Planted::JoinBeforeCaughtUp),
-            self.has(crate::Planted::ProgressOfOldDisk),
-        );
         let high_watermark = self.high_watermark.offset;
         let Role::Leader(leader) = &mut self.role else { return Err(ServeError::NotLeader) };
         let epoch_start = leader.epoch_start;
         leader.now_ms = leader.now_ms.max(now_ms);
         let follower = leader.follower(fetch.id).ok_or(ServeError::NotReplica)?;
         let start_moved = follower.log_start != fetch.log_start_offset;
-        #[cfg(feature = "planted")]
-        let end_before = follower.end;
         follower.take(fetch, &registered, held, (end, now_ms));
         let Some(held) = held else {
-            #[cfg(feature = "planted")]
-            if keeps_end {
-                follower.end = end_before;
-            }
             return Ok(Noted { start_moved, ..Noted::default() });
         };
         let may_join = follower.eligible
             && !self.assignment.isr.contains(&fetch.id)
             && held >= high_watermark.max(epoch_start);
-        #[cfg(feature = "planted")]
-        let may_join = may_join || (early && follower.eligible);
+        planted!(JoinBeforeCaughtUp, may_join => follower.eligible);
         let told = follower.told;
         let committed = self.advance();
         let changed = Changed { committed, ..Changed::default() };
@@ -142,10 +131,7 @@ impl Replica {
         if last_fetched_epoch < 0 {
             return None;
         }
-        #[cfg(feature = "planted")]
-        if self.has(crate::Planted::DivergenceIgnored) {
-            return None;
-        }
+        planted!(DivergenceIgnored, return None);
         let end = self.log.end_offset();
         let (epoch, end_offset) = self.log.epochs().end_offset_for(last_fetched_epoch, end)?;
         (epoch < last_fetched_epoch || end_offset < offset)
@@ -178,12 +164,6 @@ impl Replica {
     }
 
     fn read_up_to(&self, range: &ReadRange, upper: OffsetPosition) -> Result<Read, ReadError> {
-        #[cfg(feature = "planted")]
-        let range = if self.has(crate::Planted::ReadSkipsSegment) {
-            &ReadRange { offset: self.skipped(range.offset), ..*range }
-        } else {
-            range
-        };
         self.log.read(range.offset, upper, range.max_bytes, range.min_one)
     }
 

@@ -5,6 +5,7 @@
 //! indefinitely. Its log is therefore reset, as when it falls behind retention.
 
 use bytes::Bytes;
+use planted_bugs::planted;
 use protocol::records::{Batch, BatchHeader, RecordsError, batches};
 use storage::log::{AppendError, OpenError};
 use thiserror::Error;
@@ -158,8 +159,7 @@ impl Replica {
             return NextFetch::None;
         }
         let held = self.held().offset;
-        #[cfg(feature = "planted")]
-        let held = if self.has(crate::Planted::FetchBeforeFlush) { i64::MAX } else { held };
+        planted!(FetchBeforeFlush, held => i64::MAX);
         if held < self.log.end_offset() {
             return NextFetch::AfterFlush;
         }
@@ -268,12 +268,7 @@ impl Replica {
                 Some((_, own_end)) => own_end,
                 None => told.end_offset,
             };
-            #[cfg(feature = "planted")]
-            let offset = if self.has(crate::Planted::KeepsCommitted) {
-                offset.max(self.high_watermark.offset)
-            } else {
-                offset
-            };
+            planted!(CommittedNeverTruncated, offset => offset.max(self.high_watermark.offset));
             let offset = offset.clamp(0, end);
             // An ISR member may be elected at any time, so it must not be emptied.
             let lacks_records = offset < self.log.superseded_by() && !self.is_in_sync();
@@ -319,9 +314,23 @@ impl Replica {
             return Ok(false);
         }
         match truncation.cut {
-            Cut::From(offset) => self.log.truncate_to(offset, wall_ms)?,
-            Cut::Anew(offset) => self.log.reset_to(offset, wall_ms)?,
+            Cut::From(offset) => self.truncate_to(offset, wall_ms)?,
+            Cut::Anew(offset) => {
+                self.log.reset_to(offset, wall_ms)?;
+                self.clamp_to_log();
+            }
         }
+        Ok(true)
+    }
+
+    pub(crate) fn truncate_to(&mut self, offset: i64, wall_ms: i64) -> Result<(), OpenError> {
+        self.log.truncate_to(offset, wall_ms)?;
+        self.clamp_to_log();
+        Ok(())
+    }
+
+    /// Moves the durable offset and the high watermark into the log after a truncation.
+    fn clamp_to_log(&mut self) {
         let end = self.log.end();
         if self.durable.offset >= end.offset {
             self.durable = end;
@@ -330,7 +339,6 @@ impl Replica {
         // later appends would be read as committed.
         let committed = self.high_watermark.offset.min(end.offset).max(self.log.start_offset());
         self.commit_up_to(self.log.bound(committed));
-        Ok(true)
     }
 
     fn wants(&self, truncation: &Truncation) -> bool {
@@ -344,12 +352,10 @@ impl Replica {
     /// Returns whether `position` is still current. The last epoch must match as well as the
     /// offset, or a late response could truncate newer records.
     pub(crate) fn is_current(&self, position: &FetchPosition) -> bool {
-        #[cfg(feature = "planted")]
-        if self.has(crate::Planted::EpochsIgnored) {
-            return self.is_follower() && self.log.end_offset() == position.offset;
-        }
-        self.follows(position.leader_epoch)
-            && self.log.end_offset() == position.offset
+        let at_end = self.log.end_offset() == position.offset;
+        planted!(LeaderEpochIgnored, return at_end && self.is_follower());
+        at_end
+            && self.follows(position.leader_epoch)
             && self.log.epochs().latest().unwrap_or(-1) == position.last_fetched_epoch
     }
 

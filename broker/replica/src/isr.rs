@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use storage::log::OffsetPosition;
 
 use crate::assignment::Eligible;
@@ -53,31 +54,18 @@ impl Replica {
     ) -> Option<IsrProposal> {
         let end = self.log.end_offset();
         let needed = self.high_watermark.offset;
-        #[cfg(feature = "planted")]
-        let (early, any_epoch, wiped) = (
-            self.has(crate::Planted::JoinBeforeCaughtUp),
-            self.has(crate::Planted::BrokerEpochIgnored),
-            self.has(crate::Planted::ProgressWiped),
-        );
         let Role::Leader(leader) = &mut self.role else { return None };
         leader.now_ms = leader.now_ms.max(now_ms);
         if leader.proposed {
             return None;
         }
         let needed = needed.max(leader.epoch_start);
-        #[cfg(feature = "planted")]
-        let needed = if early { 0 } else { needed };
-        #[cfg(feature = "planted")]
-        let eligible = |id, epoch| eligible(id, if any_epoch { -1 } else { epoch });
+        planted!(JoinBeforeCaughtUp, needed => 0);
         let (isr, rules) = (&self.assignment.isr, &self.rules);
         let is_in = |follower: &&Progress| {
             if isr.contains(&follower.id) {
                 !follower.lags(end, now_ms, rules)
             } else {
-                #[cfg(feature = "planted")]
-                if wiped && now_ms < follower.since_ms + 100 {
-                    return false;
-                }
                 // A follower that has not fetched recently would be removed again immediately.
                 follower.end >= needed
                     && !follower.lags(end, now_ms, rules)
@@ -87,12 +75,6 @@ impl Replica {
         let next: Vec<_> = std::iter::once((self.node_id, -1))
             .chain(leader.followers.iter().filter(is_in).map(|f| (f.id, f.broker_epoch)))
             .collect();
-        #[cfg(feature = "planted")]
-        let next: Vec<_> = if any_epoch {
-            next.into_iter().map(|(id, _): (i32, i64)| (id, -1)).collect()
-        } else {
-            next
-        };
         let same = next.len() == isr.len() && next.iter().all(|(id, _)| isr.contains(id));
         if same {
             return None;
@@ -234,23 +216,17 @@ impl Replica {
         let own = self.held();
         let end = self.log.end_offset();
         let mut least = own.offset;
-        #[cfg(feature = "planted")]
-        if self.has(crate::Planted::CommitAlone) {
-            self.high_watermark = own;
-            return true;
-        }
         for follower in leader.followers.iter().filter(|follower| follower.end < own.offset) {
-            #[cfg(feature = "planted")]
-            if self.is_left_out(follower, leader) {
-                continue;
-            }
             let counts = isr.contains(&follower.id)
                 || leader.counted.contains(&follower.id)
                 || follower.is_joining(end, leader.now_ms, rules);
+            planted!(MaximalIsrIgnored, counts => isr.contains(&follower.id));
+            planted!(EarlyIsrShrink, counts => counts && !follower.lags(end, leader.now_ms, rules));
             if counts {
                 least = least.min(follower.end);
             }
         }
+        planted!(CommitWithoutFollowers, least = own.offset);
         if least <= self.high_watermark.offset {
             return false;
         }
@@ -266,20 +242,8 @@ impl Replica {
 
     /// Returns whether the ELR may be non-empty.
     fn may_others_lead(&self) -> bool {
-        #[cfg(feature = "planted")]
-        if self.has(crate::Planted::EligibleIgnored) {
-            return false;
-        }
+        planted!(ElrIgnored, return false);
         self.eligible != Eligible::Nobody
-    }
-
-    #[cfg(feature = "planted")]
-    fn is_left_out(&self, follower: &Progress, leader: &crate::leader::Leader) -> bool {
-        let in_sync = self.assignment.isr.contains(&follower.id);
-        (self.has(crate::Planted::MaximalIsrIgnored) && !in_sync)
-            || (self.has(crate::Planted::ShrinkTakenForDecided)
-                && leader.proposed
-                && follower.lags(self.log.end_offset(), leader.now_ms, &self.rules))
     }
 
     /// Adopts the leader's high watermark, capped at the local log.

@@ -1,3 +1,5 @@
+use planted_bugs::planted;
+
 use crate::{Assignment, FollowerFetch, Registration, Rules};
 
 const NEVER: i64 = i64::MIN;
@@ -20,9 +22,6 @@ pub(crate) struct Progress {
     pub(crate) eligible: bool,
     /// The last high watermark sent to it.
     pub(crate) told: i64,
-    /// When it was first seen.
-    #[cfg(feature = "planted")]
-    pub(crate) since_ms: i64,
 }
 
 impl Progress {
@@ -38,8 +37,6 @@ impl Progress {
             leader_end_at_fetch: -1,
             eligible: false,
             told: -1,
-            #[cfg(feature = "planted")]
-            since_ms: now_ms,
         }
     }
 
@@ -54,6 +51,8 @@ impl Progress {
         held: Option<i64>,
         (leader_end, now_ms): (i64, i64),
     ) {
+        planted!(FollowerEpochIgnored, fetch => &FollowerFetch { broker_epoch: -1, ..*fetch });
+        planted!(LostDiskKeepsProgress, held => held.or(Some(self.end)));
         self.broker_epoch = fetch.broker_epoch;
         self.log_start = fetch.log_start_offset;
         self.eligible = registered.in_service

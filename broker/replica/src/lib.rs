@@ -32,8 +32,6 @@ mod fetch;
 mod follower;
 mod isr;
 mod leader;
-#[cfg(feature = "planted")]
-mod planted;
 mod replica;
 pub mod throttle;
 
@@ -41,8 +39,6 @@ pub use assignment::{Assignment, Rules};
 pub use fetch::{Divergence, FollowerFetch, Noted, ReadRange, Registration};
 pub use follower::{FetchPosition, FromLeader, NextFetch, TakeError, Truncation};
 pub use isr::{IsrOutcome, IsrProposal};
-#[cfg(feature = "planted")]
-pub use planted::Planted;
 pub use replica::{Changed, Replica, ServeError};
 
 #[cfg(test)]

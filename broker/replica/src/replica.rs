@@ -1,3 +1,4 @@
+use planted_bugs::planted;
 use protocol::ErrorCode;
 use protocol::records::Batch;
 use storage::log::{AppendError, Appended, FlushPlan, OffsetPosition};
@@ -34,8 +35,6 @@ pub struct Replica {
     pub(crate) last_complete: LastComplete,
     pub(crate) delete_retention_ms: i64,
     pub(crate) removed: bool,
-    #[cfg(feature = "planted")]
-    pub(crate) planted: Option<crate::Planted>,
 }
 
 /// The changes caused by an event, used to wake waiters.
@@ -137,8 +136,6 @@ impl Replica {
             last_complete,
             delete_retention_ms: i64::MAX,
             removed: false,
-            #[cfg(feature = "planted")]
-            planted: None,
         };
         // There are no waiters yet.
         let _ = replica.assign_with_eligible(assignment, eligible, now_ms);
@@ -213,8 +210,7 @@ impl Replica {
         let decided = next.partition_epoch != known.partition_epoch;
         // Another node may have led in a skipped epoch and truncated the followers.
         let skipped = next.leader_epoch > known.leader_epoch.saturating_add(1);
-        #[cfg(feature = "planted")]
-        let skipped = skipped && !self.has(crate::Planted::ProgressKept);
+        planted!(ProgressKeptAcrossEpochs, skipped => false);
         let led = self.is_leader();
         self.assignment = next;
         self.eligible = eligible;
@@ -228,10 +224,7 @@ impl Replica {
             if !self.is_follower() || new_epoch {
                 // Epochs under which this node led and wrote nothing would look like a divergence.
                 self.log.drop_empty_epochs();
-                #[cfg(feature = "planted")]
-                if self.has(crate::Planted::TruncateToHighWatermark) {
-                    self.cut_at_high_watermark();
-                }
+                planted!(TruncateToWatermark, _ = self.truncate_to(self.high_watermark.offset, 0));
             }
             self.role = Role::Follower;
         } else {
@@ -268,10 +261,7 @@ impl Replica {
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.now_ms = leader.now_ms.max(now_ms);
-            #[cfg(feature = "planted")]
-            if self.planted == Some(crate::Planted::ProgressWiped) {
-                leader.followers.clear();
-            }
+            planted!(ProgressResetOnAssignment, leader.followers.clear());
             leader.set_followers(self.node_id, &self.assignment, now_ms);
         }
     }
@@ -314,10 +304,7 @@ impl Replica {
         if matches!(self.role, Role::Idle) {
             return Err(ServeError::NotLeader);
         }
-        #[cfg(feature = "planted")]
-        if self.has(crate::Planted::EpochsIgnored) {
-            return Ok(());
-        }
+        planted!(LeaderEpochIgnored, return Ok(()));
         match known_epoch {
             epoch if epoch < 0 => Ok(()),
             epoch if epoch < self.assignment.leader_epoch => Err(ServeError::FencedEpoch),
@@ -352,12 +339,7 @@ impl Replica {
         let follower = leader.followers.iter().find(|follower| follower.id == fetch.id);
         let follower = follower.ok_or(ServeError::NotReplica)?;
         let registered = registered.ok_or(ServeError::StaleBrokerEpoch)?;
-        #[cfg(feature = "planted")]
-        let registered = if self.has(crate::Planted::BrokerEpochIgnored) {
-            Registration { epoch: fetch.broker_epoch, ..registered }
-        } else {
-            registered
-        };
+        planted!(FollowerEpochIgnored, return Ok(registered));
         let newest = registered.epoch.max(follower.broker_epoch);
         let is_stale = fetch.broker_epoch >= 0 && fetch.broker_epoch < newest;
         if is_stale { Err(ServeError::StaleBrokerEpoch) } else { Ok(registered) }
@@ -371,11 +353,8 @@ impl Replica {
     /// (KIP-207).
     pub fn committed_end(&self, known_epoch: i32) -> Result<i64, ServeError> {
         self.serve(known_epoch)?;
+        planted!(StaleHighWatermarkListed, return Ok(self.high_watermark.offset));
         match &self.role {
-            #[cfg(feature = "planted")]
-            Role::Leader(_) if self.has(crate::Planted::EndBeforeKnown) => {
-                Ok(self.high_watermark.offset)
-            }
             Role::Leader(leader) if self.high_watermark.offset < leader.epoch_start => {
                 Err(ServeError::OffsetNotAvailable)
             }

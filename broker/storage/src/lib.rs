@@ -41,8 +41,6 @@ pub mod folder_mark;
 pub mod log;
 pub mod log_dir;
 mod names;
-#[cfg(feature = "planted")]
-pub mod planted;
 pub mod producers;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
@@ -60,6 +58,6 @@ pub use log::{Log, LogConfig};
 pub use log_dir::{Folder, FutureLog, LogDir, LogDirError};
 pub use write_gate::{WriteGate, Writes};
 
-/// Whether this build contains the simulation's injected bugs.
+/// Whether this build contains the simulation's planted bugs.
 #[doc(hidden)]
-pub const HAS_TEST_HOOKS: bool = cfg!(feature = "planted");
+pub const HAS_TEST_HOOKS: bool = planted_bugs::ENABLED;

@@ -1,8 +1,8 @@
 //! Deliberate bugs, which show that the simulation's checks are effective.
 //!
-//! A bug is one line at its site, such as `planted!(CommitAlone, return log_end)`. The line expands
-//! to nothing unless the feature `enabled` is set. The crate `sim` describes each bug, activates one
-//! at a time, and tests that a scenario detects it.
+//! A bug is one line at its site, such as `planted!(FetchBeforeFlush, end => i64::MAX)`. The line
+//! expands to nothing, except with the feature `enabled` and in its own crate's unit tests. The
+//! crate `sim` describes each bug, activates one at a time, and tests that a scenario detects it.
 
 #![doc(hidden)]
 
@@ -13,14 +13,19 @@ pub const ENABLED: bool = cfg!(feature = "enabled");
 #[cfg(not(feature = "enabled"))]
 #[macro_export]
 macro_rules! planted {
-    ($($unused:tt)*) => {};
+    ($($bug:tt)*) => {
+        #[cfg(test)]
+        $crate::expand!($($bug)*);
+    };
 }
+
+#[cfg(feature = "enabled")]
+pub use expand as planted;
 
 /// Executes a statement while the named bug is active. The form `name => value` shadows an
 /// immutable variable instead.
-#[cfg(feature = "enabled")]
 #[macro_export]
-macro_rules! planted {
+macro_rules! expand {
     ($bug:ident, $name:ident => $value:expr) => {
         let $name = if $crate::is_active(stringify!($bug)) { $value } else { $name };
     };
@@ -31,10 +36,8 @@ macro_rules! planted {
     };
 }
 
-#[cfg(feature = "enabled")]
 pub use active::{activate, active, is_active};
 
-#[cfg(feature = "enabled")]
 mod active {
     use std::cell::Cell;
 

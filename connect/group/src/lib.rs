@@ -18,29 +18,14 @@
 //!
 //! Times are monotonic milliseconds unless stated otherwise.
 
-/// Whether a simulation has enabled this bug. Always `false` in releases.
-macro_rules! planted {
-    ($owner:expr, $bug:ident) => {{
-        #[cfg(feature = "planted")]
-        let is_planted = $owner.planted == Some($crate::Planted::$bug);
-        #[cfg(not(feature = "planted"))]
-        let is_planted = false;
-        is_planted
-    }};
-}
-
 pub mod assignor;
 mod job;
 pub mod member;
-#[cfg(feature = "planted")]
-mod planted;
 mod protocol;
 pub mod session_key;
 pub mod wire;
 
 pub use job::{Job, TaskId, Work};
 pub use member::{Action, Heartbeat, Member, Rebalance, Settings, Synced};
-#[cfg(feature = "planted")]
-pub use planted::Planted;
 pub use protocol::{PROTOCOL_TYPE, Protocol};
 pub use wire::{Assignment, WireError, WorkerState};

@@ -14,11 +14,12 @@
 //! Scenarios run production code (`storage`, `quorum`, `connect-group`, `streams`) on simulated
 //! time, so a seed always reproduces the same run.
 //!
-//! Each scenario supports injected bugs ([`Planted`], [`quorum::Bug`](mod@quorum)), and tests
-//! verify that its checks detect them.
+//! Each scenario can run with a planted bug from [`bugs`], and tests verify that its checks detect
+//! the bug.
 
 #![cfg(feature = "hooks")]
 
+pub mod bugs;
 mod clock;
 pub mod cluster;
 pub mod connect;
@@ -31,30 +32,32 @@ pub mod quorum;
 mod seams;
 pub mod streams;
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 pub use sim_disk::SimDisk;
 
-/// A bug injected to validate the checks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Planted {
-    /// The disk reports a successful sync without syncing.
-    SyncDoesNothing,
-    /// Appended records are acknowledged before they are synced.
-    AcknowledgeBeforeSync,
-    /// Recovery skips CRC checks of unflushed data, although a disk may have written the end of a
-    /// batch but not its middle.
-    TailsTrusted,
-    /// A log's first flush skips one of its syncs.
-    FirstSyncLeftOut(storage::planted::FirstSync),
-    /// A log loses part of its transaction state.
-    Forgotten(storage::planted::Forgotten),
-}
+use bugs::Bug;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("seed {seed}, step {step}: {what}")]
 pub struct Violation {
     /// The seed that reproduces the run.
     pub seed: u64,
-    /// The zero-based step at which the violation was found.
+    /// The zero-based step at which the violation was found, or 0 for a panic.
     pub step: u32,
     pub what: String,
+}
+
+/// Runs the scenario of `seed` while `bug` is active. A panic, such as a failed assertion in the
+/// product, is a violation.
+pub(crate) fn simulate<T>(
+    seed: u64,
+    bug: Option<Bug>,
+    scenario: impl FnOnce() -> Result<T, Violation>,
+) -> Result<T, Violation> {
+    bugs::with(bug, || catch_unwind(AssertUnwindSafe(scenario))).unwrap_or_else(|panic| {
+        let message = panic.downcast_ref::<String>().map(String::as_str);
+        let message = message.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
+        Err(Violation { seed, step: 0, what: format!("panic: {message}") })
+    })
 }

@@ -7,6 +7,7 @@
 
 use std::process::ExitCode;
 
+use sim::bugs::{self, Bug};
 use sim::cluster::{self, Scenario};
 use sim::many::{self, What};
 use sim::{Violation, connect, log_crash, metadata_crash, quorum, streams};
@@ -87,13 +88,15 @@ fn logs(arguments: &Arguments) -> Outcome {
     Ok(format!("{crashes} crashes survived, nothing acknowledged lost"))
 }
 
+fn by_name(bugs: &[Bug]) -> Vec<(String, Bug)> {
+    bugs.iter().map(|bug| (bug.name.to_owned(), *bug)).collect()
+}
+
 fn run_quorum(arguments: &Arguments) -> Result<Outcome, String> {
-    let raft = quorum::Bug::ALL.map(|bug| (format!("{bug:?}"), quorum::AnyBug::Raft(bug)));
-    let tables = quorum::TableBug::ALL.map(|bug| (format!("{bug:?}"), quorum::AnyBug::Tables(bug)));
-    let bug = arguments.bug_of(raft.into_iter().chain(tables).collect())?;
+    let bug = arguments.bug_of(by_name(&[bugs::RAFT, bugs::TABLES].concat()))?;
     let mut total = quorum::Report::default();
     for seed in arguments.range() {
-        match quorum::run_with(seed, bug, arguments.trace) {
+        match quorum::run(seed, bug, arguments.trace) {
             Ok(report) => total.add(&report),
             Err(violation) => return Ok(Err(violation)),
         }
@@ -119,8 +122,7 @@ fn run_cluster(arguments: &Arguments) -> Result<Outcome, String> {
 }
 
 fn run_connect(arguments: &Arguments) -> Result<Outcome, String> {
-    let all = connect::Bug::ALL.into_iter().map(|bug| (format!("{bug:?}"), bug));
-    let bug = arguments.bug_of(all.collect())?;
+    let bug = arguments.bug_of(by_name(bugs::CONNECT_GROUP))?;
     let mut total = connect::Report::default();
     for seed in arguments.range() {
         match connect::run(seed, bug, arguments.trace) {
@@ -149,9 +151,9 @@ fn bugs(arguments: &Arguments) -> ExitCode {
     let in_clusters = many::find_bugs(&cluster::Bug::all(), arguments.seeds)
         .into_iter()
         .map(|(bug, found)| (bug.name(), bug.scenario().name(), found));
-    let in_connect = connect::Bug::ALL
-        .into_iter()
-        .map(|bug| (format!("{bug:?}"), What::Connect.name(), connect::find(bug, arguments.seeds)));
+    let in_connect = bugs::CONNECT_GROUP.iter().map(|&bug| {
+        (bug.name.to_owned(), What::Connect.name(), connect::find(bug, arguments.seeds))
+    });
     let in_streams = streams::Bug::ALL
         .into_iter()
         .map(|bug| (format!("{bug:?}"), What::Streams.name(), streams::find(bug, arguments.seeds)));

@@ -8,7 +8,8 @@ use quorum::record::PartitionRecord;
 use quorum::{MetadataImage, MetadataLog, MetadataRecord};
 use storage::Disk;
 
-use crate::{Planted, Violation};
+use crate::bugs::{self, Bug};
+use crate::{Violation, simulate};
 use sim_disk::{SimDisk, data_dir};
 
 /// Small, so that short runs compact often.
@@ -29,9 +30,13 @@ pub struct Report {
 ///
 /// # Errors
 /// Returns the first invariant violation.
-pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Violation> {
+pub fn run(seed: u64, steps: u32, bug: Option<Bug>) -> Result<Report, Violation> {
+    simulate(seed, bug, || run_steps(seed, steps))
+}
+
+fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
     let disk = SimDisk::new(seed);
-    if planted == Some(Planted::SyncDoesNothing) {
+    if bugs::SyncDoesNothing.is_active() {
         disk.break_sync();
     }
     let mut random = fastrand::Rng::with_seed(seed ^ 0x3e7a);

@@ -1,6 +1,7 @@
 //! ISR changes by a leader (AlterPartition, KIP-497, KIP-841, KIP-903) or by a replica that lost
 //! its log.
 
+use planted_bugs::planted;
 use protocol::{ErrorCode, Uuid};
 use thiserror::Error;
 
@@ -9,7 +10,7 @@ use super::partition_edit::PartitionEdit;
 use super::rules::TopicRules;
 use super::withdrawal;
 use super::{Command, Controller, Decision, Draft, Entropy};
-use crate::image::{MetadataImage, PartitionImage};
+use crate::image::{MetadataImage, PartitionImage, TopicImage};
 use crate::record::MetadataRecord;
 
 /// ISR changes proposed by one broker. Unlike in Kafka, any replica may also remove itself.
@@ -93,8 +94,6 @@ impl Command for AlterPartition {
         }
         let mut draft = Draft::of(controller);
         let answer = self.partitions.iter().map(|change| {
-            #[cfg(any(test, feature = "planted"))]
-            let change = &by_name(controller, self.broker_id, change);
             let record = decide(controller, &draft.image, self.broker_id, change)?;
             draft.add(record.into_iter().collect());
             state(&draft.image, change).cloned()
@@ -104,29 +103,15 @@ impl Command for AlterPartition {
     }
 }
 
-/// Injected bug: applies a deleted topic's change to another topic with the same leader.
-#[cfg(any(test, feature = "planted"))]
-fn by_name(controller: &Controller, leader: i32, change: &IsrChange) -> IsrChange {
-    let image = &controller.image;
-    let mut change = change.clone();
-    if controller.has(super::Planted::TopicIdIgnored)
-        && image.topic_by_id(&change.topic_id).is_none()
-    {
-        let leads = |topic: &&std::sync::Arc<crate::image::TopicImage>| {
-            topic.partition(change.partition).is_some_and(|of| {
-                (of.leader, of.leader_epoch, of.partition_epoch)
-                    == (leader, change.leader_epoch, change.partition_epoch)
-            })
-        };
-        let another = image.topics().iter().find(leads).map(|topic| topic.id);
-        change.topic_id = another.unwrap_or(change.topic_id);
-    }
-    change
+fn topic<'a>(image: &'a MetadataImage, change: &IsrChange) -> Result<&'a TopicImage, IsrError> {
+    let topics = image.topics();
+    let topic = topics.by_id(&change.topic_id);
+    planted!(TopicIdIgnored, topic => topic.or(topics.iter().find(|t| !t.name.starts_with('_'))));
+    topic.map(|topic| &**topic).ok_or(IsrError::UnknownTopic(change.topic_id))
 }
 
 fn state<'a>(image: &'a MetadataImage, change: &IsrChange) -> Result<&'a PartitionImage, IsrError> {
-    let topic = image.topic_by_id(&change.topic_id);
-    let topic = topic.ok_or(IsrError::UnknownTopic(change.topic_id))?;
+    let topic = topic(image, change)?;
     topic.partition(change.partition).ok_or(IsrError::UnknownPartition(change.partition))
 }
 
@@ -136,8 +121,7 @@ fn decide(
     leader: i32,
     change: &IsrChange,
 ) -> Result<Option<MetadataRecord>, IsrError> {
-    let topic = image.topic_by_id(&change.topic_id);
-    let topic = topic.ok_or(IsrError::UnknownTopic(change.topic_id))?;
+    let topic = topic(image, change)?;
     let before = state(image, change)?;
     let isr: Vec<i32> = change.isr.iter().map(|(id, _)| *id).collect();
     if change.leader_epoch > before.leader_epoch || change.partition_epoch > before.partition_epoch
@@ -151,15 +135,9 @@ fn decide(
     if before.leader != leader && !withdraws {
         return Err(IsrError::Fenced("another broker leads the partition"));
     }
-    #[cfg(any(test, feature = "planted"))]
-    let known_partition_epoch = if controller.has(super::Planted::PartitionEpochIgnored) {
-        before.partition_epoch
-    } else {
-        change.partition_epoch
-    };
-    #[cfg(not(any(test, feature = "planted")))]
-    let known_partition_epoch = change.partition_epoch;
-    if known_partition_epoch < before.partition_epoch {
+    let is_stale = change.partition_epoch < before.partition_epoch;
+    planted!(PartitionEpochIgnored, is_stale => false);
+    if is_stale {
         return Err(IsrError::StalePartition(before.partition_epoch));
     }
     if withdraws {
@@ -175,8 +153,7 @@ fn decide(
         // epoch that the leader saw.
         let joins = !before.isr.contains(id);
         let known = image.broker(*id);
-        #[cfg(any(test, feature = "planted"))]
-        let epoch = if controller.has(super::Planted::BrokerEpochIgnored) { &-1 } else { epoch };
+        planted!(BrokerEpochIgnored, epoch => &-1);
         let fits =
             known.is_some_and(|b| (!joins || b.is_active()) && (*epoch < 0 || *epoch == b.epoch));
         if !fits {

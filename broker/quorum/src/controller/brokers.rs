@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use planted_bugs::planted;
 use protocol::{ErrorCode, Uuid};
 use thiserror::Error;
 
@@ -97,19 +98,9 @@ impl Command for RegisterBroker {
             }
         }
         let loss = before.map_or(self.loss_of_a_stranger(), |before| self.loss_since(before));
-        #[cfg(any(test, feature = "planted"))]
-        let loss = if before.is_none() && controller.has(super::Planted::UnregisteredStaysEligible)
-        {
-            Loss::Nothing
-        } else {
-            loss
-        };
-        #[cfg(any(test, feature = "planted"))]
-        let loss = match loss {
-            Loss::Disk if controller.has(super::Planted::EmptyDiskInSync) => Loss::Nothing,
-            Loss::Tail if controller.has(super::Planted::OldDiskInSync) => Loss::Nothing,
-            loss => loss,
-        };
+        planted!(UnregisteredStaysEligible, loss => before.map_or(Loss::Nothing, |_| loss));
+        planted!(EmptyDiskInSync, loss => if loss == Loss::Disk { Loss::Nothing } else { loss });
+        planted!(StaleDiskInSync, loss => if loss == Loss::Tail { Loss::Nothing } else { loss });
         let kept = before.filter(|_| loss == Loss::Nothing);
         let whole_since = kept.map(|before| before.whole_since);
         let mut draft = Draft::of(controller);

@@ -1,5 +1,7 @@
 //! Leader election and the resulting ISR and eligible leader replicas (KIP-966).
 
+use planted_bugs::planted;
+
 use super::partition_edit::State;
 use crate::image::MetadataImage;
 
@@ -64,6 +66,7 @@ impl Candidates<'_> {
     }
 
     fn leads_in_sync(&self, id: &i32) -> bool {
+        planted!(OutOfSyncReplicaElected, return self.may_lead(*id));
         self.partition.isr.contains(id) && self.may_lead(*id)
     }
 
@@ -137,24 +140,13 @@ impl Candidates<'_> {
         let present = || replicas.iter().copied().filter(|id| self.may_lead(*id));
         let with_log = || present().find(|id| !emptied.contains(id));
         let has_log = |id: &i32| !emptied.contains(id) && self.image.broker(*id).is_some();
-        let no_node_has_log = || !replicas.iter().any(has_log);
+        let no_node_has_log = !replicas.iter().any(has_log);
+        planted!(EmptyReplicaElected, no_node_has_log => with_log().is_none());
         match self.election {
             Election::Online | Election::Preferred => None,
-            Election::Unclean if no_node_has_log() => present().next(),
+            Election::Unclean if no_node_has_log => present().next(),
             Election::Unclean => with_log(),
             Election::Any => with_log().or_else(|| present().next()),
-        }
-    }
-
-    /// Elects any live replica, for the injected bug [`super::Planted::AnybodyLeads`].
-    #[cfg(any(test, feature = "planted"))]
-    pub(super) fn elect_anybody(&self) -> Elected {
-        let present = self.partition.replicas.iter().copied().find(|id| self.may_lead(*id));
-        match present {
-            Some(leader) if self.leader_so_far().is_none() => {
-                Elected { leader, isr: vec![leader], elr: self.partition.elr.clone() }
-            }
-            _ => self.elect(),
         }
     }
 }

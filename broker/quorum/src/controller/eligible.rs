@@ -21,39 +21,8 @@ pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, dra
         let known = before.topic_by_id(&topic.id);
         known.is_some_and(|known| minimum(before, known) != minimum(&draft.image, topic))
     };
-    #[cfg(any(test, feature = "planted"))]
-    if controller.has(super::Planted::EligibleByOldMinimum) {
-        let records = who_left_before(controller, &draft.image, changed);
-        return draft.add(records);
-    }
     let records = reviewed(controller, &draft.image, changed);
     draft.add(records);
-}
-
-/// Injected bug: marks out-of-sync replicas eligible when the ISR is below the new minimum,
-/// although they may have missed commits under the old one.
-#[cfg(any(test, feature = "planted"))]
-fn who_left_before(
-    controller: &Controller,
-    image: &MetadataImage,
-    of: impl Fn(&TopicImage) -> bool,
-) -> Vec<MetadataRecord> {
-    let mut records = Vec::new();
-    for topic in image.topics().iter().filter(|topic| of(topic)) {
-        let configured = TopicRules::of(controller, image, topic).min_insync_replicas;
-        for (index, partition) in topic.iter() {
-            let below = partition.isr.len() < partition.effective_min_isr(configured);
-            let outside =
-                partition.replicas.iter().filter(|id| below && !partition.isr.contains(id));
-            let elr = Some(outside.copied().collect());
-            let change = crate::record::PartitionChange::of(topic.id, index);
-            records.push(MetadataRecord::PartitionChange(crate::record::PartitionChange {
-                elr,
-                ..change
-            }));
-        }
-    }
-    records
 }
 
 /// Reviews the ELR at the start of a term, because the previous controller's static config may have

@@ -1,5 +1,7 @@
 //! Fencing of dead and unresponsive brokers.
 
+use planted_bugs::planted;
+
 use super::{Command, Controller, Decision, Draft, Entropy, eligible, fencing};
 
 /// Fences brokers with expired sessions and moves leadership off those that registered but never
@@ -18,9 +20,7 @@ impl Command for FenceSilentBrokers {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let image = controller.image.clone();
         let expired = controller.sessions.expired(&image, self.now_ms);
-        #[cfg(any(test, feature = "planted"))]
-        let expired =
-            if controller.has(super::Planted::NeverFences) { Vec::new() } else { expired };
+        planted!(BrokersNeverFenced, expired => Vec::new());
         let mut draft = Draft::of(controller);
         if !controller.reviewed {
             controller.reviewed = eligible::at_begin_of_term(controller, &mut draft);

@@ -1,5 +1,7 @@
 //! Partition changes caused by broker state changes.
 
+use planted_bugs::planted;
+
 use super::election::Election;
 use super::partition_edit::PartitionEdit;
 use super::rules::TopicRules;
@@ -30,10 +32,7 @@ pub(super) fn fenced(controller: &Controller, draft: &mut Draft, broker: i32) {
 /// Handles an unregistered broker. Its data counts as lost, because the id may be reused with an
 /// empty disk.
 pub(super) fn unregistered(controller: &Controller, draft: &mut Draft, broker: i32) {
-    #[cfg(any(test, feature = "planted"))]
-    if controller.has(super::Planted::UnregisteredStaysEligible) {
-        return fenced(controller, draft, broker);
-    }
+    planted!(UnregisteredStaysEligible, return fenced(controller, draft, broker));
     edit_all(controller, draft, |edit, partition| {
         let lists = [&partition.isr, &partition.elr, &partition.last_known_elr];
         let touched = partition.leader == broker || lists.iter().any(|ids| ids.contains(&broker));
@@ -124,11 +123,10 @@ pub(super) fn registered(controller: &Controller, draft: &mut Draft, broker: i32
         Some(match loss {
             Loss::Disk => edit.waiting_for(starts).lost_disk(broker),
             Loss::Tail => edit.waiting_for(starts).lost_tail(broker),
-            #[cfg(any(test, feature = "planted"))]
-            Loss::Nothing if controller.has(super::Planted::NoNewEpoch) && is_alone(partition) => {
-                edit.expecting(broker)
+            Loss::Nothing if is_alone(partition) => {
+                planted!(LeaderEpochNotBumped, return Some(edit.expecting(broker)));
+                edit.expecting(broker).new_epoch()
             }
-            Loss::Nothing if is_alone(partition) => edit.expecting(broker).new_epoch(),
             Loss::Nothing => edit.without(broker),
         })
     });

@@ -26,8 +26,6 @@ mod heartbeat;
 mod names;
 mod partition_edit;
 mod placement;
-#[cfg(any(test, feature = "planted"))]
-mod planted;
 mod producer_ids;
 mod read_barrier;
 mod reassign;
@@ -63,8 +61,6 @@ pub use fence_brokers::{FenceBroker, FenceDeadBrokers, FenceSilentBrokers};
 pub use heartbeat::{BrokerHeartbeat, HeartbeatAnswer, HeartbeatError};
 pub use names::{NameError, check_topic_name};
 pub use placement::PlacementError;
-#[cfg(any(test, feature = "planted"))]
-pub use planted::Planted;
 pub use producer_ids::{AllocateProducerIds, ProducerIdBlock, ProducerIdError};
 pub use read_barrier::ReadBarrier;
 pub use reassign::{AlterReassignments, ReassignError, Reassignment};
@@ -166,8 +162,6 @@ pub struct Controller {
     reviewed: bool,
     /// Brokers that were starting during the last election round.
     starting: BTreeSet<i32>,
-    #[cfg(any(test, feature = "planted"))]
-    planted: Option<Planted>,
 }
 
 impl Controller {
@@ -178,16 +172,7 @@ impl Controller {
         schema: Arc<dyn ConfigSchema>,
     ) -> Self {
         let sessions = Sessions::new(settings.session_timeout_ms);
-        Self {
-            image,
-            settings,
-            schema,
-            sessions,
-            reviewed: false,
-            starting: BTreeSet::new(),
-            #[cfg(any(test, feature = "planted"))]
-            planted: None,
-        }
+        Self { image, settings, schema, sessions, reviewed: false, starting: BTreeSet::new() }
     }
 
     /// Returns the image that commands are evaluated against.

@@ -1,5 +1,6 @@
 //! Changes to a partition's leader, ISR, ELR (KIP-966) and reassignment.
 
+use planted_bugs::planted;
 use protocol::Uuid;
 
 use super::election::{Candidates, Elected, Election};
@@ -187,12 +188,7 @@ impl<'a> PartitionEdit<'a> {
         }
         let stays = |id: &i32| !after.removing.contains(id);
         let isr: Vec<i32> = after.isr.iter().copied().filter(stays).collect();
-        #[cfg(any(test, feature = "planted"))]
-        let isr = if self.rules.planted == Some(super::Planted::ReassignedBeforeInSync) {
-            after.adding.iter().copied().chain(isr).collect()
-        } else {
-            isr
-        };
+        planted!(ReassignedBeforeInSync, isr => [after.adding.clone(), isr].concat());
         if isr.is_empty() || !after.adding.iter().all(|id| isr.contains(id)) {
             return;
         }
@@ -219,7 +215,9 @@ impl<'a> PartitionEdit<'a> {
         }
         let mut eligible: Vec<i32> = Vec::new();
         let mut was_eligible: Vec<i32> = Vec::new();
-        for id in self.before.elr.iter().chain(self.before.isr.iter()) {
+        let former_isr = &self.before.isr;
+        planted!(LaggingReplicaEligible, former_isr => &self.before.replicas);
+        for id in self.before.elr.iter().chain(former_isr.iter()) {
             let has_log = replicas.contains(id) && !emptied.contains(id);
             if !has_log || isr.contains(id) || eligible.contains(id) {
                 continue;
@@ -250,28 +248,15 @@ impl<'a> PartitionEdit<'a> {
     }
 
     fn elect(&self) -> Elected {
-        #[cfg(any(test, feature = "planted"))]
-        let election = match self.election {
-            Election::Unclean if self.rules.planted == Some(super::Planted::EmptyLogLeads) => {
-                Election::Any
-            }
-            other => other,
-        };
-        #[cfg(not(any(test, feature = "planted")))]
-        let election = self.election;
         let candidates = Candidates {
             image: self.image,
             partition: &self.after,
             minimum: self.minimum(),
-            election,
+            election: self.election,
             chosen: self.chosen,
             excluded: self.excluded,
             included: self.included,
         };
-        #[cfg(any(test, feature = "planted"))]
-        if self.rules.planted == Some(super::Planted::AnybodyLeads) {
-            return candidates.elect_anybody();
-        }
         candidates.elect()
     }
 }

@@ -14,8 +14,6 @@ pub(super) struct TopicRules {
     pub(super) min_insync_replicas: usize,
     /// `unclean.leader.election.enable`.
     pub(super) unclean_election: bool,
-    #[cfg(any(test, feature = "planted"))]
-    pub(super) planted: Option<super::Planted>,
 }
 
 impl TopicRules {
@@ -29,8 +27,6 @@ impl TopicRules {
             unclean_election: unclean.map_or(settings.unclean_leader_election_enable, |text| {
                 text.eq_ignore_ascii_case("true")
             }),
-            #[cfg(any(test, feature = "planted"))]
-            planted: controller.planted,
         }
     }
 }

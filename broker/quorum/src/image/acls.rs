@@ -1,5 +1,6 @@
 //! ACLs stored in [`Table::Acls`]. A row's key is the whole ACL as JSON.
 
+use planted_bugs::planted;
 use security::acl::{Acl, AclIndex};
 
 use crate::record::MetadataRecord;
@@ -40,6 +41,7 @@ impl AclsImage {
     }
 
     pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        planted!(SnapshotOmitsAcls, return);
         records.extend(self.index.iter().map(Self::creation));
     }
 }

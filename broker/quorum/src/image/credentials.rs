@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use security::sasl::Mechanism;
 use security::sasl::scram::{Credential, Hash};
 
@@ -80,6 +81,7 @@ impl CredentialsImage {
     }
 
     pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        planted!(SnapshotOmitsCredentials, return);
         records.extend(self.has_initial_users.then(Self::initial_users_record));
         for (user, credentials) in &self.users {
             records

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use planted_bugs::planted;
 use security::quota::{Entity, Limits, Quotas};
 
 use crate::record::MetadataRecord;
@@ -44,6 +45,7 @@ impl QuotasImage {
     }
 
     pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        planted!(SnapshotOmitsQuotas, return);
         records
             .extend(self.0.entities().iter().map(|(entity, limits)| Self::record(entity, limits)));
     }

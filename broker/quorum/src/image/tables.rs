@@ -80,26 +80,9 @@ impl MetadataImage {
     pub fn client_metrics(&self) -> &BTreeMap<String, ConfigMap> {
         &self.tables.client_metrics
     }
-}
 
-/// Deliberately wrong images for [`crate::node::Planted`].
-#[cfg(feature = "planted")]
-impl MetadataImage {
-    /// This image without the rows of a table.
-    pub(crate) fn without(&self, table: Table) -> Self {
-        let mut image = self.clone();
-        match table {
-            Table::Endpoints => image.tables.endpoints = Arc::default(),
-            Table::Acls => image.tables.acls = Arc::default(),
-            Table::Credentials => image.tables.credentials = Arc::default(),
-            Table::Tokens => image.tables.tokens = Arc::default(),
-            Table::Quotas => image.tables.quotas = Arc::default(),
-            Table::ClientMetrics => image.tables.client_metrics = Arc::default(),
-        }
-        image
-    }
-
-    /// This image, and the rows that only an older one has.
+    /// Returns this image with the rows that only `older` has.
+    #[allow(dead_code, reason = "only planted bugs call it")]
     pub(crate) fn with_rows_of(&self, older: &Self) -> Self {
         let mut records = Vec::new();
         self.tables.to_records(&mut records);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use security::token::DelegationToken;
 
 use crate::record::MetadataRecord;
@@ -31,6 +32,7 @@ impl TokensImage {
     }
 
     pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+        planted!(SnapshotOmitsTokens, return);
         records.extend(self.iter().map(|(id, token)| Table::Tokens.set(id.to_owned(), token)));
     }
 }

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use planted_bugs::planted;
+
 use crate::image::{ApplyError, CredentialsImage, MetadataImage};
 use crate::log::Frame;
 use crate::record::MetadataRecord;
@@ -62,11 +64,6 @@ impl Images {
         *self = Self::new(committed, Vec::new());
     }
 
-    #[cfg(feature = "planted")]
-    pub(super) fn replace_committed(&mut self, committed: MetadataImage) {
-        self.committed = Arc::new(committed);
-    }
-
     /// Commits up to `offset`, reusing `newest` if it is at exactly that offset. Returns whether
     /// the committed image changed.
     ///
@@ -89,6 +86,7 @@ impl Images {
                 }
             }
         }
+        planted!(RemovalNotReplayed, image = image.with_rows_of(&self.committed));
         self.committed = ready.unwrap_or_else(|| Arc::new(image));
         Ok(true)
     }

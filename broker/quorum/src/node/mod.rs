@@ -20,8 +20,6 @@ mod history;
 mod images;
 mod io;
 mod open;
-#[cfg(feature = "planted")]
-mod planted;
 mod proposal;
 mod state_file;
 mod status;
@@ -32,14 +30,13 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use storage::disk::{Disk, DiskError};
 use thiserror::Error;
 
 pub use config::{Founding, Limits, NodeConfig};
 pub use io::{ChangeDone, ChangeVotersError, Input, Output, VoterChange};
 pub use open::OpenError;
-#[cfg(feature = "planted")]
-pub use planted::Planted;
 pub use proposal::{Done, Proposal, ProposeError};
 pub use state_file::FILE_NAME as STATE_FILE_NAME;
 pub use status::{QuorumStatus, ReplicaStatus};
@@ -53,7 +50,7 @@ use crate::controller::{ConfigSchema, Controller, ControllerSettings, Entropy};
 use crate::identity::FolderVersion;
 use crate::image::{CredentialsImage, MetadataImage};
 use crate::log::{LogError, MetadataLog};
-use crate::raft::{Answer, Effect, Fetched, Raft, Request, Response, VoterSet};
+use crate::raft::{Answer, Effect, Fetched, HardState, Raft, Request, Response, VoterSet};
 
 /// A fatal error. Drop the node and reopen it once the cause is fixed.
 #[derive(Debug, Error)]
@@ -122,12 +119,6 @@ pub struct QuorumNode {
     /// Proposals committed or rejected in this batch.
     done: Vec<Done>,
     published: bool,
-    #[cfg(feature = "planted")]
-    planted: Option<crate::raft::Planted>,
-    #[cfg(feature = "planted")]
-    controller_planted: Option<crate::controller::Planted>,
-    #[cfg(feature = "planted")]
-    tables_planted: Option<Planted>,
 }
 
 impl QuorumNode {
@@ -147,19 +138,6 @@ impl QuorumNode {
     /// Adds nodes to query while the leader is unknown.
     pub fn add_contacts(&mut self, ids: impl IntoIterator<Item = i32>) {
         self.raft.add_contacts(ids);
-    }
-
-    /// Injects a Raft bug.
-    #[cfg(feature = "planted")]
-    pub fn plant(&mut self, planted: crate::raft::Planted) {
-        self.raft.plant(planted);
-        self.planted = Some(planted);
-    }
-
-    /// Injects a controller bug.
-    #[cfg(feature = "planted")]
-    pub fn plant_controller(&mut self, planted: crate::controller::Planted) {
-        self.controller_planted = Some(planted);
     }
 
     /// Handles one input. See [`QuorumNode::handle_all`].
@@ -219,7 +197,7 @@ impl QuorumNode {
         // Persisting may commit, and a commit may append more frames (a voter's directory id).
         while self.make_durable()? || !self.raft.is_durable() {
             self.raft.persisted(now_ms);
-            self.acknowledge_early();
+            planted!(AckBeforeMajority, self.done.extend(self.active.done_up_to(u64::MAX)));
             self.do_effects(now_ms, entropy)?;
         }
         if self.published {
@@ -397,17 +375,12 @@ impl QuorumNode {
                 let image = Arc::clone(self.images.committed());
                 let settings = self.settings.clone();
                 let controller = Controller::new(image, settings, Arc::clone(&self.schema));
-                #[cfg(feature = "planted")]
-                let controller = {
-                    let mut controller = controller;
-                    controller.plant(self.controller_planted);
-                    controller
-                };
                 self.active.controller = Some(controller);
             }
             Effect::Deposed => {
-                let told = self.told_when_deposed();
-                self.done.append(&mut self.active.end(&told, self.raft.leader()));
+                let result = Err(ProposeError::Lost);
+                planted!(DeposedLeaderResponds, result => Ok(()));
+                self.done.append(&mut self.active.end(&result, self.raft.leader()));
             }
             Effect::LeaderChanged { leader, epoch } => {
                 self.leader_check.forget();
@@ -430,14 +403,6 @@ impl QuorumNode {
         Ok(())
     }
 
-    fn told_when_deposed(&self) -> Result<(), ProposeError> {
-        #[cfg(feature = "planted")]
-        if self.planted == Some(crate::raft::Planted::StaleLeaderAnswers) {
-            return Ok(());
-        }
-        Err(ProposeError::Lost)
-    }
-
     /// Applies Raft control frames, which bypass the controller but advance its offset.
     fn advance_controller(&mut self, frame: &crate::log::Frame) {
         if let Some(controller) = &mut self.active.controller
@@ -449,13 +414,9 @@ impl QuorumNode {
     }
 
     fn commit(&mut self, offset: u64) -> Result<(), NodeError> {
-        #[cfg(feature = "planted")]
-        let before = Arc::clone(self.images.committed());
         let newest = self.active.controller.as_ref().map(Controller::image);
         let committed = self.images.commit(offset, newest);
         self.published |= committed.map_err(|(at, e)| self.log.cannot_apply(at, e))?;
-        #[cfg(feature = "planted")]
-        self.undo_removals(&before);
         self.done.append(&mut self.active.done_up_to(offset));
         Ok(())
     }
@@ -468,8 +429,7 @@ impl QuorumNode {
     ) -> Result<(), NodeError> {
         match self.log.install(id, bytes) {
             Ok((image, voters)) => {
-                #[cfg(feature = "planted")]
-                let image = self.as_installed(image);
+                planted!(SnapshotKeepsRows, image => image.with_rows_of(self.images.committed()));
                 self.images.reset(image);
                 self.published = true;
                 self.raft.installed(now_ms, Some((id, voters)));
@@ -491,13 +451,10 @@ impl QuorumNode {
     }
 
     fn save_state(&mut self) -> Result<(), NodeError> {
-        #[allow(unused_mut)]
-        let mut state = self.raft.hard_state();
-        #[cfg(feature = "planted")]
-        if self.planted == Some(crate::raft::Planted::VoteNotDurable) {
-            // Keep only the state that the log implies.
-            state = crate::raft::HardState { epoch: self.log.last_epoch(), voted_for: None };
-        }
+        let HardState { epoch, voted_for } = self.raft.hard_state();
+        planted!(VoteNotDurable, epoch => self.log.last_epoch());
+        planted!(VoteNotDurable, voted_for => None);
+        let state = HardState { epoch, voted_for };
         if state != self.saved.hard {
             let committed = self.images.committed().offset().max(self.saved.committed);
             let saved = SavedState { hard: state, committed, ..self.saved };
@@ -507,18 +464,8 @@ impl QuorumNode {
         Ok(())
     }
 
-    fn acknowledge_early(&mut self) {
-        #[cfg(feature = "planted")]
-        if self.planted == Some(crate::raft::Planted::AcknowledgeBeforeMajority) {
-            let end = self.log.next_offset();
-            self.done.append(&mut self.active.done_up_to(end));
-        }
-    }
-
     fn compact(&mut self) -> Result<(), NodeError> {
         let image = self.images.committed();
-        #[cfg(feature = "planted")]
-        let image = &self.for_snapshot(image);
         let voters = self.raft.voters().before(image.offset());
         if self.log.compact_committed(image, voters, self.keep_bytes)? {
             self.raft.compacted(self.log.start_offset(), self.log.snapshot());

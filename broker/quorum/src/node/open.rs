@@ -123,12 +123,6 @@ impl QuorumNode {
             outputs: Vec::new(),
             done: Vec::new(),
             published: false,
-            #[cfg(feature = "planted")]
-            planted: None,
-            #[cfg(feature = "planted")]
-            controller_planted: None,
-            #[cfg(feature = "planted")]
-            tables_planted: None,
         })
     }
 }

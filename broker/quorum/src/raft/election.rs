@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use planted_bugs::planted;
+
 use super::Raft;
 use super::message::{Answer, Call, Refusal, Request};
 use super::state::Role;
@@ -53,17 +55,10 @@ impl Raft {
     /// one with acknowledged records. Such votes are granted only during bootstrap, and by an empty
     /// replica only for an empty log.
     fn may_vote_for(&self, request: &Request, log: (i32, u64)) -> bool {
+        planted!(DirectoryIdIgnored, return true);
         let begins = self.is_founding() && self.is_counted(self.me);
         request.to_directory == self.me.directory_id
             || (begins && (self.log.end() > 0 || log.1 == 0))
-            || self.is_vote_careless()
-    }
-
-    fn is_vote_careless(&self) -> bool {
-        #[cfg(feature = "planted")]
-        return self.is_planted(super::Planted::DirectoryIgnored);
-        #[cfg(not(feature = "planted"))]
-        false
     }
 
     /// Grants this epoch's single vote.

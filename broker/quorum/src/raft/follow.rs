@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use planted_bugs::planted;
 use protocol::Uuid;
 
 use super::effect::Effect;
@@ -214,8 +215,6 @@ impl Raft {
     /// Truncates the log where it diverges from the leader's.
     fn part(&mut self, epoch: i32, end_offset: u64) {
         let to = self.log.common_end(epoch, end_offset);
-        #[cfg(feature = "planted")]
-        let to = self.cut_committed(to);
         if to < self.high_watermark {
             let committed = self.high_watermark;
             return self.push(Effect::Diverged { end_offset: to, committed });
@@ -225,6 +224,7 @@ impl Raft {
             self.fetcher.next_at = self.now + self.timing.retry_backoff_ms.max(1);
             return;
         }
+        planted!(TruncateCommitted, to => self.log.snapshot().offset);
         self.truncate(to);
     }
 

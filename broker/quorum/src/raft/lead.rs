@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use planted_bugs::planted;
+
 use super::effect::Effect;
 use super::message::{Answer, Call, Fetched, Refusal, Request};
 use super::reconfigure::{Ability, AskedChange};
@@ -172,12 +174,10 @@ impl Raft {
         if voter.id == self.me.id && self.is_counted(self.me) {
             return self.durable_end;
         }
-        #[cfg(feature = "planted")]
-        if self.is_planted(super::Planted::DirectoryIgnored) {
-            let any = Voter { directory_id: protocol::Uuid::ZERO, ..voter };
-            return leadership.progress(any).map_or(0, |progress| progress.offset);
-        }
-        leadership.replicas.get(&voter).map_or(0, |progress| progress.offset)
+        let progress = leadership.replicas.get(&voter);
+        planted!(DirectoryIdIgnored, voter => Voter { directory_id: Default::default(), ..voter });
+        planted!(DirectoryIdIgnored, progress => leadership.progress(voter));
+        progress.map_or(0, |progress| progress.offset)
     }
 
     /// Advances to the highest offset on a majority, once that includes the leader's first frame.
@@ -186,19 +186,11 @@ impl Raft {
         let voters = self.voters.current();
         let mut durable: Vec<u64> =
             voters.iter().map(|voter| self.durable_at(leadership, voter)).collect();
-        #[cfg(feature = "planted")]
-        if self.is_planted(super::Planted::ObserverCounted) {
-            let observers = leadership.replicas.iter().filter(|(of, _)| !voters.contains(**of));
-            durable.extend(observers.map(|(_, progress)| progress.offset));
-        }
+        planted!(ObserverCounted, durable.extend(leadership.replicas.values().map(|r| r.offset)));
         durable.sort_unstable_by(|a, b| b.cmp(a));
         let Some(&committed) = durable.get(voters.majority() - 1) else { return };
-        #[allow(unused_mut)]
-        let mut counts = committed > leadership.epoch_start;
-        #[cfg(feature = "planted")]
-        {
-            counts |= self.is_planted(super::Planted::CommitOfOlderEpoch);
-        }
+        let counts = committed > leadership.epoch_start;
+        planted!(CommitOfOlderEpoch, counts => true);
         if counts && committed > self.high_watermark {
             self.commit(committed);
         }
@@ -377,23 +369,11 @@ impl Raft {
         if self.log.epoch_before(offset) == Some(last_epoch) {
             return None;
         }
-        #[cfg(feature = "planted")]
-        if self.is_planted(super::Planted::LeaderTruncates) {
-            self.cut_own_log(offset, last_epoch);
-        }
+        planted!(LeaderTruncates, self.truncate(self.log.common_end(last_epoch, offset)));
         Some(match self.log.end_of(last_epoch) {
             Some((epoch, end_offset)) => Fetched::Diverging { epoch, end_offset },
             None => whole,
         })
-    }
-
-    #[cfg(feature = "planted")]
-    fn cut_own_log(&mut self, offset: u64, last_epoch: i32) {
-        let end = self.log.end_of(last_epoch).map_or(0, |(_, end)| end);
-        let to = self.log.boundary(end.min(offset)).max(self.log.snapshot().offset);
-        if to < self.log.end() && self.log.epoch_before(to).is_some() {
-            self.truncate(to);
-        }
     }
 
     fn fetch_answer(&self, offset: u64, last_epoch: i32, fetched: Fetched) -> Answer {

@@ -39,8 +39,6 @@ pub mod explore;
 mod follow;
 mod lead;
 mod message;
-#[cfg(feature = "planted")]
-mod planted;
 mod random;
 mod reconfigure;
 mod state;
@@ -54,8 +52,6 @@ pub use codec::{CodecError, MAX_MESSAGE_BYTES};
 pub use effect::Effect;
 pub use follow::NoAnswer;
 pub use message::{Answer, Call, Fetched, Refusal, Request, Response};
-#[cfg(feature = "planted")]
-pub use planted::Planted;
 pub use state::{HardState, Raft, RaftConfig};
 pub use timing::Timing;
 pub use view::{LogView, VoterHistory};

@@ -15,6 +15,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use planted_bugs::planted;
 use protocol::Uuid;
 
 use super::effect::Effect;
@@ -93,7 +94,8 @@ impl Raft {
             return Err(ChangeVotersError::NotLeader { leader: self.leader() });
         };
         let changing = self.is_changing_voters() || leadership.change.is_some();
-        if (changing && !self.is_change_careless()) || !self.is_active() {
+        planted!(OverlappingVoterChanges, changing => false);
+        if changing || !self.is_active() {
             return Err(ChangeVotersError::Busy);
         }
         let next = match change {
@@ -154,7 +156,8 @@ impl Raft {
         let result = self.changed(change).and_then(|next| {
             let live = next.iter().filter(|voter| present.contains(voter)).count();
             let needed = next.majority();
-            if live < needed && !self.is_change_careless() {
+            planted!(OverlappingVoterChanges, needed => 0);
+            if live < needed {
                 return Err(ChangeVotersError::NoMajority { live, needed });
             }
             let offset = self.append_voters(&next).ok_or(ChangeVotersError::Size)?;
@@ -172,13 +175,6 @@ impl Raft {
             }
             (result, _) => self.push(Effect::VotersChanged(result)),
         }
-    }
-
-    fn is_change_careless(&self) -> bool {
-        #[cfg(feature = "planted")]
-        return self.is_planted(super::Planted::VoterChangeUncommitted);
-        #[cfg(not(feature = "planted"))]
-        false
     }
 
     /// Appends a voter set, effective immediately, and returns its commit offset.

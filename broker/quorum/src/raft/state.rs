@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::Uuid;
 
 use super::effect::Effect;
@@ -91,8 +92,6 @@ pub struct Raft {
     pub(super) now: u64,
     pub(super) next_id: u64,
     effects: Vec<Effect>,
-    #[cfg(feature = "planted")]
-    pub(super) planted: Option<super::Planted>,
 }
 
 impl Raft {
@@ -128,20 +127,12 @@ impl Raft {
             now,
             next_id,
             effects: Vec::new(),
-            #[cfg(feature = "planted")]
-            planted: None,
         };
         // A sole voter need not wait.
         if !(raft.can_campaign() && raft.voters.current().len() == 1) {
             raft.role = Role::Unattached { election_at: now + raft.election_timeout() };
         }
         raft
-    }
-
-    /// Injects a bug.
-    #[cfg(feature = "planted")]
-    pub fn plant(&mut self, planted: super::Planted) {
-        self.planted = Some(planted);
     }
 
     /// Adds nodes for leader discovery, evicting the oldest beyond [`super::MAX_CONTACTS`].
@@ -245,7 +236,8 @@ impl Raft {
             return self.refuse(from, id, Refusal::Invalid);
         }
         let meant = request.to_directory.is_zero() || request.to_directory == self.me.directory_id;
-        if !meant && !self.is_planted_directory() {
+        planted!(DirectoryIdIgnored, meant => true);
+        if !meant {
             return self.refuse(from, id, Refusal::OtherReplica);
         }
         if request.epoch > self.hard.epoch {
@@ -335,27 +327,14 @@ impl Raft {
     /// bootstrap, when there is no committed data to lose.
     pub(super) fn is_counted(&self, replica: Voter) -> bool {
         self.voters.current().directory(replica.id).is_some_and(|named| {
-            named == replica.directory_id
-                || (named.is_zero() && self.is_founding())
-                || self.is_planted_directory()
+            planted!(DirectoryIdIgnored, return true);
+            named == replica.directory_id || (named.is_zero() && self.is_founding())
         })
     }
 
     /// Returns whether the log names no voters yet, so the configured ones apply.
     pub(super) fn is_founding(&self) -> bool {
         !self.voters.in_log()
-    }
-
-    #[cfg(feature = "planted")]
-    pub(super) fn is_planted(&self, planted: super::Planted) -> bool {
-        self.planted == Some(planted)
-    }
-
-    fn is_planted_directory(&self) -> bool {
-        #[cfg(feature = "planted")]
-        return self.is_planted(super::Planted::DirectoryIgnored);
-        #[cfg(not(feature = "planted"))]
-        false
     }
 
     pub(super) fn election_timeout(&mut self) -> u64 {

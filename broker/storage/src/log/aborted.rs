@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::records::{BatchHeader, TransactionMarker};
 
 use super::Log;
@@ -179,10 +180,7 @@ impl AbortedIndex {
 
     /// Drops the transactions whose markers are at or after `offset`, which reopens them.
     pub(super) fn truncate(&mut self, offset: i64) -> Result<(), DiskError> {
-        #[cfg(feature = "planted")]
-        if crate::planted::forgets(crate::planted::Forgotten::Truncated) {
-            return Ok(());
-        }
+        planted!(AbortIndexNotTruncated, return Ok(()));
         self.entries.truncate(|entry| entry.last_offset < offset)?;
         if self.entries.last().is_none() {
             self.first_offset = i64::MAX;

@@ -4,6 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use planted_bugs::planted;
+
 use super::shared::Files;
 use crate::log_dir::METADATA_FILE;
 use crate::names::Names;
@@ -51,10 +53,7 @@ impl Claim {
 
 /// Syncs the file with the directory's topic id.
 fn sync_metadata(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
-    #[cfg(feature = "planted")]
-    if crate::planted::leaves_out(crate::planted::FirstSync::TopicId) {
-        return Ok(());
-    }
+    planted!(TopicIdUnsynced, return Ok(()));
     match disk.open(&dir.join(METADATA_FILE), OpenMode::Read) {
         Ok(metadata) => metadata.sync(),
         Err(error) if error.failure == DiskFailure::NotFound => Ok(()),
@@ -63,9 +62,6 @@ fn sync_metadata(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
 }
 
 fn sync_dirs(disk: &dyn Disk, log_dir: &Path) -> Result<(), DiskError> {
-    #[cfg(feature = "planted")]
-    if crate::planted::leaves_out(crate::planted::FirstSync::FolderName) {
-        return Ok(());
-    }
+    planted!(PartitionDirUnsynced, return Ok(()));
     disk.sync_dir(log_dir)
 }

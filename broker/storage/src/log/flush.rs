@@ -1,6 +1,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use planted_bugs::planted;
+
 use super::segment::Segment;
 use super::shared::{Files, LogShared};
 use super::{Log, OffsetPosition};
@@ -45,6 +47,8 @@ impl FlushPlan {
     /// # Errors
     /// If this or an earlier flush failed.
     pub fn run(&self) -> Result<(), DiskError> {
+        planted!(ConcurrentFlushes, return self.sync(&Files::default()));
+        planted!(FailedSyncRetried, _ = self.sync(&Files::default()));
         match &self.active {
             Some(active) if !self.has_files_to_sync() && self.shared.claim().is_durable() => {
                 self.sync_active(active)
@@ -83,15 +87,6 @@ impl FlushPlan {
         failure.check(&self.dir)
     }
 
-    /// Injected bug: does not wait for an in-flight flush of the same log.
-    ///
-    /// # Errors
-    /// If a disk operation fails.
-    #[cfg(feature = "planted")]
-    pub fn run_at_once(&self) -> Result<(), DiskError> {
-        self.sync(&Files::default())
-    }
-
     fn sync(&self, files: &Files) -> Result<(), DiskError> {
         for segment in &self.closed {
             segment.sync()?;
@@ -108,10 +103,7 @@ impl FlushPlan {
     }
 
     fn sync_names(&self) -> Result<(), DiskError> {
-        #[cfg(feature = "planted")]
-        if crate::planted::leaves_out(crate::planted::FirstSync::FileNames) {
-            return Ok(());
-        }
+        planted!(SegmentNamesUnsynced, return Ok(()));
         self.disk.sync_dir(&self.dir)
     }
 }

@@ -25,6 +25,7 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::records::{
     BATCH_OVERHEAD, Batch, BatchHeader, TransactionMarker, patch_base_offset,
     patch_log_append_time, patch_partition_leader_epoch,
@@ -329,10 +330,7 @@ impl Log {
 
     /// Returns a guard for modifying files, if the log is writable and owns its directory.
     fn writable_dir<'a>(&self, shared: &'a LogShared) -> Option<InFolder<'a>> {
-        #[cfg(feature = "planted")]
-        if crate::planted::ignores_leaving() {
-            return shared.in_dir();
-        }
+        planted!(ReleasedDirModified, return shared.in_dir());
         shared.in_dir().filter(|_| !self.failed)
     }
 

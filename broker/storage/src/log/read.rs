@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use planted_bugs::planted;
 use protocol::records::{BatchHeader, RecordsError};
 use protocol::{FileSlice, Segment as Piece};
 
@@ -86,7 +87,9 @@ impl ColdRead {
     /// # Errors
     /// As [`ColdRead::run`].
     pub fn run_and_look(&self, cached: bool) -> Result<Option<FoundBatches>, ReadError> {
-        let mut found = self.read_from(&self.segment, cached)?;
+        let segment = &self.segment;
+        planted!(ReadSkipsSegment, segment => self.next.as_ref().unwrap_or(segment));
+        let mut found = self.read_from(segment, cached)?;
         if let (Found::Nothing, Some(next)) = (&found, &self.next)
             && self.upper.offset > next.base_offset()
         {

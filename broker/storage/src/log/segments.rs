@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::records::BatchHeader;
 
 use super::aborted::{AbortedState, lists_from};
@@ -223,16 +224,13 @@ impl Opener<'_> {
             segment.hold_until_synced()?;
         }
         let verify_from = if unflushed { self.state.recovery_point } else { i64::MAX };
-        #[cfg(feature = "planted")]
-        let verify_from = if crate::planted::trusts_tails() { i64::MAX } else { verify_from };
+        planted!(TailCrcUnchecked, verify_from => i64::MAX);
         // The indexed markers may have been lost in the crash.
         segment.aborted(|list| list.remove())?;
         let mut has_markers = false;
         let look = &mut |header: &BatchHeader| has_markers |= header.is_control();
         let scan = segment.scan(0, verify_from, interval, look)?;
-        #[cfg(feature = "planted")]
-        let has_markers =
-            has_markers && !crate::planted::forgets(crate::planted::Forgotten::AbortedInTail);
+        planted!(TailAbortsLost, has_markers = false);
         if has_markers {
             segment.aborted(|list| {
                 list.want_file();

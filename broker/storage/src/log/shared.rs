@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use planted_bugs::planted;
 
 use super::claim::Claim;
 use super::compaction::progress::Progress;
@@ -183,10 +184,7 @@ impl LogShared {
     /// Returns a guard for modifying files, or `None` if the log has released its directory.
     pub(super) fn in_dir(&self) -> Option<InFolder<'_>> {
         let _stays = self.folder.read();
-        #[cfg(feature = "planted")]
-        if crate::planted::ignores_leaving() {
-            return Some(InFolder { shared: self, _stays });
-        }
+        planted!(ReleasedDirModified, return Some(InFolder { shared: self, _stays }));
         (!self.has_left()).then_some(InFolder { shared: self, _stays })
     }
 

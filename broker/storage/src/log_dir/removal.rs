@@ -9,6 +9,8 @@
 
 use std::path::{Path, PathBuf};
 
+use planted_bugs::planted;
+
 use super::offsets::{HIGH_WATERMARKS, RECOVERY_POINTS, START_OFFSETS};
 use super::{DELETE_SUFFIX, Folder, LogDir, STRAY_SUFFIX, UNCLAIMED};
 use crate::checkpoint::PartitionName;
@@ -223,10 +225,7 @@ impl LogDir {
     /// # Errors
     /// When a file cannot be written.
     pub(super) fn write_without(&self, names: &[PartitionName]) -> Result<(), DiskError> {
-        #[cfg(feature = "planted")]
-        if crate::planted::keeps_entries() {
-            return Ok(());
-        }
+        planted!(RemovedPartitionCheckpointed, return Ok(()));
         let may_be_there = || {
             let known = self.known.lock();
             names.iter().any(|name| known.stale.contains_key(name))

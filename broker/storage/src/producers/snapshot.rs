@@ -9,6 +9,8 @@ use std::io::IoSlice;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use planted_bugs::planted;
+
 use super::Producers;
 use super::producer::{Producer, SeenBatch};
 use crate::log::file_name;
@@ -168,9 +170,7 @@ fn put(id: i64, producer: &Producer, batch: &SeenBatch, out: &mut Vec<u8>) {
     out.extend_from_slice(&batch.timestamp.to_be_bytes());
     out.extend_from_slice(&producer.coordinator_epoch.to_be_bytes());
     let transaction = producer.transaction;
-    #[cfg(feature = "planted")]
-    let transaction =
-        transaction.filter(|_| !crate::planted::forgets(crate::planted::Forgotten::Running));
+    planted!(SnapshotOmitsTransactions, transaction => None);
     out.extend_from_slice(&transaction.unwrap_or(NO_TRANSACTION).to_be_bytes());
 }
 

@@ -4,6 +4,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
+use planted_bugs::planted;
+
 use super::Change;
 use crate::Job;
 
@@ -74,8 +76,8 @@ impl<'a> Balance<'a> {
         (self.total / workers, self.total % workers)
     }
 
-    /// Removes jobs above each worker's share, unstarted ones first. Returns the revoked jobs.
-    pub(super) fn take_excess(&mut self) -> Vec<&'a Job> {
+    /// Removes jobs above each worker's share, unstarted ones first.
+    pub(super) fn take_excess(&mut self) {
         let (share, larger) = self.share();
         let mut loads: Vec<&mut Load<'a>> = self.loads.iter_mut().collect();
         // The most loaded workers get the larger shares.
@@ -92,8 +94,8 @@ impl<'a> Balance<'a> {
             load.revoked = take(&mut load.running, excess - freed.len(), &mut taken);
             load.count -= excess;
             self.free.extend(freed);
+            planted!(AssignWhileRevoking, self.free.extend(&load.revoked));
         }
-        self.loads.iter().flat_map(|load| load.revoked.iter().copied()).collect()
     }
 
     /// Assigns each free job to the worker with capacity that has the fewest jobs of the same

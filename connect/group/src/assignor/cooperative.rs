@@ -51,10 +51,7 @@ impl Assignor {
         for mut balance in [connectors, tasks] {
             // The fair share is unknown while a missing worker may return.
             if self.missing.is_empty() {
-                let revoked = balance.take_excess();
-                if planted!(self, AssignWhileRevoking) {
-                    revoked.into_iter().for_each(|job| balance.add_free(job));
-                }
+                balance.take_excess();
             }
             balance.finish(&mut changes);
         }

@@ -48,20 +48,12 @@ pub struct Assignor {
     owners: BTreeMap<Job, String>,
     /// End of the delay for each missing worker, by URL.
     missing: BTreeMap<String, u64>,
-    #[cfg(feature = "planted")]
-    pub(crate) planted: Option<crate::Planted>,
 }
 
 impl Assignor {
     /// Creates an assignor. `max_delay_ms` is `scheduled.rebalance.max.delay.ms`.
     pub fn new(max_delay_ms: u32) -> Assignor {
-        Assignor {
-            max_delay_ms,
-            owners: BTreeMap::new(),
-            missing: BTreeMap::new(),
-            #[cfg(feature = "planted")]
-            planted: None,
-        }
+        Assignor { max_delay_ms, owners: BTreeMap::new(), missing: BTreeMap::new() }
     }
 
     /// Distributes `configured` among the workers.

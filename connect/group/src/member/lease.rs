@@ -17,6 +17,8 @@
 //!
 //! Any other worker drops them immediately, to release files and connections for their successors.
 
+use planted_bugs::planted;
+
 use super::{Member, Phase, Settings, Synced};
 use crate::Work;
 
@@ -68,13 +70,15 @@ pub(super) struct Suspension {
 impl Member {
     /// Handles a heartbeat response. `sent_at` must be taken before sending the request.
     pub fn heartbeat_answered(&mut self, answer: Heartbeat, sent_at: u64, now: u64) {
-        let sent_at = if planted!(self, LeaseFromAnswer) { now } else { sent_at };
+        planted!(LeaseStartsAtResponse, sent_at => now);
         // A coordinator awaiting this member's SyncGroup also returns no error.
-        let is_stable = (answer == Heartbeat::Accepted && self.phase == Phase::Stable)
-            || planted!(self, RebalanceTimeoutIgnored);
+        let is_stable = answer == Heartbeat::Accepted && self.phase == Phase::Stable;
+        planted!(RebalanceTimeoutIgnored, is_stable => true);
         let Some(generation) = &mut self.generation else { return };
         let lease = &mut generation.lease;
-        if lease.end(&self.settings) <= now && !planted!(self, EndedLeaseRenewed) {
+        let is_expired = lease.end(&self.settings) <= now;
+        planted!(ExpiredLeaseRenewed, is_expired => false);
+        if is_expired {
             return;
         }
         lease.heard_at = lease.heard_at.max(sent_at);
@@ -108,6 +112,7 @@ impl Member {
     /// Marks started jobs that are no longer owned and may be reassigned. Nothing runs until they
     /// stop.
     pub(super) fn mark_leftovers(&mut self) {
+        planted!(JoinBeforeStopped, return);
         self.leftovers.extend(self.started_but_not_owned().cloned().collect::<Vec<_>>());
     }
 
@@ -118,7 +123,8 @@ impl Member {
 
     /// Returns whether all started jobs must be aborted because they can never resume.
     pub fn must_drop_jobs(&self) -> bool {
-        !self.leftovers.is_empty() && !planted!(self, LeftoversRun)
+        planted!(StaleJobsKeepRunning, return false);
+        !self.leftovers.is_empty()
     }
 
     /// Reports the group's state to a suspended member just before JoinGroup.
@@ -171,8 +177,8 @@ impl Member {
         let Some(mut suspension) = self.suspension.take() else { return };
         let step = synced.generation.checked_sub(suspension.generation);
         // A static member that rejoins the same generation receives only that generation's delta.
-        let is_same = (step == Some(0) && synced.is_leader && !suspension.has_assigned)
-            || planted!(self, ResumedWithoutProof);
+        let is_same = step == Some(0) && synced.is_leader && !suspension.has_assigned;
+        planted!(ResumeAfterMissedGeneration, is_same => true);
         if is_same {
             self.owned.append(&mut suspension.owned);
         }

@@ -29,6 +29,7 @@ mod lease;
 use std::sync::Arc;
 
 use lease::{Lease, Suspension};
+use planted_bugs::planted;
 
 use crate::assignor::{Assignor, Change, Worker};
 use crate::{Assignment, Job, Protocol, WireError, Work, WorkerState, wire};
@@ -112,8 +113,6 @@ pub struct Member {
     jobs_of_others: Option<Arc<Work>>,
     suspension: Option<Suspension>,
     pub(crate) assignor: Assignor,
-    #[cfg(feature = "planted")]
-    pub(crate) planted: Option<crate::Planted>,
 }
 
 /// A SyncGroup response.
@@ -178,8 +177,6 @@ impl Member {
             is_alone: false,
             jobs_of_others: None,
             suspension: None,
-            #[cfg(feature = "planted")]
-            planted: None,
         })
     }
 
@@ -253,7 +250,8 @@ impl Member {
 
     /// Returns whether all revoked jobs have stopped.
     pub fn may_join(&self) -> bool {
-        self.started_but_not_owned().next().is_none() || planted!(self, JoinBeforeStopped)
+        planted!(JoinBeforeStopped, return true);
+        self.started_but_not_owned().next().is_none()
     }
 
     /// Returns whether jobs keep running during a rebalance.
@@ -269,9 +267,7 @@ impl Member {
     /// Returns the JoinGroup protocols in order of preference, each with the worker's state.
     pub fn protocols(&mut self) -> Vec<(Protocol, Vec<u8>)> {
         self.prepare_join();
-        if !planted!(self, JoinBeforeStopped) {
-            self.mark_leftovers();
-        }
+        self.mark_leftovers();
         if !self.is_behind() {
             // A Java leader does not revoke a deleted job that it never saw.
             let sets = [&self.configs.work, &self.running, &self.stopping];
@@ -295,9 +291,7 @@ impl Member {
     pub fn assigned(&mut self, synced: Synced<'_>, now: u64) -> Result<(), WireError> {
         let mut assignment = Assignment::decode(synced.assignment).inspect_err(|_| self.lost())?;
         self.check_lease(now);
-        if planted!(self, SuspendedForEver) && self.is_suspended() {
-            return Ok(());
-        }
+        planted!(SuspensionNeverEnds, let None = self.suspension else { return Ok(()) });
         let revoked = std::mem::take(&mut assignment.revoked);
         if !synced.protocol.is_cooperative() {
             self.owned.clear();
@@ -312,10 +306,11 @@ impl Member {
         }
         // A returning static member receives its last assignment again, which is only a delta.
         let may_be_old = self.settings.is_static && self.generation.is_none();
-        let needs_rejoin = may_be_old
-            || (assignment.failed && synced.is_leader)
-            || (!revoked.is_empty() && !planted!(self, NoRejoinAfterRevocation));
-        let sent_at = if planted!(self, LeaseFromAnswer) { now } else { synced.sent_at };
+        planted!(NoRejoinAfterRevocation, revoked => Work::new());
+        let needs_rejoin =
+            may_be_old || (assignment.failed && synced.is_leader) || !revoked.is_empty();
+        let sent_at = synced.sent_at;
+        planted!(LeaseStartsAtResponse, sent_at => now);
         self.phase = Phase::Stable;
         self.generation = Some(Generation {
             id: synced.generation,
@@ -454,7 +449,9 @@ impl Member {
             self.stopping.extend(stop.iter().cloned());
             actions.push(Action::Stop(stop));
         }
-        if !may_run || (self.is_behind() && !planted!(self, StartBeforeCaughtUp)) {
+        let may_start = may_run && !self.is_behind();
+        planted!(StartBeforeCaughtUp, may_start => may_run);
+        if !may_start {
             return;
         }
         let start: Work = (self.owned.difference(&self.running))
@@ -471,9 +468,10 @@ impl Member {
         match (self.phase, &self.generation) {
             (Phase::Behind { has_read }, _) => has_read,
             (Phase::Stable, Some(generation)) => {
+                let is_expired = generation.lease.end(&self.settings) <= now;
+                planted!(ExpiredLeaseRenewed, is_expired => false);
                 self.is_outdated(generation)
-                    || (generation.lease.end(&self.settings) <= now
-                        && !planted!(self, EndedLeaseRenewed))
+                    || is_expired
                     || self.delay_end(generation).is_some_and(|end| end <= now)
             }
             _ => false,
@@ -483,7 +481,8 @@ impl Member {
     /// Returns when the leader assigns delayed jobs. Its JoinGroup triggers the rebalance.
     fn delay_end(&self, generation: &Generation) -> Option<u64> {
         let delay_ms = generation.assignment.delay_ms;
-        (generation.is_leader && delay_ms > 0 && !planted!(self, DelayNeverEnds))
+        planted!(RebalanceDelayNeverEnds, return None);
+        (generation.is_leader && delay_ms > 0)
             .then(|| generation.assigned_at.saturating_add(delay_ms.into()))
     }
 

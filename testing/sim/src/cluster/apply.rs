@@ -161,7 +161,7 @@ impl World {
             let before = self.process(machine).and_then(|process| {
                 process.applied.topic_by_id(&topic.id).map(|known| Arc::ptr_eq(known, &topic))
             });
-            let same = before == Some(true) && self.bug.and_then(|bug| bug.replica()).is_none();
+            let same = before == Some(true) && !matches!(self.bug, Some(super::Bug::Replica(_)));
             let rules = self.rules(machine, image, &topic);
             for (index, partition) in topic.iter() {
                 if self.overlooks(machine, (topic.id, index)) {
@@ -290,7 +290,6 @@ impl World {
     }
 
     fn opened(&mut self, machine: usize, key: Key, mut hosted: Hosted) {
-        hosted.replica.plant(self.bug.and_then(|bug| bug.replica()));
         hosted.is_compacted = self.plan.is_compacted(&hosted.topic);
         let log = hosted.replica.log();
         let range = log.start_offset()..log.end_offset();

@@ -2,23 +2,22 @@
 
 use super::Scenario;
 use super::mistake::Mistake;
+use crate::bugs;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    Replica(replica::Planted),
-    Controller(quorum::controller::Planted),
-    Quorum(quorum::raft::Planted),
+    Replica(bugs::Bug),
+    Controller(bugs::Bug),
+    Quorum(bugs::Bug),
     Broker(Mistake),
 }
 
 impl Bug {
     pub fn all() -> Vec<Bug> {
-        let replica = replica::Planted::ALL.into_iter().map(Bug::Replica);
-        let controller = quorum::controller::Planted::ALL.into_iter().map(Bug::Controller);
-        let quorum = [
-            quorum::raft::Planted::StaleLeaderAnswers,
-            quorum::raft::Planted::AcknowledgeBeforeMajority,
-        ];
+        let replica =
+            bugs::REPLICA.iter().chain([&bugs::ReadSkipsSegment]).copied().map(Bug::Replica);
+        let controller = bugs::CONTROLLER.iter().copied().map(Bug::Controller);
+        let quorum = [bugs::DeposedLeaderResponds, bugs::AckBeforeMajority];
         let broker = Mistake::ALL.into_iter().map(Bug::Broker);
         replica.chain(controller).chain(quorum.map(Bug::Quorum)).chain(broker).collect()
     }
@@ -26,37 +25,39 @@ impl Bug {
     /// Returns the command-line name.
     pub fn name(self) -> String {
         match self {
-            Bug::Replica(bug) => format!("replica-{bug:?}"),
-            Bug::Controller(bug) => format!("controller-{bug:?}"),
-            Bug::Quorum(bug) => format!("quorum-{bug:?}"),
+            Bug::Replica(bug) => format!("replica-{bug}"),
+            Bug::Controller(bug) => format!("controller-{bug}"),
+            Bug::Quorum(bug) => format!("quorum-{bug}"),
             Bug::Broker(bug) => format!("broker-{bug:?}"),
         }
     }
 
     /// Returns the scenario to try first.
     pub fn scenario(self) -> Scenario {
-        use quorum::controller::Planted as C;
-        use replica::Planted as R;
         match self {
-            Bug::Replica(R::FetchBeforeFlush) => Scenario::PowerLoss,
-            Bug::Replica(R::ProgressKept) => Scenario::Elections,
-            Bug::Replica(R::BrokerEpochIgnored | R::ProgressOfOldDisk) => Scenario::Disks,
-            Bug::Replica(R::ProgressWiped | R::ReadSkipsSegment) => Scenario::Kills,
-            Bug::Replica(R::EligibleIgnored | R::KeepsCommitted) => Scenario::Kills,
+            Bug::Replica(bugs::FetchBeforeFlush) => Scenario::PowerLoss,
+            Bug::Replica(bugs::ProgressKeptAcrossEpochs) => Scenario::Elections,
+            Bug::Replica(bugs::FollowerEpochIgnored | bugs::LostDiskKeepsProgress) => {
+                Scenario::Disks
+            }
+            Bug::Replica(bugs::ProgressResetOnAssignment | bugs::ReadSkipsSegment) => {
+                Scenario::Kills
+            }
+            Bug::Replica(bugs::ElrIgnored | bugs::CommittedNeverTruncated) => Scenario::Kills,
             Bug::Replica(_) => Scenario::Partitions,
             Bug::Controller(
-                C::EmptyDiskInSync
-                | C::OldDiskInSync
-                | C::BrokerEpochIgnored
-                | C::UnregisteredStaysEligible,
+                bugs::EmptyDiskInSync
+                | bugs::StaleDiskInSync
+                | bugs::BrokerEpochIgnored
+                | bugs::UnregisteredStaysEligible,
             ) => Scenario::Disks,
-            Bug::Controller(C::EligibleByOldMinimum) => Scenario::Kills,
-            Bug::Controller(C::EmptyLogLeads) => Scenario::AnyLeader,
-            Bug::Controller(C::NoNewEpoch) => Scenario::PowerLoss,
-            Bug::Controller(C::ReassignedBeforeInSync) => Scenario::Reassignments,
-            Bug::Controller(C::NeverFences) => Scenario::Partitions,
-            Bug::Controller(C::PartitionEpochIgnored) => Scenario::Elections,
-            Bug::Controller(C::TopicIdIgnored) => Scenario::Topics,
+            Bug::Controller(bugs::LaggingReplicaEligible) => Scenario::Kills,
+            Bug::Controller(bugs::EmptyReplicaElected) => Scenario::AnyLeader,
+            Bug::Controller(bugs::LeaderEpochNotBumped) => Scenario::PowerLoss,
+            Bug::Controller(bugs::ReassignedBeforeInSync) => Scenario::Reassignments,
+            Bug::Controller(bugs::BrokersNeverFenced) => Scenario::Partitions,
+            Bug::Controller(bugs::PartitionEpochIgnored) => Scenario::Elections,
+            Bug::Controller(bugs::TopicIdIgnored) => Scenario::Topics,
             Bug::Controller(_) => Scenario::Everything,
             Bug::Quorum(_) => Scenario::Elections,
             Bug::Broker(Mistake::EpochNotedUnflushed) => Scenario::PowerLoss,
@@ -122,12 +123,14 @@ impl Bug {
 
     /// Returns whether detection takes hundreds of seeds.
     pub fn is_rare(self) -> bool {
-        use replica::Planted as R;
         matches!(
             self,
             Bug::Replica(
-                R::FetchBeforeFlush | R::ProgressKept | R::KeepsCommitted | R::ProgressOfOldDisk
-            ) | Bug::Controller(quorum::controller::Planted::BrokerEpochIgnored)
+                bugs::FetchBeforeFlush
+                    | bugs::ProgressKeptAcrossEpochs
+                    | bugs::CommittedNeverTruncated
+                    | bugs::LostDiskKeepsProgress
+            ) | Bug::Controller(bugs::BrokerEpochIgnored)
                 | Bug::Broker(
                     Mistake::PauseNeverEnds
                         | Mistake::StaleCheckpoints
@@ -138,10 +141,10 @@ impl Bug {
         )
     }
 
-    pub(super) fn replica(self) -> Option<replica::Planted> {
+    pub(super) fn planted(self) -> Option<bugs::Bug> {
         match self {
-            Bug::Replica(bug) => Some(bug),
-            _ => None,
+            Bug::Replica(bug) | Bug::Controller(bug) | Bug::Quorum(bug) => Some(bug),
+            Bug::Broker(mistake) => mistake.planted(),
         }
     }
 }

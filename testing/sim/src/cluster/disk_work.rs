@@ -73,7 +73,7 @@ type Ran = (FlushPlan, Result<(), DiskError>);
 /// in completion order.
 fn run_at_once(disk: &SimDisk, plan: FlushPlan, other: FlushPlan) -> Vec<Ran> {
     let run = |plan: FlushPlan| {
-        let result = plan.run_at_once();
+        let result = plan.run();
         (plan, result)
     };
     let (todo, done) = (Arc::new(Mutex::new(Some(other))), Arc::new(Mutex::new(Vec::new())));
@@ -246,7 +246,6 @@ impl World {
     }
 
     pub(super) fn flushed(&mut self, machine: usize, key: Key) -> Result<(), String> {
-        let retries = self.has(Mistake::FailedSyncRetried);
         let disk = self.machines[machine].disk.clone();
         let Some(process) = self.process(machine) else { return Ok(()) };
         let Some(hosted) = process.partitions.get_mut(&key) else {
@@ -255,10 +254,6 @@ impl World {
         let mut plans = std::mem::take(&mut hosted.flushing).into_iter();
         let ran = match (plans.next(), plans.next()) {
             (Some(plan), Some(other)) => run_at_once(&disk, plan, other),
-            (Some(plan), None) if retries => {
-                let result = plan.run_at_once().or_else(|_| plan.run_at_once());
-                vec![(plan, result)]
-            }
             (Some(plan), None) => {
                 let result = plan.run();
                 vec![(plan, result)]

@@ -272,11 +272,6 @@ impl Machine {
             // A replaced disk needs bootstrap contacts, since all initial voters may be gone.
             node.add_contacts(0..plan.machines as i32);
         }
-        match bug {
-            Some(Bug::Quorum(bug)) => node.plant(bug),
-            Some(Bug::Controller(bug)) => node.plant_controller(bug),
-            _ => {}
-        }
         Ok(node)
     }
 }

@@ -1,6 +1,6 @@
 //! Bugs injected into the broker code that drives the state machines.
 
-use storage::planted::FirstSync;
+use crate::bugs;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mistake {
@@ -188,11 +188,16 @@ impl Mistake {
     ];
 
     /// Returns the sync to skip in a log's first flush.
-    pub(super) fn first_sync(self) -> Option<FirstSync> {
+    pub(super) fn planted(self) -> Option<bugs::Bug> {
         match self {
-            Mistake::FileNamesUnsynced => Some(FirstSync::FileNames),
-            Mistake::TopicIdUnsynced => Some(FirstSync::TopicId),
-            Mistake::FolderNameUnsynced => Some(FirstSync::FolderName),
+            Mistake::FileNamesUnsynced => Some(bugs::SegmentNamesUnsynced),
+            Mistake::TopicIdUnsynced => Some(bugs::TopicIdUnsynced),
+            Mistake::FolderNameUnsynced => Some(bugs::PartitionDirUnsynced),
+            Mistake::CleansAfterLeaving => Some(bugs::ReleasedDirModified),
+            Mistake::RemovedStayInCheckpoints => Some(bugs::RemovedPartitionCheckpointed),
+            Mistake::CompactedUnsynced => Some(bugs::CompactedSegmentUnsynced),
+            Mistake::FlushesAtOnce => Some(bugs::ConcurrentFlushes),
+            Mistake::FailedSyncRetried => Some(bugs::FailedSyncRetried),
             _ => None,
         }
     }

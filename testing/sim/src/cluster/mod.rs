@@ -104,19 +104,9 @@ pub fn run(
     bug: Option<Bug>,
     trace: bool,
 ) -> Result<Report, Violation> {
-    let has = |mistake| bug == Some(Bug::Broker(mistake));
-    storage::planted::ignore_leaving(has(Mistake::CleansAfterLeaving));
-    storage::planted::keep_entries(has(Mistake::RemovedStayInCheckpoints));
-    storage::planted::trust_compaction(has(Mistake::CompactedUnsynced));
-    storage::planted::leave_out(match bug {
-        Some(Bug::Broker(mistake)) => mistake.first_sync(),
-        _ => None,
-    });
-    let mut world = World::new(seed, scenario, bug, trace);
-    let result = world.run();
-    storage::planted::ignore_leaving(false);
-    storage::planted::keep_entries(false);
-    storage::planted::trust_compaction(false);
-    storage::planted::leave_out(None);
-    result.map_err(|what| Violation { seed, step: world.now() as u32, what })
+    crate::simulate(seed, bug.and_then(Bug::planted), || {
+        let mut world = World::new(seed, scenario, bug, trace);
+        let result = world.run();
+        result.map_err(|what| Violation { seed, step: world.now() as u32, what })
+    })
 }

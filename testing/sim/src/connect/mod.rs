@@ -25,9 +25,8 @@ mod plan;
 mod worker;
 mod world;
 
-pub use connect_group::Planted as Bug;
-
-use crate::Violation;
+use crate::bugs::Bug;
+use crate::{Violation, simulate};
 use world::{Checked, World};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -70,7 +69,7 @@ impl Report {
 /// # Errors
 /// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
-    report_of(seed, World::new(seed, bug, trace), World::run)
+    simulate(seed, bug, || report_of(seed, World::new(seed, trace), World::run))
 }
 
 /// Runs one worker through a coordinator outage longer than its lease.
@@ -78,7 +77,7 @@ pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation
 /// # Errors
 /// As for [`run`], or if suspended jobs do not resume from their positions.
 pub fn run_outage(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
-    report_of(seed, World::new(seed, bug, trace), World::run_outage)
+    simulate(seed, bug, || report_of(seed, World::new(seed, trace), World::run_outage))
 }
 
 fn report_of(
@@ -90,7 +89,7 @@ fn report_of(
     Ok(Report { simulated_ms: world.now, ..world.report })
 }
 
-/// Returns the violation from the first of `seeds` seeds that exposes an injected bug.
+/// Returns the violation from the first of `seeds` seeds that exposes a planted bug.
 pub fn find(bug: Bug, seeds: u64) -> Option<Violation> {
     (0..seeds).find_map(|seed| run(seed, Some(bug), false).err())
 }

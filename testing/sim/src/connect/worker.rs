@@ -82,7 +82,6 @@ impl World {
         let client = Client { instance_id, ..Client::default() };
         let settings = Settings { url, ..self.plan.settings.clone() };
         let mut member = Member::new(settings).map_err(|error| error.to_string())?;
-        member.plant(self.bug);
         let config_offset = self.configs.end();
         member.config_read(config_offset as i64, self.configs.work(config_offset));
         let process = Process {

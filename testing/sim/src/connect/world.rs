@@ -6,12 +6,12 @@ use connect_group::Job;
 use fastrand::Rng;
 use groups::coordinator::WriteId;
 
+use super::Report;
 use super::check::Checker;
 use super::configs::ConfigTopic;
 use super::coordinator::{Broker, Caller, Request, Response};
 use super::plan::Plan;
 use super::worker::Machine;
-use super::{Bug, Report};
 use crate::network::{Network, Weather};
 
 /// The error describes an invariant violation.
@@ -71,7 +71,6 @@ pub(super) struct World {
     pub(super) now: u64,
     pub(super) random: Rng,
     pub(super) plan: Plan,
-    pub(super) bug: Option<Bug>,
     pub(super) network: Network,
     pub(super) broker: Broker,
     pub(super) machines: Vec<Machine>,
@@ -86,13 +85,12 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(seed: u64, bug: Option<Bug>, trace: bool) -> World {
+    pub(super) fn new(seed: u64, trace: bool) -> World {
         let mut random = Rng::with_seed(seed);
         let plan = Plan::new(&mut random);
         let lost = super::plan::pick(&mut random, [0, 5, 50]);
         World {
             now: 0,
-            bug,
             network: Network::new(Weather { lost, twice: 0, late: lost }),
             broker: Broker::new(&mut random),
             machines: (0..plan.workers).map(|index| Machine::new(index, &mut random)).collect(),

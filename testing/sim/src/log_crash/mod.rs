@@ -26,7 +26,8 @@ use std::sync::Arc;
 use protocol::records::Batch;
 use storage::{BoundedDisk, Disk, Log, LogConfig, LogDir};
 
-use crate::{Planted, Violation};
+use crate::bugs::{self, Bug};
+use crate::{Violation, simulate};
 use sim_disk::{SimDisk, data_dir};
 
 /// Statistics of a run, used by tests to assert coverage.
@@ -63,33 +64,20 @@ fn config() -> LogConfig {
 ///
 /// # Errors
 /// Returns the first invariant violation.
-pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Violation> {
-    storage::planted::trust_tails(planted == Some(Planted::TailsTrusted));
-    storage::planted::leave_out(match planted {
-        Some(Planted::FirstSyncLeftOut(sync)) => Some(sync),
-        _ => None,
-    });
-    storage::planted::forget(match planted {
-        Some(Planted::Forgotten(what)) => Some(what),
-        _ => None,
-    });
-    let result = run_steps(seed, steps, planted);
-    storage::planted::forget(None);
-    storage::planted::leave_out(None);
-    storage::planted::trust_tails(false);
-    result
+pub fn run(seed: u64, steps: u32, bug: Option<Bug>) -> Result<Report, Violation> {
+    simulate(seed, bug, || run_steps(seed, steps))
 }
 
-fn run_steps(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Violation> {
+fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
     let violation = |step: u32, what: String| Violation { seed, step, what };
-    let mut run = Run::new(seed, planted).map_err(|what| violation(0, what))?;
+    let mut run = Run::new(seed).map_err(|what| violation(0, what))?;
     for step in 0..steps {
         run.step = step;
         run.random_step().map_err(|what| violation(step, what))?;
     }
     run.crash(true).map_err(|what| violation(steps, what))?;
     let mut report = run.report;
-    if planted.is_none() {
+    if planted_bugs::active().is_none() {
         let compacted = compacted::run(seed, steps, &mut report);
         compacted.map_err(|(step, what)| violation(step, format!("compacted: {what}")))?;
     }
@@ -98,7 +86,6 @@ fn run_steps(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, 
 
 struct Run {
     step: u32,
-    planted: Option<Planted>,
     random: fastrand::Rng,
     disk: SimDisk,
     dir: LogDir,
@@ -116,15 +103,14 @@ struct Run {
 }
 
 impl Run {
-    fn new(seed: u64, planted: Option<Planted>) -> Result<Self, String> {
+    fn new(seed: u64) -> Result<Self, String> {
         let disk = SimDisk::new(seed);
-        if planted == Some(Planted::SyncDoesNothing) {
+        if bugs::SyncDoesNothing.is_active() {
             disk.break_sync();
         }
         let (dir, log) = open(&disk)?;
         Ok(Self {
             step: 0,
-            planted,
             random: fastrand::Rng::with_seed(seed ^ 0x5eed),
             disk,
             dir,

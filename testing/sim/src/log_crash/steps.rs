@@ -6,7 +6,7 @@ use storage::log::FlushPlan;
 
 use super::transactions::is_transactional;
 use super::{Run, open};
-use crate::Planted;
+use crate::bugs;
 
 /// Number of producers with an id.
 pub(super) const PRODUCERS: i64 = 3;
@@ -77,7 +77,7 @@ impl Run {
             return Err(format!("appended up to {}", appended.last_offset));
         }
         self.written = self.end;
-        if self.planted == Some(Planted::AcknowledgeBeforeSync) {
+        if bugs::AckBeforeSync.is_active() {
             self.acknowledged = self.end;
         }
         Ok(())

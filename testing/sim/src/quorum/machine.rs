@@ -10,7 +10,7 @@ use quorum::raft::{Timing, Voter};
 use storage::Disk;
 
 use super::moves::Search;
-use super::{AnyBug, world::Plan};
+use super::world::Plan;
 use crate::clock::MachineClock;
 use crate::seams::AnyConfig;
 use sim_disk::{SimDisk, data_dir};
@@ -88,12 +88,7 @@ impl Machine {
         self.time.jump(ms);
     }
 
-    pub(super) fn start(
-        &mut self,
-        now: u64,
-        plan: &Plan,
-        bug: Option<AnyBug>,
-    ) -> Result<(), String> {
+    pub(super) fn start(&mut self, now: u64, plan: &Plan) -> Result<(), String> {
         self.life += 1;
         self.published = 0;
         let config = NodeConfig {
@@ -122,11 +117,6 @@ impl Machine {
         let mut node = opened.map_err(|e| text(&e))?;
         if self.founding == Founding::Forbidden {
             node.add_contacts(0..plan.voters as i32);
-        }
-        match bug {
-            Some(AnyBug::Raft(bug)) => node.plant(bug),
-            Some(AnyBug::Tables(bug)) => node.plant_in_tables(bug),
-            None => {}
         }
         self.published = node.image().offset();
         self.node = Some(node);

@@ -24,23 +24,14 @@ mod row_check;
 mod rows;
 mod world;
 
-pub use quorum::node::Planted as TableBug;
-pub use quorum::raft::Planted as Bug;
-
-use crate::Violation;
+use crate::bugs::Bug;
+use crate::{Violation, simulate};
 use world::World;
 
 /// Duration of the fault phase, in simulated milliseconds.
 pub const FAULTS_MS: u64 = 12_000;
 /// Time allowed for the quorum to recover after the fault phase.
 pub const HEAL_MS: u64 = 15_000;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum AnyBug {
-    Raft(Bug),
-    Tables(TableBug),
-}
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Report {
@@ -78,12 +69,9 @@ impl Report {
 /// # Errors
 /// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
-    run_with(seed, bug.map(AnyBug::Raft), trace)
-}
-
-/// Like [`run`], but accepts any kind of bug.
-pub fn run_with(seed: u64, bug: Option<AnyBug>, trace: bool) -> Result<Report, Violation> {
-    let mut world = World::new(seed, bug, trace);
-    let result = world.run();
-    result.map_err(|what| Violation { seed, step: world.now() as u32, what })
+    simulate(seed, bug, || {
+        let mut world = World::new(seed, trace);
+        let result = world.run();
+        result.map_err(|what| Violation { seed, step: world.now() as u32, what })
+    })
 }

@@ -12,7 +12,8 @@ use super::client::Answers;
 use super::faults::{Admin, Fault};
 use super::machine::Machine;
 use super::row_check::RowChecker;
-use super::{AnyBug, FAULTS_MS, HEAL_MS, Report};
+use super::{FAULTS_MS, HEAL_MS, Report};
+use crate::bugs;
 use crate::network::{Network, Weather};
 use crate::seams::Seeded;
 
@@ -64,7 +65,6 @@ pub(super) struct World {
     pub(super) checker: Checker,
     pub(super) report: Report,
     rows: RowChecker,
-    bug: Option<AnyBug>,
     trace: bool,
     next_note: u64,
     pub(super) healed: bool,
@@ -75,7 +75,7 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(seed: u64, bug: Option<AnyBug>, trace: bool) -> Self {
+    pub(super) fn new(seed: u64, trace: bool) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let voters = if random.bool() { 3 } else { 5 };
         let observers = random.usize(1..3);
@@ -114,7 +114,6 @@ impl World {
             checker: Checker::default(),
             report: Report::default(),
             rows: RowChecker::new(seed),
-            bug,
             trace,
             next_note: 0,
             healed: false,
@@ -333,7 +332,7 @@ impl World {
         if self.machines[machine].node.is_some() || self.gone == Some(machine) {
             return Ok(());
         }
-        self.machines[machine].start(self.now, &self.plan, self.bug)?;
+        self.machines[machine].start(self.now, &self.plan)?;
         self.move_in(machine);
         self.say(|| format!("{machine} starts"));
         self.hand_in(machine, vec![Input::Tick])
@@ -376,7 +375,7 @@ impl World {
         });
         let mut inputs: Vec<Input> = inputs.collect();
         // Finding a Raft bug takes hundreds of seeds and is faster without rows.
-        if !matches!(self.bug, Some(AnyBug::Raft(_))) {
+        if !bugs::RAFT.iter().any(|bug| bug.is_active()) {
             inputs.extend(self.rows.next_change());
         }
         self.hand_in(to, inputs)?;

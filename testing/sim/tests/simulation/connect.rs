@@ -1,10 +1,11 @@
 //! Connect workers from fixed seeds. More: `cargo xtask sim --scenario connect --seeds N`.
 #![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
-use sim::connect::{Bug, Report, find, run, run_outage};
+use sim::bugs;
+use sim::connect::{Report, find, run, run_outage};
 
 const SEEDS: u64 = 50;
-/// Seed budget for finding an injected bug.
+/// Seed budget for finding a planted bug.
 const BUG_SEEDS: u64 = 200;
 
 #[test]
@@ -20,10 +21,10 @@ fn no_task_runs_twice_and_all_run_after_healing() {
 }
 
 #[test]
-fn detects_injected_bugs() {
-    for bug in Bug::ALL {
-        let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug:?} was not found"));
-        println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
+fn detects_planted_bugs() {
+    for &bug in bugs::CONNECT_GROUP {
+        let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug} was not found"));
+        println!("{bug} after {} seeds: {}", found.seed + 1, found.what);
     }
 }
 
@@ -33,7 +34,7 @@ fn single_worker_resumes_jobs_after_coordinator_outage() {
         let report = run_outage(seed, None, false).unwrap_or_else(|broken| panic!("{broken}"));
         assert!(report.resumptions > 0, "seed {seed}: {report:?}");
     }
-    let found = run_outage(0, Some(Bug::SuspendedForEver), false).unwrap_err();
+    let found = run_outage(0, Some(bugs::SuspensionNeverEnds), false).unwrap_err();
     assert!(found.what.starts_with("long after healing"), "{found}");
 }
 

@@ -1,7 +1,7 @@
 //! Exhaustive searches over the orders of events in small quorums.
 
-use ::quorum::raft::Planted;
 use ::quorum::raft::explore::{explore, for_bug, small};
+use sim::bugs;
 
 #[test]
 fn invariants_hold_in_small_clusters() {
@@ -13,7 +13,9 @@ fn invariants_hold_in_small_clusters() {
 }
 
 #[test]
-fn detects_injected_bugs() {
-    let missed = Planted::ALL.into_iter().filter(|bug| explore(&for_bug(*bug)).is_ok());
-    assert_eq!(missed.collect::<Vec<_>>(), []);
+fn detects_planted_bugs() {
+    for &bug in bugs::RAFT {
+        let explored = bugs::with(Some(bug), || explore(&for_bug(bug.name)));
+        assert!(explored.is_err(), "{bug} was not found");
+    }
 }

@@ -9,8 +9,7 @@ mod quorum;
 mod streams;
 mod workload;
 
-use sim::{Planted, log_crash, metadata_crash};
-use storage::planted::{FirstSync, Forgotten};
+use sim::{bugs, log_crash, metadata_crash};
 
 const SEEDS: u64 = 300;
 const STEPS: u32 = 200;
@@ -53,30 +52,19 @@ fn acknowledged_metadata_survives_crashes() {
     assert!(failures > 10, "only {failures} failures");
 }
 
-/// Returns the first seed that exposes an injected bug.
+/// Returns the first seed that exposes a planted bug.
 fn found(run: impl Fn(u64) -> bool) -> Option<u64> {
     (0..SEEDS).find(|seed| run(*seed))
 }
 
 #[test]
-fn detects_injected_bugs() {
-    let all = [
-        Planted::SyncDoesNothing,
-        Planted::AcknowledgeBeforeSync,
-        Planted::TailsTrusted,
-        Planted::FirstSyncLeftOut(FirstSync::FileNames),
-        Planted::FirstSyncLeftOut(FirstSync::TopicId),
-        Planted::FirstSyncLeftOut(FirstSync::FolderName),
-        Planted::Forgotten(Forgotten::AbortedInTail),
-        Planted::Forgotten(Forgotten::Running),
-        Planted::Forgotten(Forgotten::Truncated),
-    ];
-    for planted in all {
-        let seed = found(|seed| log_crash::run(seed, STEPS, Some(planted)).is_err());
-        assert!(seed.is_some(), "{planted:?} was not found in {SEEDS} seeds");
+fn detects_planted_bugs() {
+    for bug in bugs::LOG_CRASH {
+        let seed = found(|seed| log_crash::run(seed, STEPS, Some(*bug)).is_err());
+        assert!(seed.is_some(), "{bug} was not found in {SEEDS} seeds");
     }
     let seed = found(|seed| {
-        metadata_crash::run(seed, METADATA_STEPS, Some(Planted::SyncDoesNothing)).is_err()
+        metadata_crash::run(seed, METADATA_STEPS, Some(bugs::SyncDoesNothing)).is_err()
     });
     assert!(seed.is_some(), "a metadata log without syncs was not found out in {SEEDS} seeds");
 }

@@ -1,10 +1,11 @@
 //! Whole quorums from fixed seeds. More: `cargo run --release -p sim -- quorum --seeds N`.
 #![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
-use sim::quorum::{AnyBug, Bug, Report, TableBug, run, run_with};
+use sim::bugs;
+use sim::quorum::{Report, run};
 
 const SEEDS: u64 = 150;
-/// Seed budget for finding an injected bug.
+/// Seed budget for finding a planted bug.
 const BUG_SEEDS: u64 = 1000;
 const TABLE_BUG_SEEDS: u64 = 60;
 
@@ -24,15 +25,15 @@ fn quorum_invariants_hold() {
 }
 
 #[test]
-fn detects_injected_bugs() {
+fn detects_planted_bugs() {
     let find = |bug| {
         let found = (0..BUG_SEEDS).find_map(|seed| run(seed, Some(bug), false).err());
-        let found = found.unwrap_or_else(|| panic!("{bug:?} was not found in {BUG_SEEDS} seeds"));
-        println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
+        let found = found.unwrap_or_else(|| panic!("{bug} was not found in {BUG_SEEDS} seeds"));
+        println!("{bug} after {} seeds: {}", found.seed + 1, found.what);
     };
     std::thread::scope(|scope| {
-        for bug in Bug::ALL {
-            scope.spawn(move || find(bug));
+        for bug in bugs::RAFT {
+            scope.spawn(move || find(*bug));
         }
     });
 }
@@ -40,18 +41,18 @@ fn detects_injected_bugs() {
 /// Another check detects diverging images. This one must rely on client acknowledgements.
 #[test]
 fn detects_lost_or_resurrected_row() {
-    for bug in TableBug::ALL {
+    for &bug in bugs::TABLES {
         let words = match bug {
-            TableBug::SnapshotLacksAcls => "lacks the ACL",
-            TableBug::SnapshotLacksCredentials => "lacks the SCRAM credential",
-            TableBug::SnapshotLacksTokens => "lacks the delegation token",
-            TableBug::SnapshotLacksQuotas => "lacks the quota",
+            bugs::SnapshotOmitsAcls => "lacks the ACL",
+            bugs::SnapshotOmitsCredentials => "lacks the SCRAM credential",
+            bugs::SnapshotOmitsTokens => "lacks the delegation token",
+            bugs::SnapshotOmitsQuotas => "lacks the quota",
             _ => "whose removal was acknowledged",
         };
-        let fails = |seed| run_with(seed, Some(AnyBug::Tables(bug)), false).err();
+        let fails = |seed| run(seed, Some(bug), false).err();
         let found = (0..TABLE_BUG_SEEDS).filter_map(fails).find(|of| of.what.contains(words));
-        let found = found.unwrap_or_else(|| panic!("{bug:?} was not found"));
-        println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);
+        let found = found.unwrap_or_else(|| panic!("{bug} was not found"));
+        println!("{bug} after {} seeds: {}", found.seed + 1, found.what);
     }
 }
 

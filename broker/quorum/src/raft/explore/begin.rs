@@ -31,7 +31,7 @@ impl World {
     pub(super) fn first(bounds: &Bounds) -> Result<World, String> {
         let mut world = World::new(bounds);
         if bounds.led {
-            world.time_out(bounds, 0)?;
+            world.time_out(0)?;
             world.tidy();
             world.run(bounds)?;
         }
@@ -47,7 +47,7 @@ impl World {
                     let fetches = |call: &Call| matches!(call, Call::Fetch { .. });
                     world.deliver_from(bounds, Some(node), leader, fetches)?;
                 }
-                Begun::Loses(node) => world.time_out(bounds, node)?,
+                Begun::Loses(node) => world.time_out(node)?,
             }
             world.tidy();
         }
@@ -62,13 +62,13 @@ impl World {
     fn elect(&mut self, bounds: &Bounds, node: i32, by: i32) -> Result<(), String> {
         let newest = self.nodes().map(|of| self.raft(of).epoch()).max();
         // The other must have lost its leader, too.
-        self.time_out(bounds, by)?;
+        self.time_out(by)?;
         for _ in 0..MAX_CAMPAIGNS {
             let raft = self.raft(node);
             if raft.leadership().is_some() && Some(raft.epoch()) > newest {
                 return Ok(());
             }
-            self.time_out(bounds, node)?;
+            self.time_out(node)?;
             self.tidy();
             self.deliver_from(bounds, Some(node), by, |call| matches!(call, Call::Vote { .. }))?;
         }

@@ -2,7 +2,7 @@
 
 use protocol::Uuid;
 
-use super::super::{Planted, Voter, VoterSet};
+use super::super::{Voter, VoterSet};
 use super::begin::Begun;
 use super::replica::voter;
 
@@ -52,8 +52,6 @@ pub struct Bounds {
     pub max_states: usize,
     /// Number of states between liveness checks. 0 disables them.
     pub heal_every: usize,
-    /// The bug to inject.
-    pub bug: Option<Planted>,
 }
 
 impl Bounds {

@@ -26,7 +26,7 @@ impl World {
                     return Ok(());
                 }
                 if !world.has_leader(node) {
-                    world.time_out(bounds, node)?;
+                    world.time_out(node)?;
                     world.tidy();
                 }
             }
@@ -74,7 +74,7 @@ impl World {
         let newest = leaders.max_by_key(|node| self.raft(*node).epoch());
         let Some(leader) = newest else { return Ok(false) };
         let record = MetadataRecord::ProducerIds { next_producer_id: 99 };
-        self.act(bounds, leader, false, |raft| {
+        self.act(leader, false, |raft| {
             let appended = raft.append(vec![record]);
             debug_assert!(appended.is_ok());
         })?;

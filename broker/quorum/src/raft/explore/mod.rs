@@ -35,7 +35,7 @@
 //! | a leader without followers, an observer and an entry | 4,000 | 6 |
 //! | a leader without followers changes the voters | 4,000 | 5 |
 //!
-//! `sim explore` visits up to 500,000 states per search ([`wide`]). Each injected bug is found
+//! `sim explore` visits up to 500,000 states per search ([`wide`]). Each planted bug is found
 //! after this many states ([`for_bug`]):
 //!
 //! | bug | states |
@@ -44,11 +44,11 @@
 //! | `CommitOfOlderEpoch` | 1,768 |
 //! | `TruncateCommitted` | 6 |
 //! | `ObserverCounted` | 96 |
-//! | `VoterChangeUncommitted` | 199 |
-//! | `DirectoryIgnored` | 6,035 |
+//! | `OverlappingVoterChanges` | 199 |
+//! | `DirectoryIdIgnored` | 6,035 |
 //! | `LeaderTruncates` | 46 |
-//! | `StaleLeaderAnswers` | 2,569 |
-//! | `AcknowledgeBeforeMajority` | 686 |
+//! | `DeposedLeaderResponds` | 2,569 |
+//! | `AckBeforeMajority` | 686 |
 
 mod begin;
 mod bounds;

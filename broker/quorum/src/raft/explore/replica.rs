@@ -5,8 +5,8 @@ use protocol::Uuid;
 
 use super::super::message::{Answer, Fetched};
 use super::super::{
-    Effect, HardState, LogView, Planted, Raft, RaftConfig, Request, Response, Timing, Voter,
-    VoterHistory, VoterSet,
+    Effect, HardState, LogView, Raft, RaftConfig, Request, Response, Timing, Voter, VoterHistory,
+    VoterSet,
 };
 use super::bounds::Bounds;
 use crate::log::{Frame, SnapshotId};
@@ -79,7 +79,6 @@ impl Replica {
     /// `history` is the cluster's committed log and stands in for snapshot contents.
     pub(super) fn handle(
         &mut self,
-        bug: Option<Planted>,
         history: &[Frame],
         input: impl FnOnce(&mut Raft),
     ) -> Result<Outcome, String> {
@@ -92,15 +91,15 @@ impl Replica {
                     break;
                 }
                 self.raft.persisted(0);
-                if bug == Some(Planted::AcknowledgeBeforeMajority) && self.raft.is_active() {
+                if planted_bugs::is_active("AckBeforeMajority") && self.raft.is_active() {
                     outcome.committed = Some(self.raft.log().end());
                 }
             }
             for effect in effects {
-                self.perform(bug, history, effect, &mut outcome)?;
+                self.perform(history, effect, &mut outcome)?;
             }
         }
-        if bug != Some(Planted::VoteNotDurable) {
+        if !planted_bugs::is_active("VoteNotDurable") {
             self.saved = self.raft.hard_state();
         }
         self.remember_vote()?;
@@ -113,7 +112,6 @@ impl Replica {
 
     fn perform(
         &mut self,
-        bug: Option<Planted>,
         history: &[Frame],
         effect: Effect,
         outcome: &mut Outcome,
@@ -144,7 +142,7 @@ impl Replica {
                 outcome.said.push((to, id, Said::Response(with_snapshot(response))));
             }
             Effect::Committed(offset) => outcome.committed = outcome.committed.max(Some(offset)),
-            Effect::Deposed if bug == Some(Planted::StaleLeaderAnswers) => {
+            Effect::Deposed if planted_bugs::is_active("DeposedLeaderResponds") => {
                 outcome.committed = Some(self.raft.log().end());
             }
             Effect::Diverged { end_offset, committed } => {
@@ -212,11 +210,7 @@ fn start(
         max_fetch_bytes: 1,
         seed: 0,
     };
-    let mut raft = Raft::new(config, saved, view, voters, 0);
-    if let Some(bug) = bounds.bug {
-        raft.plant(bug);
-    }
-    raft
+    Raft::new(config, saved, view, voters, 0)
 }
 
 /// Returns the last voter set in `frames`.

@@ -1,7 +1,6 @@
-//! Search scenarios, including one for each injected bug.
+//! Search scenarios, including one for each planted bug.
 
 use super::{Begun, Bounds, Budget};
-use crate::raft::Planted;
 
 const THREE: Bounds = Bounds {
     name: "",
@@ -14,7 +13,6 @@ const THREE: Bounds = Bounds {
     budget: NOTHING,
     max_states: 4_000,
     heal_every: 50,
-    bug: None,
 };
 
 const NOTHING: Budget = Budget {
@@ -143,22 +141,20 @@ pub fn wide() -> Vec<Bounds> {
     small().into_iter().map(more).collect()
 }
 
-/// Returns a small search that finds `bug`.
-pub fn for_bug(bug: Planted) -> Bounds {
+/// Returns a small search that finds the named bug while it is active.
+pub fn for_bug(bug: &str) -> Bounds {
     let timeouts = |timeouts| Budget { timeouts, ..NOTHING };
     let (begun, budget): (&[Begun], Budget) = match bug {
-        Planted::VoteNotDurable => (&[], Budget { crashes: 1, ..timeouts(2) }),
+        "VoteNotDurable" => (&[], Budget { crashes: 1, ..timeouts(2) }),
         // The follower must not immediately receive the newer frame too.
-        Planted::CommitOfOlderEpoch => (RIVALS_AGAIN, Budget { late: 1, ..timeouts(1) }),
-        Planted::TruncateCommitted => (RIVALS, NOTHING),
-        Planted::ObserverCounted => (DESERTED, Budget { entries: 1, ..NOTHING }),
-        Planted::VoterChangeUncommitted => (DESERTED, Budget { changes: 2, ..NOTHING }),
-        Planted::DirectoryIgnored => (&[], Budget { lost_disks: 1, entries: 2, ..timeouts(1) }),
-        Planted::LeaderTruncates => (REPLACED, Budget { entries: 1, ..NOTHING }),
-        Planted::StaleLeaderAnswers | Planted::AcknowledgeBeforeMajority => {
-            (&[], Budget { entries: 2, ..timeouts(2) })
-        }
+        "CommitOfOlderEpoch" => (RIVALS_AGAIN, Budget { late: 1, ..timeouts(1) }),
+        "TruncateCommitted" => (RIVALS, NOTHING),
+        "ObserverCounted" => (DESERTED, Budget { entries: 1, ..NOTHING }),
+        "OverlappingVoterChanges" => (DESERTED, Budget { changes: 2, ..NOTHING }),
+        "DirectoryIdIgnored" => (&[], Budget { lost_disks: 1, entries: 2, ..timeouts(1) }),
+        "LeaderTruncates" => (REPLACED, Budget { entries: 1, ..NOTHING }),
+        _ => (&[], Budget { entries: 2, ..timeouts(2) }),
     };
-    let observers = usize::from(bug == Planted::ObserverCounted);
-    Bounds { begun, budget, observers, bug: Some(bug), heal_every: 0, max_states: 60_000, ..THREE }
+    let observers = usize::from(bug == "ObserverCounted");
+    Bounds { begun, budget, observers, heal_every: 0, max_states: 60_000, ..THREE }
 }

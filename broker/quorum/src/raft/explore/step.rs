@@ -121,25 +121,23 @@ impl World {
             Step::Deliver { index, late_answer } => {
                 let message = self.network.remove(index);
                 let (from, id) = (message.from, message.id);
-                self.act(bounds, message.to, late_answer, |raft| match message.said {
+                self.act(message.to, late_answer, |raft| match message.said {
                     Said::Request(request) => raft.request(0, from, id, &request),
                     Said::Response(response) => raft.response(0, from, id, response),
                 })
             }
             Step::Delay { index } => {
                 self.network[index].late = true;
-                self.ask_again_for(bounds, index)
+                self.ask_again_for(index)
             }
             Step::FailAt { index } => self.fail_at(bounds, index),
-            Step::AskAgain(node) => {
-                self.act(bounds, node, false, |raft| raft.tick(REQUEST_TIMEOUT))
-            }
-            Step::TimeOut(node) => self.time_out(bounds, node),
+            Step::AskAgain(node) => self.act(node, false, |raft| raft.tick(REQUEST_TIMEOUT)),
+            Step::TimeOut(node) => self.time_out(node),
             Step::Append(node) => {
                 // Make each entry unique.
                 let entry = i64::from(node) * 100 + i64::from(self.left.entries);
                 let record = MetadataRecord::ProducerIds { next_producer_id: entry };
-                self.act(bounds, node, false, |raft| {
+                self.act(node, false, |raft| {
                     let appended = raft.append(vec![record]);
                     debug_assert!(appended.is_ok());
                 })
@@ -154,11 +152,11 @@ impl World {
                 self.replicas[node as usize] = Rc::new(replica);
                 Ok(())
             }
-            Step::Change(node, change) => self.act(bounds, node, false, |raft| {
+            Step::Change(node, change) => self.act(node, false, |raft| {
                 // A rejection is a valid outcome.
                 let _refused = raft.change_voters(0, change).is_err();
             }),
-            Step::HandOver(node) => self.act(bounds, node, false, |raft| raft.resign(0)),
+            Step::HandOver(node) => self.act(node, false, |raft| raft.resign(0)),
             Step::Compact(node) => {
                 Rc::make_mut(&mut self.replicas[node as usize]).compact();
                 Ok(())
@@ -167,7 +165,7 @@ impl World {
     }
 
     /// Makes the sender abandon a delayed fetch.
-    fn ask_again_for(&mut self, bounds: &Bounds, index: usize) -> Result<(), String> {
+    fn ask_again_for(&mut self, index: usize) -> Result<(), String> {
         let message = &self.network[index];
         match &message.said {
             Said::Request(Request {
@@ -175,7 +173,7 @@ impl World {
                 ..
             }) if message.id == 1 => {
                 let node = message.from;
-                self.act(bounds, node, false, |raft| raft.tick(REQUEST_TIMEOUT))
+                self.act(node, false, |raft| raft.tick(REQUEST_TIMEOUT))
             }
             _ => Ok(()),
         }
@@ -188,7 +186,7 @@ impl World {
         let before = Replica::clone(&self.replicas[node]);
         let mut replica = before.clone();
         let (from, id) = (message.from, message.id);
-        let outcome = replica.handle(bounds.bug, &[], |raft| match message.said {
+        let outcome = replica.handle(&[], |raft| match message.said {
             Said::Request(request) => raft.request(0, from, id, &request),
             Said::Response(response) => raft.response(0, from, id, response),
         })?;

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::super::message::{Answer, Call, Request};
 use super::super::state::Role;
-use super::super::{Planted, Raft, Voter};
+use super::super::{Raft, Voter};
 use super::bounds::{Bounds, Budget};
 use super::replica::{Replica, Said, voter};
 use super::timeless::ROLE_TIMEOUT;
@@ -55,13 +55,12 @@ impl World {
     /// `late`, the first response is queued too.
     pub(super) fn act(
         &mut self,
-        bounds: &Bounds,
         node: i32,
         mut late: bool,
         input: impl FnOnce(&mut Raft),
     ) -> Result<(), String> {
         let mut arriving = VecDeque::new();
-        self.handle(bounds.bug, node, input, &mut arriving)?;
+        self.handle(node, input, &mut arriving)?;
         for _ in 0..MAX_CONCURRENT {
             let Some(message) = arriving.pop_front() else { return Ok(()) };
             if late && matches!(message.said, Said::Response(_)) {
@@ -69,20 +68,18 @@ impl World {
                 self.network.push(Message { late: true, ..message });
                 continue;
             }
-            self.deliver(bounds.bug, message, &mut arriving)?;
+            self.deliver(message, &mut arriving)?;
         }
         Err("replicas answer each other without end".to_owned())
     }
 
     fn deliver(
         &mut self,
-        bug: Option<Planted>,
         message: Message,
         arriving: &mut VecDeque<Message>,
     ) -> Result<(), String> {
         let Message { from, to, id, said, .. } = message;
         self.handle(
-            bug,
             to,
             |raft| match said {
                 Said::Request(request) => raft.request(0, from, id, &request),
@@ -94,14 +91,13 @@ impl World {
 
     fn handle(
         &mut self,
-        bug: Option<Planted>,
         node: i32,
         input: impl FnOnce(&mut Raft),
         arriving: &mut VecDeque<Message>,
     ) -> Result<(), String> {
         let history: Vec<Frame> = self.committed.iter().map(|(frame, _)| frame.clone()).collect();
         let replica = Rc::make_mut(&mut self.replicas[node as usize]);
-        let outcome = replica.handle(bug, &history, input)?;
+        let outcome = replica.handle(&history, input)?;
         self.check(node, outcome.committed)?;
         for (to, id, said) in outcome.said {
             let message = Message { from: node, to, id, said, late: false };
@@ -246,7 +242,7 @@ impl World {
         !on_its_way && parked.is_none_or(|parked| parked.id != 1)
     }
 
-    pub(super) fn time_out(&mut self, bounds: &Bounds, node: i32) -> Result<(), String> {
-        self.act(bounds, node, false, |raft| raft.tick(ROLE_TIMEOUT))
+    pub(super) fn time_out(&mut self, node: i32) -> Result<(), String> {
+        self.act(node, false, |raft| raft.tick(ROLE_TIMEOUT))
     }
 }

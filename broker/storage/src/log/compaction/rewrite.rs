@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use planted_bugs::planted;
 use protocol::records::{Batch, BatchHeader, RecordsError, Retained};
 
 use super::batches::SegmentBatches;
@@ -165,14 +166,7 @@ impl Compaction {
             }
         }
         output.finish()?;
-        #[cfg(feature = "planted")]
-        let is_synced = !crate::planted::trusts_compaction();
-        #[cfg(not(feature = "planted"))]
-        let is_synced = true;
-        if is_synced {
-            new.sync()?;
-        }
-        new.seal()?;
+        sync_and_seal(&new)?;
         // Sync here to avoid holding the log's lock. The next step syncs the directory entry.
         let has_snapshot = Producers::sync_snapshot(&*self.disk, &self.dir, range.end)?;
         swap::announce(&*self.disk, &self.dir, &range)?;
@@ -308,4 +302,10 @@ impl<'a> Output<'a> {
         }
         self.write()
     }
+}
+
+fn sync_and_seal(segment: &Segment) -> Result<(), DiskError> {
+    planted!(CompactedSegmentUnsynced, return segment.seal());
+    segment.sync()?;
+    segment.seal()
 }

@@ -13,7 +13,6 @@ mod world;
 use std::collections::{HashSet, VecDeque};
 
 use super::*;
-use crate::controller::Planted;
 use step::{Budget, Loses, Step};
 use world::Partition;
 
@@ -37,8 +36,9 @@ const NOTHING: Budget = Budget {
 };
 
 /// Returns the shortest trace within [`MAX_STATES`] to a leader that lacks committed records.
-fn search(begun: &[Step], budget: Budget, bug: Option<Planted>) -> Option<Vec<Step>> {
-    let first = Partition::new(begun, budget, bug);
+fn search(begun: &[Step], budget: Budget, bug: Option<&'static str>) -> Option<Vec<Step>> {
+    planted_bugs::activate(bug);
+    let first = Partition::new(begun, budget);
     let mut seen = HashSet::from([first.digest()]);
     let mut reached: Vec<(usize, Step)> = Vec::new();
     let mut next = VecDeque::from([(first, 0)]);
@@ -90,23 +90,23 @@ fn leader_has_all_committed_records() {
 
 /// Verifies that the search can detect violations.
 #[test]
-fn finds_injected_bugs() {
+fn detects_planted_bugs() {
     let fences = |fences: u8| Budget { fences, ..NOTHING };
     let old = [Step::Propose(0, 1), Step::Fence(2), Step::Learn(0)];
     let proposed = [BACK, &[Step::Propose(0, 1), Step::Stop(1, Loses::Tail)]].concat();
     let gone = [ALONE, &[Step::Stop(2, Loses::Disk), Step::Unregister(2)]].concat();
     let searches = [
-        (Planted::AnybodyLeads, &[][..], fences(2)),
-        (Planted::ReassignedBeforeInSync, &[], Budget { reassignments: 1, ..NOTHING }),
-        (Planted::PartitionEpochIgnored, &old, fences(1)),
-        (Planted::OldDiskInSync, ALONE, Budget { tails: 1, ..NOTHING }),
-        (Planted::EmptyDiskInSync, ALONE, Budget { disks: 1, ..fences(1) }),
-        (Planted::EligibleByOldMinimum, BACK, Budget { minimums: 1, ..fences(2) }),
-        (Planted::UnregisteredStaysEligible, &gone, fences(1)),
-        (Planted::BrokerEpochIgnored, &proposed, fences(1)),
+        ("OutOfSyncReplicaElected", &[][..], fences(2)),
+        ("ReassignedBeforeInSync", &[], Budget { reassignments: 1, ..NOTHING }),
+        ("PartitionEpochIgnored", &old, fences(1)),
+        ("StaleDiskInSync", ALONE, Budget { tails: 1, ..NOTHING }),
+        ("EmptyDiskInSync", ALONE, Budget { disks: 1, ..fences(1) }),
+        ("LaggingReplicaEligible", BACK, Budget { minimums: 1, ..fences(2) }),
+        ("UnregisteredStaysEligible", &gone, fences(1)),
+        ("BrokerEpochIgnored", &proposed, fences(1)),
     ];
     let missed = searches
         .into_iter()
         .filter(|(bug, begun, budget)| search(begun, *budget, Some(*bug)).is_none());
-    assert_eq!(missed.map(|(bug, ..)| bug).collect::<Vec<_>>(), []);
+    assert_eq!(missed.map(|(bug, ..)| bug).collect::<Vec<_>>(), [""; 0]);
 }

@@ -23,9 +23,8 @@ pub(super) struct Partition {
 
 impl Partition {
     /// Creates a partition on brokers 0, 1 and 2 with minimum ISR 2, then applies `begun`.
-    pub(super) fn new(begun: &[Step], left: Budget, bug: Option<Planted>) -> Self {
+    pub(super) fn new(begun: &[Step], left: Budget) -> Self {
         let mut world = World::new(4);
-        world.controller.plant(bug);
         let assignments = vec![(0, vec![0, 1, 2])];
         let configs = vec![(MINIMUM.to_owned(), Some("2".to_owned()))];
         let topic = NewTopic { assignments, configs, ..NewTopic::with_defaults(TOPIC) };
