@@ -182,6 +182,9 @@ impl Replica {
         if !self.is_current(position) {
             return Ok(Changed::default());
         }
+        if !self.check_offsets() {
+            return Err(AppendError::Failed.into());
+        }
         self.note_complete(answer.high_watermark, false, wall_ms);
         let mut taken = Ok(());
         for batch in batches(answer.records.clone()) {

@@ -227,7 +227,7 @@ impl Replica {
             }
         }
         planted!(CommitWithoutFollowers, least = own.offset);
-        if least <= self.high_watermark.offset {
+        if least <= self.high_watermark.offset || !self.check_commit(least) {
             return false;
         }
         self.commit_up_to(if least == own.offset { own } else { self.log.bound(least) });

@@ -10,6 +10,7 @@
 //! | `isr` | [`IsrProposal`]: who leaves and who joins the in-sync replicas; how far records are committed |
 //! | `fetch` | reading: consumers up to the high watermark, followers up to the end; where a follower diverges |
 //! | `follower` | the next fetch; taking records from the leader; cutting off what the leader does not have; whether a follower can still learn what was deleted |
+//! | `invariant` | run-time checks of the invariants below |
 //! | [`throttle`] | replication throttling |
 //!
 //! This crate must not depend on tokio, requests, other partitions or the identity of callers.
@@ -30,6 +31,7 @@ mod assignment;
 mod compat;
 mod fetch;
 mod follower;
+mod invariant;
 mod isr;
 mod leader;
 mod replica;

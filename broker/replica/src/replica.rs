@@ -148,7 +148,7 @@ impl Replica {
     }
 
     /// Returns the log for retention, flushing and settings. Append and truncate through the
-    /// replica.
+    /// replica, and do not move the log start past the high watermark.
     pub fn log_mut(&mut self) -> &mut Log {
         &mut self.log
     }
@@ -373,6 +373,9 @@ impl Replica {
         append_time_ms: Option<i64>,
         wall_ms: i64,
     ) -> Result<(Appended, Changed), AppendError> {
+        if !self.check_leader_append() {
+            return Err(AppendError::Failed);
+        }
         let epoch = self.assignment.leader_epoch;
         let end = self.log.end_offset();
         let appended = self.log.append(batch, epoch, append_time_ms, wall_ms)?;
@@ -421,8 +424,10 @@ impl Replica {
         let mut old = std::mem::replace(&mut self.log, log);
         old.fail();
         self.durable = self.log.end();
-        // The new log may have different segment boundaries.
-        self.high_watermark = self.log.bound(self.high_watermark.offset);
+        // The new log may have different segment boundaries. It starts later if compaction removed
+        // the first records, which were committed even if the checkpoint did not show that.
+        self.high_watermark =
+            self.log.bound(self.high_watermark.offset.max(self.log.start_offset()));
         (old, Changed { committed: self.advance(), ..Changed::default() })
     }
 }

@@ -9,6 +9,7 @@ use storage::{Disk, Log, LogConfig, OsDisk};
 use crate::*;
 
 mod compacted;
+mod invariants;
 mod stable;
 
 const LAG_MS: i64 = 100;

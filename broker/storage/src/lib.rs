@@ -23,6 +23,7 @@
 //!   [`Disk::open_kept`], and other files are opened briefly.
 //! - A failed sync is final, for the whole directory: no flush succeeds after it. A full disk is
 //!   not: the append is undone and may be tried again.
+//! - A violated invariant fails the directory too (`log::invariant`).
 //! - An error that the system reports to one of several syncs fails them all (`log::syncing`).
 //! - Checkpoints describe only the currently open logs, never earlier ones of the same name. A
 //!   partition's entries are removed before its directory (`log_dir::forget`).

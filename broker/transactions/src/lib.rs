@@ -16,6 +16,7 @@
 //!   committed. Until then, the transactional id accepts no other transition.
 //! - EndTxn is acknowledged when the prepare record is committed. The id's next transaction can
 //!   start once all partitions have the marker and the completion record is committed.
+//! - Every transition is checked before it is written, and an invalid one stops the coordinator.
 //! - Monotonic and wall-clock time are parameters ([`Now`]).
 
 pub mod coordinator;

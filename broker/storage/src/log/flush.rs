@@ -8,7 +8,7 @@ use super::shared::{Files, LogShared};
 use super::{Log, OffsetPosition};
 use crate::epochs::EpochsFile;
 use crate::producers::Producers;
-use crate::{Disk, DiskError};
+use crate::{Disk, DiskError, invariant};
 
 /// The syncs needed to make the log durable up to `end`. Run it without the log's lock.
 ///
@@ -134,6 +134,10 @@ impl Log {
     pub fn flushed(&mut self, plan: &FlushPlan) -> bool {
         // A truncated segment may have been refilled and closed since the plan synced it.
         if self.failed || self.truncations != plan.truncations {
+            return false;
+        }
+        let (flushed, end) = (plan.end.offset, self.end_offset);
+        if !invariant!(self, flushed <= end, "a flush up to {flushed} is past the log end {end}") {
             return false;
         }
         self.unsynced.retain(|s| !plan.closed.iter().any(|done| Arc::ptr_eq(s, done)));

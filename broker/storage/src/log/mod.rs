@@ -11,6 +11,7 @@ mod error;
 mod flush;
 mod hot;
 mod index;
+mod invariant;
 mod open;
 mod read;
 mod segment;
@@ -280,7 +281,7 @@ impl Log {
         marker: Option<TransactionMarker>,
         now_ms: i64,
     ) -> Result<Appended, AppendError> {
-        if self.failed || self.shared.has_left() {
+        if self.failed || self.shared.has_left() || !self.check_offsets() {
             return Err(AppendError::Failed);
         }
         if self.must_roll(header, now_ms) {

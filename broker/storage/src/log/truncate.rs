@@ -106,7 +106,7 @@ impl Log {
     }
 
     /// Fails the log even on a full disk, since the operation may be partly done.
-    fn failed_permanently(&mut self, error: &DiskError) {
+    pub(super) fn failed_permanently(&mut self, error: &DiskError) {
         if !self.failed {
             self.shared.failure().record(error);
         }

@@ -171,3 +171,23 @@ fn retention_frees_space_on_full_disk() {
     fill(&mut log, 100, 101);
     log.flush().unwrap();
 }
+
+/// A flush of another log stands in for a bug that would mark missing records as durable.
+#[test]
+fn violated_invariant_stops_all_writes_to_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let logs = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
+    let (mut log, mut other) = (open(&logs, 0), open(&logs, 1));
+    fill(&mut log, 0, 1);
+    fill(&mut other, 0, 3);
+    let (size, plan) = (log.size(), other.plan_flush());
+    // Debug builds panic after the stop.
+    std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| log.flushed(&plan))).ok();
+
+    assert!(logs.failure().has_failed());
+    assert!(matches!(log.append(&batch(&["x"], 0), 0, None, 0), Err(AppendError::Failed)));
+    assert_eq!((log.size(), log.recovery_point()), (size, 0));
+    let error = other.flush().unwrap_err().to_string();
+    assert!(error.contains("a flush up to 3 is past the log end 1"), "{error}");
+    assert!(logs.checkpoint().is_err() && logs.mark_clean(1).is_err());
+}

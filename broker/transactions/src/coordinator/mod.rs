@@ -10,6 +10,7 @@
 //! and [`Coordinator::committed`] later or never. [`Coordinator::timed_out`] only expires the
 //! waiting request.
 
+mod invariant;
 mod requests;
 mod timer;
 mod writes;
@@ -48,6 +49,8 @@ pub struct Coordinator<W> {
     /// Operations waiting for a producer id.
     asked: HashMap<u64, Asked<W>>,
     timer: Timer,
+    /// Whether an invariant was violated, after which nothing is written.
+    is_stopped: bool,
 }
 
 /// Kafka's settings of a transaction coordinator.
@@ -146,6 +149,7 @@ impl<W> Coordinator<W> {
             uncommitted: VecDeque::new(),
             asked: HashMap::new(),
             timer: Timer::new(&settings, now),
+            is_stopped: false,
         };
         let mut out = Vec::new();
         for id in new.ids_where(|_| true) {

@@ -139,6 +139,9 @@ impl<W> Coordinator<W> {
     }
 
     fn expire(&mut self, now: Now, out: &mut Vec<Output<W>>) {
+        if self.is_stopped {
+            return;
+        }
         let (mut records, mut ids, mut bytes) = (Vec::new(), Vec::new(), 0);
         for id in self.expired(now) {
             // Every held id has been encoded before, so this cannot fail.

@@ -89,6 +89,11 @@ impl<W> Coordinator<W> {
         now: Now,
         out: &mut Vec<Output<W>>,
     ) {
+        if !self.check_transition(id, &to) {
+            let error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
+            return out
+                .extend(waiting.map(|(who, answer)| Output::Answer(who, answer.refused(error))));
+        }
         let record = record::encode(id, Some(&to));
         let known = self.ids.get_key_value(id).map(|(id, _)| id.clone());
         let id = known.unwrap_or_else(|| Str::copy(id));
@@ -192,7 +197,7 @@ impl<W> Coordinator<W> {
         let Some(transaction) = held.committed.as_ref().filter(|_| held.change.is_none()) else {
             return;
         };
-        if !transaction.state.is_ending() {
+        if !transaction.state.is_ending() || self.is_stopped {
             return;
         }
         let sending = held.sending.get_or_insert_with(|| Sending {

@@ -35,6 +35,7 @@ use super::segment::Segment;
 use super::{
     AbortedSearch, AbortedTransaction, Log, LogConfig, LogShared, OffsetPosition, OpenError,
 };
+use crate::invariant;
 use crate::producers::LastBatch;
 use crate::{Disk, DiskError};
 use outcomes::Outcomes;
@@ -174,6 +175,10 @@ impl Log {
             swap::drop_work(&*self.disk, &self.dir)?;
             return Ok(false);
         };
+        let (end, flushed) = (compacted.end, self.recovery_point());
+        if !invariant!(self, end <= flushed, "compacted up to {end}, but flushed up to {flushed}") {
+            return Ok(false);
+        }
         if let Err(error) = self.prepare_for(compacted) {
             let error = self.disk_failed(error);
             // Free the space in case the disk is full.

@@ -1,6 +1,7 @@
 //! A coordinator fixture in which tests control commits and marker responses.
 
 mod endings;
+mod invariants;
 mod loading;
 mod random;
 mod requests;
