@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use protocol::Str;
 use protocol::messages::streams_group_topology_value::TopicInfo;
+use thiserror::Error;
 
 use super::heartbeat::Status;
 use super::topology::{Topology, copartition, inputs, partition_counts};
@@ -13,6 +14,20 @@ use crate::consumer::{Topics, topics_hash};
 pub(super) const MAX_TASKS: usize = 50_000;
 /// Maximum topics listed in a status. The rest are only counted.
 const MAX_NAMED: usize = 3;
+
+/// Partition counts that do not fit the topology. Members receive the message as a status.
+#[derive(Debug, Error)]
+pub(super) enum LayoutError {
+    #[error("The topics make {0} tasks; a group can have {MAX_TASKS}.")]
+    TooManyTasks(i64),
+    #[error("Internal topic {name} has {found} partitions, and the topology needs {partitions}.")]
+    InternalTopic { name: Str, found: i32, partitions: i32 },
+    #[error(
+        "Topics {} and {} must have the same number of partitions, and have {} and {}.",
+        first.0, second.0, first.1, second.1
+    )]
+    NotCopartitioned { first: (Str, i32), second: (Str, i32) },
+}
 
 /// A repartition or changelog topic; `replication_factor` is 0 or -1 where the broker's default
 /// holds.
@@ -52,8 +67,9 @@ impl Layout {
             ..Self::default()
         };
         let layout = if missing.is_empty() {
-            Self::of_sources(topology, &existing)
-                .unwrap_or_else(|detail| failed(Status::IncorrectlyPartitionedTopics, detail))
+            Self::of_sources(topology, &existing).unwrap_or_else(|error| {
+                failed(Status::IncorrectlyPartitionedTopics, error.to_string())
+            })
         } else {
             let detail = format!("Source topics {} are missing.", named(missing.into_iter()));
             failed(Status::MissingSourceTopics, detail)
@@ -68,7 +84,7 @@ impl Layout {
     fn of_sources(
         topology: &Topology,
         existing: &dyn Fn(&str) -> Option<i32>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, LayoutError> {
         let mut needed = partition_counts(topology, existing);
         let (mut layout, mut internal) = (Self::default(), BTreeMap::new());
         for of in topology.subtopologies() {
@@ -90,16 +106,18 @@ impl Layout {
         }
         let tasks: i64 = layout.stages.iter().map(|stage| i64::from(stage.tasks)).sum();
         if tasks > MAX_TASKS as i64 {
-            return Err(format!("The topics make {tasks} tasks; a group can have {MAX_TASKS}."));
+            return Err(LayoutError::TooManyTasks(tasks));
         }
         for (name, (topic, partitions)) in internal {
             match existing(name) {
                 None => layout.missing.push(TopicInfo { partitions, ..topic.clone() }),
                 Some(found) if found == partitions => {}
                 Some(found) => {
-                    return Err(format!(
-                        "Internal topic {name} has {found} partitions, and the topology needs {partitions}."
-                    ));
+                    return Err(LayoutError::InternalTopic {
+                        name: name.clone(),
+                        found,
+                        partitions,
+                    });
                 }
             }
             layout.partitions.insert(name.clone(), partitions);

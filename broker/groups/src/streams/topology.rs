@@ -12,6 +12,7 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, Str};
 
+use super::layout::LayoutError;
 use super::task::MAX_SUBTOPOLOGY_ID_BYTES;
 use crate::consumer::Refusal;
 use crate::consumer::record::VERSION;
@@ -200,7 +201,7 @@ pub(super) fn copartition<'a>(
     group: &CopartitionGroup,
     existing: &dyn Fn(&str) -> Option<i32>,
     needed: &mut HashMap<&'a Str, i32>,
-) -> Result<(), String> {
+) -> Result<(), LayoutError> {
     let sources = picked(&of.source_topics, &group.source_topics);
     let (fixed, free): (Vec<_>, Vec<_>) =
         picked(&of.repartition_source_topics, &group.repartition_source_topics)
@@ -212,9 +213,8 @@ pub(super) fn copartition<'a>(
     if let Some((name, count)) = first
         && let Some((other, differs)) = given.find(|(_, other)| *other != count)
     {
-        return Err(format!(
-            "Topics {name} and {other} must have the same number of partitions, and have {count} and {differs}."
-        ));
+        let (first, second) = ((name.clone(), count), (other.clone(), differs));
+        return Err(LayoutError::NotCopartitioned { first, second });
     }
     let width = |topic: &&TopicInfo| existing(&topic.name).or(needed.get(&topic.name).copied());
     if let Some(count) = first.map(|(_, count)| count).or(free.iter().filter_map(width).max()) {

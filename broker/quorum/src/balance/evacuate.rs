@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use protocol::Str;
 
+use super::error::MoveError;
 use super::load::{Loads, Weight, is_at_rest, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
@@ -113,7 +114,7 @@ fn without(
     target: &[i32],
     leaving: &[i32],
     weight: &Weight,
-) -> Result<Vec<i32>, String> {
+) -> Result<Vec<i32>, MoveError> {
     loads.remove(target, weight);
     let mut replicas = target.to_vec();
     for position in 0..replicas.len() {
@@ -125,13 +126,10 @@ fn without(
         let holds = (&*partition.replicas, weight.bytes);
         let Some(home) = loads.best_beside(&others, position == 0, holds) else {
             loads.add(target, weight);
-            return Err(loads.no_space(&others).unwrap_or_else(|| {
-                format!(
-                    "it has {} replicas and {} brokers would be left; add brokers, or lower its replication factor",
-                    target.len(),
-                    loads.brokers.len()
-                )
-            }));
+            let (replicas, brokers) = (target.len(), loads.brokers.len());
+            return Err(loads
+                .no_space(&others)
+                .unwrap_or(MoveError::TooFewBrokersLeft { replicas, brokers }));
         };
         replicas[position] = home;
     }

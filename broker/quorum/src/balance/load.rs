@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use protocol::Str;
 
+use super::error::{MoveError, SpaceError};
 use super::{Disk, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage, TopicImage};
 
@@ -191,23 +192,18 @@ impl Loads {
 
     /// Explains why no broker outside `others` has capacity, or returns `None` if there is no such
     /// broker.
-    pub(super) fn no_space(&self, others: &[i32]) -> Option<String> {
+    pub(super) fn no_space(&self, others: &[i32]) -> Option<MoveError> {
         // Report a broker with unknown disk usage first, since it may have space.
         let free = self.brokers.keys().filter(|id| !others.contains(id));
         let id = free.min_by_key(|id| self.headrooms.contains_key(id))?;
-        Some(format!("no other broker can take it: {}", self.why_not_to(*id)))
+        Some(MoveError::NoSpace(self.why_not_to(*id)))
     }
 
-    /// Explains why a disk cannot take a partition, and what to do. The text has no volatile
-    /// numbers, because the operator copies it into a status and each change triggers a reconcile.
-    pub(super) fn why_not_to(&self, id: i32) -> String {
+    /// Explains why a disk cannot take a partition.
+    pub(super) fn why_not_to(&self, id: i32) -> SpaceError {
         match self.headrooms.get(&id) {
-            None => format!("broker {id} did not report its free disk space"),
-            Some(headroom) => format!(
-                "the disk of broker {id} would have less free than the headroom of {} MiB; \
-                 enlarge the volumes, add brokers, or shorten retention",
-                headroom.div_ceil(1 << 20)
-            ),
+            None => SpaceError::Unreported(id),
+            Some(headroom) => SpaceError::BelowHeadroom { id, mib: headroom.div_ceil(1 << 20) },
         }
     }
 }

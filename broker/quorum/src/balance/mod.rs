@@ -9,6 +9,7 @@
 //! destination, and never target a broker that has not reported its free space.
 
 mod board;
+mod error;
 mod evacuate;
 mod even;
 mod leaders;

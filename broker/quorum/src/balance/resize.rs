@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use super::error::MoveError;
 use super::load::{Loads, Weight, is_at_rest, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
@@ -62,7 +63,8 @@ pub fn resize(
         let weight = Weight::of(survey, topic, index);
         let replicas = match resized(&mut loads, partition, target, factor, &weight) {
             Ok(replicas) => replicas,
-            Err(why) => {
+            Err(error) => {
+                let why = error.to_string();
                 plan.blocked.push(Blocked { topic: topic.name.clone(), why });
                 return Some(plan);
             }
@@ -80,20 +82,17 @@ fn resized(
     target: Vec<i32>,
     factor: usize,
     weight: &Weight,
-) -> Result<Vec<i32>, String> {
+) -> Result<Vec<i32>, MoveError> {
     let mut replicas = target.clone();
     loads.remove(&target, weight);
     let holds = (&*partition.replicas, weight.bytes);
     while replicas.len() < factor {
         let Some(home) = loads.best_beside(&replicas, replicas.is_empty(), holds) else {
             loads.add(&target, weight);
-            return Err(loads.no_space(&replicas).unwrap_or_else(|| {
-                format!(
-                    "{factor} replicas need {factor} brokers and there are {}; \
-                     add brokers, or ask for fewer replicas",
-                    loads.brokers.len()
-                )
-            }));
+            let brokers = loads.brokers.len();
+            return Err(loads
+                .no_space(&replicas)
+                .unwrap_or(MoveError::FactorTooHigh { factor, brokers }));
         };
         replicas.push(home);
     }

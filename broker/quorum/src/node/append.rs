@@ -2,12 +2,25 @@
 
 use std::sync::Arc;
 
+use thiserror::Error;
+
 use crate::controller::Controller;
+use crate::image::ApplyError;
+use crate::log::LogError;
 use crate::raft::Raft;
 use crate::record::MetadataRecord;
 
 /// Maximum partition changes per frame, which keeps a frame to a few megabytes.
 const MAX_CHANGES: usize = 20_000;
+
+/// An error appending a decision.
+#[derive(Debug, Error)]
+pub(super) enum AppendError {
+    #[error(transparent)]
+    Apply(#[from] ApplyError),
+    #[error(transparent)]
+    Log(#[from] LogError),
+}
 
 /// Appends a decision, advances the controller and returns the end offset.
 ///
@@ -17,11 +30,11 @@ pub(super) fn append(
     raft: &mut Raft,
     controller: &mut Controller,
     decision: Vec<MetadataRecord>,
-) -> Result<u64, String> {
+) -> Result<u64, AppendError> {
     let mut end = controller.image().offset();
     for records in frames(decision) {
-        let image = controller.image().with(&records).map_err(|e| e.to_string())?;
-        end = raft.append(records).map_err(|e| e.to_string())?;
+        let image = controller.image().with(&records)?;
+        end = raft.append(records)?;
         controller.advance(Arc::new(image));
     }
     Ok(end)

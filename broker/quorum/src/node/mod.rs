@@ -304,7 +304,7 @@ impl QuorumNode {
             Ok(offset) => self.active.wait(offset, waiter),
             Err(e) => {
                 tracing::warn!("the metadata cannot be changed: {e}");
-                self.done.push(waiter.done(Err(ProposeError::Log(e))));
+                self.done.push(waiter.done(Err(ProposeError::Log(e.to_string()))));
             }
         }
     }

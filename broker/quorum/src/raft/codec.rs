@@ -316,7 +316,7 @@ impl<'a> Reader<'a> {
         Ok(match self.u8()? {
             0 => {
                 let rest = std::mem::take(&mut self.0);
-                Fetched::Frames(wire::get_all(rest).map_err(CodecError::Frame)?)
+                Fetched::Frames(wire::get_all(rest).map_err(|e| CodecError::Frame(e.to_string()))?)
             }
             1 => Fetched::Diverging { epoch: self.epoch()?, end_offset: self.u64()? },
             2 => Fetched::Snapshot { offset: self.u64()?, epoch: self.epoch()? },
