@@ -26,11 +26,11 @@ pub mod assignors;
 mod compat;
 pub mod consumer;
 pub mod coordinator;
+mod error;
 pub mod machine;
 pub mod offsets;
 mod pending;
 pub mod record;
-mod refusal;
 mod replay;
 pub mod shard;
 pub mod streams;
@@ -45,12 +45,12 @@ pub use consumer::{
     GroupConfigs, Migration, Topic, Topics,
 };
 pub use coordinator::Coordinator;
+pub use error::refusal;
 pub use machine::{
     Effect, Group, GroupSettings, Join, JoinAnswer, JoinMember, Leaving, Member, Now, Persist,
     RequestId, State, Sync, SyncAnswer,
 };
 pub use offsets::{CommittedOffset, Offsets};
-pub use refusal::refusal;
 pub use shard::{Cell, Replay, ReplayError, Shard};
 pub use subscription::subscribed_topics;
 pub use transactional::{EndedTransaction, TransactionalProducer};

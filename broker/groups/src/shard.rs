@@ -127,14 +127,14 @@ impl<W> Shard<W> {
                 }
                 Logged::Transactional(offset) => self.running.put(offset),
                 Logged::Entry(Entry::Group { group, value: None }) => {
-                    self.remove_forgotten(&group, now);
+                    self.remove_unused(&group, now);
                 }
                 Logged::Consumer(id, change) => {
                     let consumer = cell.consumer.get_or_insert_default();
                     ConsumerGroup::apply(&mut consumer.committed, &change);
                     if consumer.is_gone() {
                         cell.consumer = None;
-                        self.remove_forgotten(&id, now);
+                        self.remove_unused(&id, now);
                     }
                 }
                 Logged::Streams(id, change) => {
@@ -142,7 +142,7 @@ impl<W> Shard<W> {
                     StreamsGroup::apply(&mut streams.committed, &change);
                     if streams.is_gone() {
                         cell.streams = None;
-                        self.remove_forgotten(&id, now);
+                        self.remove_unused(&id, now);
                     }
                 }
                 Logged::Entry(Entry::Group { .. } | Entry::Other(_)) | Logged::Ended(_) => {}
@@ -150,8 +150,8 @@ impl<W> Shard<W> {
         }
     }
 
-    fn remove_forgotten(&mut self, id: &str, now: Now) {
-        if self.cells.get(id).is_some_and(Cell::is_forgotten) && !self.running.has_group(id) {
+    fn remove_unused(&mut self, id: &str, now: Now) {
+        if self.cells.get(id).is_some_and(Cell::is_removable) && !self.running.has_group(id) {
             self.remove(id, now);
         }
     }

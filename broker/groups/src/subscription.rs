@@ -26,30 +26,33 @@ pub fn subscribed_topics(group: &Group) -> Option<BTreeSet<Str>> {
 impl Group {
     /// Returns a member's subscribed topics, if known.
     pub(crate) fn topics_of(&self, member_id: &str) -> Option<BTreeSet<Str>> {
-        let (said, _) = self.said_and_assigned(member_id)?;
-        Some(said.topics.into_iter().collect())
+        let (reported, _) = self.owned_and_assigned(member_id)?;
+        Some(reported.topics.into_iter().collect())
     }
 
     /// Returns whether the member must still revoke partitions and rejoin before they can be
     /// reassigned (KIP-429).
-    pub(crate) fn owes_partitions(&self, member_id: &str) -> bool {
-        let owes = |(said, assignment): (ConsumerProtocolSubscription, &Bytes)| {
+    pub(crate) fn must_revoke_partitions(&self, member_id: &str) -> bool {
+        let owes = |(reported, assignment): (ConsumerProtocolSubscription, &Bytes)| {
             let assigned = assignment_of(assignment)?.assigned_partitions;
             let has = |topic: &Str, partition: &i32| {
                 assigned.iter().any(|of| of.topic == *topic && of.partitions.contains(partition))
             };
-            let mut owned = said.owned_partitions.iter();
+            let mut owned = reported.owned_partitions.iter();
             Some(owned.any(|of| of.partitions.iter().any(|partition| !has(&of.topic, partition))))
         };
-        self.said_and_assigned(member_id).and_then(owes).unwrap_or(false)
+        self.owned_and_assigned(member_id).and_then(owes).unwrap_or(false)
     }
 
     /// Returns a consumer's subscription and assignment from its last join.
-    fn said_and_assigned(&self, member_id: &str) -> Option<(ConsumerProtocolSubscription, &Bytes)> {
+    fn owned_and_assigned(
+        &self,
+        member_id: &str,
+    ) -> Option<(ConsumerProtocolSubscription, &Bytes)> {
         self.protocol_type().filter(|kind| **kind == *CONSUMER)?;
         let member = self.members().find(|member| *member.id == *member_id)?;
-        let said = subscription_of(member.metadata(self.protocol_name()?)?)?;
-        Some((said, &member.assignment))
+        let reported = subscription_of(member.metadata(self.protocol_name()?)?)?;
+        Some((reported, &member.assignment))
     }
 }
 

@@ -93,7 +93,7 @@ impl Due {
     }
 
     /// Returns the members to remove. The revocation timeout applies only to those still revoking.
-    pub(crate) fn gone(self, is_revoking: impl Fn(&Str) -> bool) -> BTreeSet<Str> {
+    pub(crate) fn expired(self, is_revoking: impl Fn(&Str) -> bool) -> BTreeSet<Str> {
         let counts = |(id, timer): &(Str, Timer)| *timer != Timer::Revocation || is_revoking(id);
         self.missed.into_iter().filter(counts).map(|(id, _)| id).collect()
     }

@@ -1,6 +1,6 @@
 //! The identity of a data directory, stored in Kafka's `meta.properties`.
 
-mod further;
+mod additional;
 mod version;
 
 use std::path::{Path, PathBuf};
@@ -10,8 +10,8 @@ use storage::disk::{Disk, DiskError};
 use thiserror::Error;
 
 use crate::controller::Entropy;
-use crate::node::folder::{self, Contents};
-pub(crate) use version::FolderVersion;
+use crate::node::directory::{self, Contents};
+pub(crate) use version::DirectoryVersion;
 
 /// The name of the identity file in the data directory.
 pub const FILE_NAME: &str = "meta.properties";
@@ -92,7 +92,7 @@ impl Identity {
     ) -> Result<Identity, IdentityError> {
         disk.create_dir(dir)?;
         let (path, metadata) = (dir.join(FILE_NAME), dir.join(METADATA_DIR));
-        let contents = folder::look(disk, &metadata)?;
+        let contents = directory::inspect(disk, &metadata)?;
         if let Some(bytes) = disk.read_file(&path)? {
             let found = parse(&path, &String::from_utf8_lossy(&bytes))?;
             let found = found.check(dir, node_id, wanted_cluster)?;
@@ -105,8 +105,8 @@ impl Identity {
             if disk.exists(&metadata)? {
                 return Err(IdentityError::Missing(dir.to_owned()));
             }
-            sync_names_of(disk, dir);
-            folder::create(disk, &metadata)?;
+            sync_ancestors(disk, dir);
+            directory::create(disk, &metadata)?;
         }
         let identity = Identity {
             cluster_id: wanted_cluster.map_or_else(|| entropy.uuid().to_string(), str::to_owned),
@@ -153,7 +153,7 @@ impl Identity {
 
 /// Syncs the directory entries of `dir` and its ancestors. Skips those that cannot be opened, since
 /// we did not create them.
-fn sync_names_of(disk: &dyn Disk, dir: &Path) {
+fn sync_ancestors(disk: &dyn Disk, dir: &Path) {
     for above in dir.ancestors().skip(1) {
         let above = if above.as_os_str().is_empty() { Path::new(".") } else { above };
         if let Err(error) = disk.sync_dir(above) {
@@ -256,7 +256,7 @@ mod tests {
     /// After a kill or power failure at any point, the next start succeeds with durable state
     /// intact.
     #[test]
-    fn a_first_start_may_be_interrupted_anywhere() {
+    fn first_start_survives_interruption_at_any_step() {
         let at = Path::new("/volume/data");
         let establish = |disk: &sim_disk::SimDisk, seed: u8| {
             Identity::establish(disk, at, 0, Some("c"), &mut Count(seed))

@@ -26,7 +26,7 @@ const MAX_NODES: usize = crate::raft::MAX_REPLICAS;
 pub struct Places {
     registered: HashMap<i32, Address>,
     configured: HashMap<i32, Address>,
-    suggested: HashMap<i32, Address>,
+    hinted: HashMap<i32, Address>,
     /// Addresses announced by the nodes themselves.
     announced: HashMap<i32, Address>,
     /// Confirmed addresses that differ from the metadata or configuration.
@@ -38,7 +38,7 @@ impl Places {
     pub fn all(&self, node: i32) -> Vec<Address> {
         let mut all: Vec<Address> = Vec::new();
         let expected = [&self.found, &self.announced, &self.registered];
-        for source in expected.into_iter().chain([&self.configured, &self.suggested]) {
+        for source in expected.into_iter().chain([&self.configured, &self.hinted]) {
             all.extend(source.get(&node).filter(|place| !all.contains(place)).cloned());
         }
         all
@@ -62,7 +62,7 @@ impl Places {
     /// Returns the address for requests whose responses do not identify the responder.
     pub fn likeliest(&self, node: i32) -> Option<&Address> {
         let known = self.found.get(&node).or_else(|| self.expected(node));
-        known.or_else(|| self.announced.get(&node)).or_else(|| self.suggested.get(&node))
+        known.or_else(|| self.announced.get(&node)).or_else(|| self.hinted.get(&node))
     }
 
     /// Returns the registered and configured addresses of all nodes except `own`.
@@ -95,8 +95,8 @@ impl Places {
 
     /// Records an address reported by another node, for up to 1,000 nodes.
     pub fn suggest(&mut self, node: i32, place: Address) {
-        if has_capacity(&self.suggested, node) {
-            self.suggested.insert(node, place);
+        if has_capacity(&self.hinted, node) {
+            self.hinted.insert(node, place);
         }
     }
 
@@ -122,7 +122,7 @@ impl Places {
     pub fn answered(&mut self, node: i32, place: &Address) {
         if self.is_expected(node, place) {
             self.found.remove(&node);
-            self.suggested.remove(&node);
+            self.hinted.remove(&node);
         } else {
             self.found.insert(node, place.clone());
         }
@@ -132,7 +132,7 @@ impl Places {
     pub fn is_known(&self, node: i32, place: &Address) -> bool {
         match self.found.get(&node) {
             Some(found) => found == place,
-            None => self.is_expected(node, place) && !self.suggested.contains_key(&node),
+            None => self.is_expected(node, place) && !self.hinted.contains_key(&node),
         }
     }
 

@@ -20,20 +20,20 @@ pub struct Assignment {
 /// The controller assumes that nothing is committed while the ELR is non-empty. The leader's
 /// `min.insync.replicas` may differ or lag, so it follows the ELR.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Eligible {
+pub(crate) enum ElrState {
     /// The ELR is empty, so records replicated to the ISR are committed.
-    Nobody,
+    Empty,
     /// The ISR changed and the new ELR is not yet known. Commits are paused.
     Unknown,
     /// The ELR is non-empty, so nothing is committed.
-    Somebody,
+    NonEmpty,
 }
 
-impl Eligible {
+impl ElrState {
     /// Returns the state after a controller response, which has the new ISR but not the ELR.
-    pub(crate) fn after_answer(self, before: &[i32], after: &[i32]) -> Self {
+    pub(crate) fn after_response(self, before: &[i32], after: &[i32]) -> Self {
         let any_left = before.iter().any(|id| !after.contains(id));
-        if self == Self::Nobody && !any_left { Self::Nobody } else { Self::Unknown }
+        if self == Self::Empty && !any_left { Self::Empty } else { Self::Unknown }
     }
 }
 

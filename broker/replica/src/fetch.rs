@@ -78,30 +78,30 @@ impl Replica {
         now_ms: i64,
     ) -> Result<Noted, ServeError> {
         let registered = self.admit_fetch(fetch, registered)?;
-        let (held, end) = (self.held_by(fetch), self.log.end_offset());
+        let (matching_end, end) = (self.matching_end(fetch), self.log.end_offset());
         let high_watermark = self.high_watermark.offset;
         let Role::Leader(leader) = &mut self.role else { return Err(ServeError::NotLeader) };
         let epoch_start = leader.epoch_start;
         leader.now_ms = leader.now_ms.max(now_ms);
         let follower = leader.follower(fetch.id).ok_or(ServeError::NotReplica)?;
         let start_moved = follower.log_start != fetch.log_start_offset;
-        follower.take(fetch, &registered, held, (end, now_ms));
-        let Some(held) = held else {
+        follower.take(fetch, &registered, matching_end, (end, now_ms));
+        let Some(matching_end) = matching_end else {
             return Ok(Noted { start_moved, ..Noted::default() });
         };
         let may_join = follower.eligible
             && !self.assignment.isr.contains(&fetch.id)
-            && held >= high_watermark.max(epoch_start);
+            && matching_end >= high_watermark.max(epoch_start);
         planted!(JoinBeforeCaughtUp, may_join => follower.eligible);
-        let told = follower.told;
-        let committed = self.advance();
+        let sent_high_watermark = follower.sent_high_watermark;
+        let committed = self.advance_high_watermark();
         let changed = Changed { committed, ..Changed::default() };
-        let has_news = told < self.high_watermark.offset;
+        let has_news = sent_high_watermark < self.high_watermark.offset;
         Ok(Noted { changed, may_join, start_moved, has_news })
     }
 
     /// Returns the end of the matching prefix, or `None` if the follower must truncate or reset.
-    fn held_by(&self, fetch: &FollowerFetch) -> Option<i64> {
+    fn matching_end(&self, fetch: &FollowerFetch) -> Option<i64> {
         let in_range = (self.log.start_offset()..=self.log.end_offset()).contains(&fetch.offset);
         let same = in_range && self.divergence(fetch.last_fetched_epoch, fetch.offset).is_none();
         same.then_some(fetch.offset)
@@ -112,7 +112,7 @@ impl Replica {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.follower(follower)
         {
-            follower.told = follower.told.max(high_watermark);
+            follower.sent_high_watermark = follower.sent_high_watermark.max(high_watermark);
         }
     }
 

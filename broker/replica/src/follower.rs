@@ -109,29 +109,29 @@ pub struct Truncation {
     leader_epoch: i32,
     /// The log end offset when the truncation was planned.
     end: i64,
-    cut: Cut,
+    kind: TruncationKind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Cut {
+enum TruncationKind {
     /// Truncate to this offset.
     From(i64),
     /// Delete everything and restart at this offset.
-    Anew(i64),
+    Reset(i64),
 }
 
 impl std::fmt::Display for Truncation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.cut {
-            Cut::From(offset) => write!(f, "truncated to offset {offset}"),
-            Cut::Anew(offset) => write!(f, "reset to offset {offset}"),
+        match self.kind {
+            TruncationKind::From(offset) => write!(f, "truncated to offset {offset}"),
+            TruncationKind::Reset(offset) => write!(f, "reset to offset {offset}"),
         }
     }
 }
 
 /// Shorter downtime is ignored, or a small `delete.retention.ms` would make every restart copy
 /// whole logs.
-const MIN_ABSENCE_MS: i64 = 60 * 60 * 1000;
+const MIN_DOWNTIME_MS: i64 = 60 * 60 * 1000;
 
 /// When a replica was last known to have all committed records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -142,13 +142,13 @@ pub(crate) enum LastComplete {
     Opened(i64),
     /// The last append while catching up. Only pauses are limited, not the total time, or it might
     /// never finish.
-    Filling(i64),
+    CatchingUp(i64),
 }
 
 impl LastComplete {
     /// Returns the initial state for a log written by a previous process.
     pub(crate) fn of_log(written_before_ms: Option<i64>) -> Self {
-        written_before_ms.map_or(Self::Filling(i64::MAX), Self::Opened)
+        written_before_ms.map_or(Self::CatchingUp(i64::MAX), Self::Opened)
     }
 }
 
@@ -158,9 +158,9 @@ impl Replica {
         if !self.is_follower() || self.log.is_failed() {
             return NextFetch::None;
         }
-        let held = self.held().offset;
-        planted!(FetchBeforeFlush, held => i64::MAX);
-        if held < self.log.end_offset() {
+        let local_end = self.local_end().offset;
+        planted!(FetchBeforeFlush, local_end => i64::MAX);
+        if local_end < self.log.end_offset() {
             return NextFetch::AfterFlush;
         }
         NextFetch::From(FetchPosition {
@@ -177,66 +177,66 @@ impl Replica {
     ///
     /// # Errors
     /// [`TakeError`].
-    pub fn take(&mut self, answer: &FromLeader, wall_ms: i64) -> Result<Changed, TakeError> {
-        let position = &answer.position;
+    pub fn take(&mut self, response: &FromLeader, wall_ms: i64) -> Result<Changed, TakeError> {
+        let position = &response.position;
         if !self.is_current(position) {
             return Ok(Changed::default());
         }
         if !self.check_offsets() {
             return Err(AppendError::Failed.into());
         }
-        self.note_complete(answer.high_watermark, false, wall_ms);
-        let mut taken = Ok(());
-        for batch in batches(answer.records.clone()) {
-            taken = self.take_batch(batch, answer, wall_ms);
-            if taken.is_err() {
+        self.update_last_complete(response.high_watermark, false, wall_ms);
+        let mut result = Ok(());
+        for batch in batches(response.records.clone()) {
+            result = self.append_fetched_batch(batch, response, wall_ms);
+            if result.is_err() {
                 break;
             }
         }
         if let Err(error @ (TakeError::BeforeStart { .. } | TakeError::MissedDeletions { .. })) =
-            taken
+            result
         {
             return Err(error);
         }
         let has_grown = self.log.end_offset() > position.offset;
-        self.note_complete(answer.high_watermark, has_grown, wall_ms);
-        let committed = self.learn_high_watermark(answer.high_watermark);
+        self.update_last_complete(response.high_watermark, has_grown, wall_ms);
+        let committed = self.adopt_high_watermark(response.high_watermark);
         // As on the leader, the log start never exceeds the high watermark.
-        let start = answer.log_start_offset.min(self.high_watermark.offset);
+        let start = response.log_start_offset.min(self.high_watermark.offset);
         if start > self.log.start_offset() {
             self.log.advance_start(start);
         }
-        taken.map(|()| Changed { committed, ..Changed::default() })
+        result.map(|()| Changed { committed, ..Changed::default() })
     }
 
-    fn take_batch(
+    fn append_fetched_batch(
         &mut self,
         batch: Result<Batch, RecordsError>,
-        answer: &FromLeader,
+        response: &FromLeader,
         wall_ms: i64,
     ) -> Result<(), TakeError> {
-        let leader_epoch = answer.position.leader_epoch;
+        let leader_epoch = response.position.leader_epoch;
         let end = self.log.end_offset();
         let corrupt = |reason| TakeError::Corrupt { offset: end, reason };
         let batch = batch.map_err(corrupt)?;
         batch.verify_crc().map_err(corrupt)?;
         let header = batch.header();
         if self.has_missed_deletions(header, wall_ms) {
-            return Err(TakeError::MissedDeletions { start: answer.log_start_offset });
+            return Err(TakeError::MissedDeletions { start: response.log_start_offset });
         }
         let got = header.base_offset;
-        let holds_end = got < end && header.next_offset() > end;
+        let spans_end = got < end && header.next_offset() > end;
         let is_fresh = self.log.size() == 0 && self.log.recovery_point() <= got;
         let committed = self.high_watermark.offset;
-        if holds_end && is_fresh {
+        if spans_end && is_fresh {
             // The leader's log starts mid-batch (DeleteRecords), so start with that whole batch
             // too.
             self.log.reset_to(got, wall_ms).map_err(AppendError::Disk)?;
             self.durable = self.log.end();
             // The append may still fail.
             self.high_watermark = self.log.bound(committed.min(got));
-        } else if holds_end && answer.log_start_offset >= end {
-            return Err(TakeError::BeforeStart { start: answer.log_start_offset });
+        } else if spans_end && response.log_start_offset >= end {
+            return Err(TakeError::BeforeStart { start: response.log_start_offset });
         } else if got < end || (got > end && !self.rules.compacted) || header.last_offset_delta < 0
         {
             return Err(TakeError::Gap { got, expected: end });
@@ -247,7 +247,7 @@ impl Replica {
             return Err(TakeError::Epoch { got: epoch, last, leader_epoch });
         }
         self.log.append_as_follower(&batch, wall_ms)?;
-        if holds_end {
+        if spans_end {
             self.log.advance_start(end);
             self.high_watermark = self.log.bound(committed);
         }
@@ -259,28 +259,30 @@ impl Replica {
     ///
     /// After an unclean election, truncation may remove records whose predecessors were compacted
     /// away. The leader still has those, so the log is reset.
-    pub fn diverged(&self, position: &FetchPosition, told: Divergence) -> Option<Truncation> {
+    pub fn diverged(&self, position: &FetchPosition, diverging: Divergence) -> Option<Truncation> {
         self.is_current(position).then(|| {
             let end = self.log.end_offset();
-            let known = self.log.epochs().end_offset_for(told.epoch, end);
+            let known = self.log.epochs().end_offset_for(diverging.epoch, end);
             let offset = match known {
-                _ if told.epoch < 0 => told.end_offset,
+                _ if diverging.epoch < 0 => diverging.end_offset,
                 // A shared epoch has identical records up to the shorter end.
-                Some((epoch, own_end)) if epoch == told.epoch => own_end.min(told.end_offset),
+                Some((epoch, own_end)) if epoch == diverging.epoch => {
+                    own_end.min(diverging.end_offset)
+                }
                 // Unknown epoch: truncate to the end of the last epoch that may be shared.
                 Some((_, own_end)) => own_end,
-                None => told.end_offset,
+                None => diverging.end_offset,
             };
             planted!(CommittedNeverTruncated, offset => offset.max(self.high_watermark.offset));
             let offset = offset.clamp(0, end);
             // An ISR member may be elected at any time, so it must not be emptied.
             let lacks_records = offset < self.log.superseded_by() && !self.is_in_sync();
-            let cut = if lacks_records {
-                Cut::Anew(self.log.start_offset().min(offset))
+            let kind = if lacks_records {
+                TruncationKind::Reset(self.log.start_offset().min(offset))
             } else {
-                Cut::From(offset)
+                TruncationKind::From(offset)
             };
-            Truncation { leader_epoch: position.leader_epoch, end, cut }
+            Truncation { leader_epoch: position.leader_epoch, end, kind }
         })
     }
 
@@ -289,7 +291,7 @@ impl Replica {
     pub fn out_of_range(&self, position: &FetchPosition, leader_start: i64) -> Option<Truncation> {
         let valid = self.is_current(position) && leader_start >= 0;
         let (leader_epoch, end) = (position.leader_epoch, position.offset);
-        valid.then_some(Truncation { leader_epoch, end, cut: Cut::Anew(leader_start) })
+        valid.then_some(Truncation { leader_epoch, end, kind: TruncationKind::Reset(leader_start) })
     }
 
     /// Lowers the recovery point to the truncation offset. The caller must persist it before
@@ -297,12 +299,12 @@ impl Replica {
     ///
     /// Returns whether the truncation still applies.
     pub fn prepare(&mut self, truncation: &Truncation) -> bool {
-        if !self.wants(truncation) {
+        if !self.is_applicable(truncation) {
             return false;
         }
-        self.log.prepare_truncation(match truncation.cut {
-            Cut::From(offset) => offset,
-            Cut::Anew(_) => 0,
+        self.log.prepare_truncation(match truncation.kind {
+            TruncationKind::From(offset) => offset,
+            TruncationKind::Reset(_) => 0,
         });
         true
     }
@@ -313,12 +315,12 @@ impl Replica {
     /// # Errors
     /// If a file cannot be truncated. The log then rejects writes.
     pub fn truncate(&mut self, truncation: &Truncation, wall_ms: i64) -> Result<bool, OpenError> {
-        if !self.wants(truncation) {
+        if !self.is_applicable(truncation) {
             return Ok(false);
         }
-        match truncation.cut {
-            Cut::From(offset) => self.truncate_to(offset, wall_ms)?,
-            Cut::Anew(offset) => {
+        match truncation.kind {
+            TruncationKind::From(offset) => self.truncate_to(offset, wall_ms)?,
+            TruncationKind::Reset(offset) => {
                 self.log.reset_to(offset, wall_ms)?;
                 self.clamp_to_log();
             }
@@ -341,10 +343,10 @@ impl Replica {
         // Recompute the position even if the offset is unchanged. Its segment may be gone, and
         // later appends would be read as committed.
         let committed = self.high_watermark.offset.min(end.offset).max(self.log.start_offset());
-        self.commit_up_to(self.log.bound(committed));
+        self.set_high_watermark(self.log.bound(committed));
     }
 
-    fn wants(&self, truncation: &Truncation) -> bool {
+    fn is_applicable(&self, truncation: &Truncation) -> bool {
         self.follows(truncation.leader_epoch) && self.log.end_offset() == truncation.end
     }
 
@@ -370,30 +372,36 @@ impl Replica {
     /// Records whether the follower has reached the leader's high watermark. ISR membership would
     /// imply that, but the metadata may be stale. `has_grown` is whether the response added
     /// records.
-    pub(crate) fn note_complete(&mut self, high_watermark: i64, has_grown: bool, wall_ms: i64) {
+    pub(crate) fn update_last_complete(
+        &mut self,
+        high_watermark: i64,
+        has_grown: bool,
+        wall_ms: i64,
+    ) {
         if self.log.end_offset() >= high_watermark {
             self.last_complete = LastComplete::At(wall_ms);
-        } else if self.log.size() == 0 || (has_grown && self.is_being_filled(wall_ms)) {
-            self.last_complete = LastComplete::Filling(wall_ms);
+        } else if self.log.size() == 0 || (has_grown && self.is_catching_up(wall_ms)) {
+            self.last_complete = LastComplete::CatchingUp(wall_ms);
         }
     }
 
     /// Returns whether the replica is resuming a recently interrupted catch-up.
-    fn is_being_filled(&self, wall_ms: i64) -> bool {
-        matches!(self.last_complete, LastComplete::Opened(at_ms) | LastComplete::Filling(at_ms)
-            if wall_ms.saturating_sub(at_ms) <= self.longest_absence_ms())
+    fn is_catching_up(&self, wall_ms: i64) -> bool {
+        matches!(self.last_complete, LastComplete::Opened(at_ms) | LastComplete::CatchingUp(at_ms)
+            if wall_ms.saturating_sub(at_ms) <= self.max_downtime_ms())
     }
 
-    fn longest_absence_ms(&self) -> i64 {
-        self.delete_retention_ms.max(MIN_ABSENCE_MS)
+    fn max_downtime_ms(&self) -> i64 {
+        self.delete_retention_ms.max(MIN_DOWNTIME_MS)
     }
 
     /// Returns whether tombstones or markers may be missing in or before this batch.
     pub(crate) fn has_missed_deletions(&self, header: &BatchHeader, wall_ms: i64) -> bool {
-        let (LastComplete::At(at_ms) | LastComplete::Opened(at_ms) | LastComplete::Filling(at_ms)) =
-            self.last_complete;
+        let (LastComplete::At(at_ms)
+        | LastComplete::Opened(at_ms)
+        | LastComplete::CatchingUp(at_ms)) = self.last_complete;
         let is_compacted = header.base_offset > self.log.end_offset()
             || header.record_count <= header.last_offset_delta;
-        is_compacted && wall_ms.saturating_sub(at_ms) > self.longest_absence_ms()
+        is_compacted && wall_ms.saturating_sub(at_ms) > self.max_downtime_ms()
     }
 }

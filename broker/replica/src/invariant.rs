@@ -34,12 +34,13 @@ impl Replica {
     pub(crate) fn check_commit(&mut self, offset: i64) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
         let in_sync = leader.followers.iter().filter(|f| self.assignment.isr.contains(&f.id));
-        let replicated = in_sync.map(|follower| follower.end).fold(self.held().offset, i64::min);
+        let replicated =
+            in_sync.map(|follower| follower.end).fold(self.local_end().offset, i64::min);
         let previous = self.high_watermark.offset;
         invariant!(
             self.log,
             previous < offset && offset <= replicated,
-            "the high watermark would move from {previous} to {offset}, but the ISR has {replicated}"
+            "the high watermark would move from {previous} to {offset}; the ISR has {replicated}"
         )
     }
 }

@@ -3,8 +3,8 @@ use std::sync::Arc;
 use planted_bugs::planted;
 use storage::log::OffsetPosition;
 
-use crate::assignment::Eligible;
-use crate::leader::Progress;
+use crate::assignment::ElrState;
+use crate::leader::FollowerState;
 use crate::replica::Role;
 use crate::{Assignment, Changed, Replica};
 
@@ -62,13 +62,13 @@ impl Replica {
         let needed = needed.max(leader.epoch_start);
         planted!(JoinBeforeCaughtUp, needed => 0);
         let (isr, rules) = (&self.assignment.isr, &self.rules);
-        let is_in = |follower: &&Progress| {
+        let is_in = |follower: &&FollowerState| {
             if isr.contains(&follower.id) {
-                !follower.lags(end, now_ms, rules)
+                !follower.is_lagging(end, now_ms, rules)
             } else {
                 // A follower that has not fetched recently would be removed again immediately.
                 follower.end >= needed
-                    && !follower.lags(end, now_ms, rules)
+                    && !follower.is_lagging(end, now_ms, rules)
                     && eligible(follower.id, follower.broker_epoch)
             }
         };
@@ -81,8 +81,8 @@ impl Replica {
         }
         let added = next.iter().map(|(id, _)| *id).filter(|id| !isr.contains(id));
         for id in added {
-            if !leader.counted.contains(&id) {
-                leader.counted.push(id);
+            if !leader.pending_isr.contains(&id) {
+                leader.pending_isr.push(id);
             }
         }
         leader.proposed = true;
@@ -115,12 +115,15 @@ impl Replica {
             let eligible = if next.partition_epoch == known.partition_epoch {
                 self.eligible
             } else {
-                self.eligible.after_answer(&known.isr, &next.isr)
+                self.eligible.after_response(&known.isr, &next.isr)
             };
-            let changed = self.take_assignment(next, eligible, now_ms);
+            let changed = self.apply_assignment(next, eligible, now_ms);
             // The same state again: the controller found nothing to change.
-            self.settle(proposal);
-            return Changed { committed: changed.committed | self.advance(), ..changed };
+            self.resolve_proposal(proposal);
+            return Changed {
+                committed: changed.committed | self.advance_high_watermark(),
+                ..changed
+            };
         }
         let max_lag_ms = self.rules.max_lag_ms;
         let known = outcome == IsrOutcome::Refused;
@@ -130,19 +133,22 @@ impl Replica {
         }
         leader.proposed = false;
         if !known {
-            leader.doubt_since.get_or_insert(now_ms);
-        } else if leader.doubt_since.is_none_or(|since| now_ms.saturating_sub(since) > max_lag_ms) {
+            leader.unknown_outcome_since.get_or_insert(now_ms);
+        } else if leader
+            .unknown_outcome_since
+            .is_none_or(|since| now_ms.saturating_sub(since) > max_lag_ms)
+        {
             // An earlier unanswered proposal can no longer reach the controller after this long.
-            leader.settle();
+            leader.resolve_proposal();
         }
-        Changed { committed: self.advance(), ..Changed::default() }
+        Changed { committed: self.advance_high_watermark(), ..Changed::default() }
     }
 
-    fn settle(&mut self, proposal: &IsrProposal) {
+    fn resolve_proposal(&mut self, proposal: &IsrProposal) {
         if let Role::Leader(leader) = &mut self.role
             && self.assignment.partition_epoch == proposal.partition_epoch
         {
-            leader.settle();
+            leader.resolve_proposal();
         }
     }
 
@@ -151,7 +157,7 @@ impl Replica {
         if let Role::Leader(leader) = &mut self.role {
             leader.now_ms = leader.now_ms.max(now_ms);
         }
-        Changed { committed: self.advance(), ..Changed::default() }
+        Changed { committed: self.advance_high_watermark(), ..Changed::default() }
     }
 
     /// Whether the leader has fewer in-sync replicas than replicas.
@@ -182,7 +188,7 @@ impl Replica {
         (self.high_watermark.offset >= opened).then(|| self.last_stable())
     }
 
-    pub(crate) fn commit_up_to(&mut self, high_watermark: OffsetPosition) {
+    pub(crate) fn set_high_watermark(&mut self, high_watermark: OffsetPosition) {
         self.high_watermark = high_watermark;
         self.log.producers_mut().committed(high_watermark.offset);
     }
@@ -197,7 +203,7 @@ impl Replica {
     }
 
     /// Returns the local end offset that counts towards a commit.
-    pub(crate) fn held(&self) -> OffsetPosition {
+    pub(crate) fn local_end(&self) -> OffsetPosition {
         if self.rules.flush_before_ack { self.durable } else { self.log.end() }
     }
 
@@ -207,52 +213,53 @@ impl Replica {
     /// It stalls below the effective minimum ISR (KIP-966), so that committed records have enough
     /// replicas. It also stalls while the ELR is non-empty, as those replicas would lack new
     /// commits.
-    pub(crate) fn advance(&mut self) -> bool {
+    pub(crate) fn advance_high_watermark(&mut self) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
         let (isr, rules) = (&self.assignment.isr, &self.rules);
-        if !self.has_enough_in_sync() || self.may_others_lead() {
+        if !self.meets_min_isr() || self.may_have_elr() {
             return false;
         }
-        let own = self.held();
+        let own = self.local_end();
         let end = self.log.end_offset();
-        let mut least = own.offset;
+        let now_ms = leader.now_ms;
+        let mut min_end = own.offset;
         for follower in leader.followers.iter().filter(|follower| follower.end < own.offset) {
             let counts = isr.contains(&follower.id)
-                || leader.counted.contains(&follower.id)
-                || follower.is_joining(end, leader.now_ms, rules);
+                || leader.pending_isr.contains(&follower.id)
+                || follower.is_joining(end, now_ms, rules);
             planted!(MaximalIsrIgnored, counts => isr.contains(&follower.id));
-            planted!(EarlyIsrShrink, counts => counts && !follower.lags(end, leader.now_ms, rules));
+            planted!(EarlyIsrShrink, counts => counts && !follower.is_lagging(end, now_ms, rules));
             if counts {
-                least = least.min(follower.end);
+                min_end = min_end.min(follower.end);
             }
         }
-        planted!(CommitWithoutFollowers, least = own.offset);
-        if least <= self.high_watermark.offset || !self.check_commit(least) {
+        planted!(CommitWithoutFollowers, min_end = own.offset);
+        if min_end <= self.high_watermark.offset || !self.check_commit(min_end) {
             return false;
         }
-        self.commit_up_to(if least == own.offset { own } else { self.log.bound(least) });
+        self.set_high_watermark(if min_end == own.offset { own } else { self.log.bound(min_end) });
         true
     }
 
     /// Returns whether the ISR meets the locally configured minimum.
-    pub(crate) fn has_enough_in_sync(&self) -> bool {
+    pub(crate) fn meets_min_isr(&self) -> bool {
         let Assignment { isr, replicas, .. } = &self.assignment;
         isr.len() >= self.rules.effective_min_isr(replicas.len())
     }
 
     /// Returns whether the ELR may be non-empty.
-    fn may_others_lead(&self) -> bool {
+    fn may_have_elr(&self) -> bool {
         planted!(ElrIgnored, return false);
-        self.eligible != Eligible::Nobody
+        self.eligible != ElrState::Empty
     }
 
     /// Adopts the leader's high watermark, capped at the local log.
-    pub(crate) fn learn_high_watermark(&mut self, told: i64) -> bool {
-        let known = told.min(self.log.end_offset());
+    pub(crate) fn adopt_high_watermark(&mut self, leader_high_watermark: i64) -> bool {
+        let known = leader_high_watermark.min(self.log.end_offset());
         if known <= self.high_watermark.offset {
             return false;
         }
-        self.commit_up_to(self.log.bound(known));
+        self.set_high_watermark(self.log.bound(known));
         true
     }
 }

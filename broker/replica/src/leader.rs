@@ -6,7 +6,7 @@ const NEVER: i64 = i64::MIN;
 
 /// A follower's progress, as seen by the leader.
 #[derive(Debug, Clone)]
-pub(crate) struct Progress {
+pub(crate) struct FollowerState {
     pub(crate) id: i32,
     /// Its broker epoch, or -1 before its first fetch.
     pub(crate) broker_epoch: i64,
@@ -21,10 +21,10 @@ pub(crate) struct Progress {
     /// Whether it had a current epoch and was neither fenced nor shutting down at its last fetch.
     pub(crate) eligible: bool,
     /// The last high watermark sent to it.
-    pub(crate) told: i64,
+    pub(crate) sent_high_watermark: i64,
 }
 
-impl Progress {
+impl FollowerState {
     fn new(id: i32, in_sync: bool, now_ms: i64) -> Self {
         Self {
             id,
@@ -36,7 +36,7 @@ impl Progress {
             last_fetch_ms: NEVER,
             leader_end_at_fetch: -1,
             eligible: false,
-            told: -1,
+            sent_high_watermark: -1,
         }
     }
 
@@ -48,16 +48,16 @@ impl Progress {
         &mut self,
         fetch: &FollowerFetch,
         registered: &Registration,
-        held: Option<i64>,
+        matching_end: Option<i64>,
         (leader_end, now_ms): (i64, i64),
     ) {
         planted!(FollowerEpochIgnored, fetch => &FollowerFetch { broker_epoch: -1, ..*fetch });
-        planted!(LostDiskKeepsProgress, held => held.or(Some(self.end)));
+        planted!(LostDiskKeepsProgress, matching_end => matching_end.or(Some(self.end)));
         self.broker_epoch = fetch.broker_epoch;
         self.log_start = fetch.log_start_offset;
         self.eligible = registered.in_service
             && (fetch.broker_epoch < 0 || fetch.broker_epoch == registered.epoch);
-        match held {
+        match matching_end {
             Some(offset) => self.fetched(offset, leader_end, now_ms),
             None => (self.end, self.leader_end_at_fetch) = (-1, -1),
         }
@@ -79,18 +79,18 @@ impl Progress {
     }
 
     /// Returns whether the follower has been behind for longer than the maximum lag time.
-    pub(crate) fn lags(&self, leader_end: i64, now_ms: i64, rules: &Rules) -> bool {
-        self.end != leader_end && self.silent(now_ms, rules)
+    pub(crate) fn is_lagging(&self, leader_end: i64, now_ms: i64, rules: &Rules) -> bool {
+        self.end != leader_end && self.exceeds_max_lag(now_ms, rules)
     }
 
-    fn silent(&self, now_ms: i64, rules: &Rules) -> bool {
+    fn exceeds_max_lag(&self, now_ms: i64, rules: &Rules) -> bool {
         now_ms.saturating_sub(self.caught_up_ms) > rules.max_lag_ms
     }
 
     /// Returns whether it is about to join the ISR. The high watermark then waits for it, or it
     /// could never catch up under load.
     pub(crate) fn is_joining(&self, leader_end: i64, now_ms: i64, rules: &Rules) -> bool {
-        self.eligible && self.end >= 0 && !self.lags(leader_end, now_ms, rules)
+        self.eligible && self.end >= 0 && !self.is_lagging(leader_end, now_ms, rules)
     }
 }
 
@@ -100,13 +100,13 @@ pub(crate) struct Leader {
     pub(crate) epoch_start: i64,
     /// Time of the last follower fetch or proposal check.
     pub(crate) now_ms: i64,
-    pub(crate) followers: Vec<Progress>,
+    pub(crate) followers: Vec<FollowerState>,
     /// Replicas added by a pending proposal, which count as in sync.
-    pub(crate) counted: Vec<i32>,
+    pub(crate) pending_isr: Vec<i32>,
     /// Whether a proposal is in flight.
     pub(crate) proposed: bool,
     /// When a proposal's outcome became unknown.
-    pub(crate) doubt_since: Option<i64>,
+    pub(crate) unknown_outcome_since: Option<i64>,
 }
 
 impl Leader {
@@ -115,9 +115,9 @@ impl Leader {
             epoch_start,
             now_ms,
             followers: Vec::new(),
-            counted: Vec::new(),
+            pending_isr: Vec::new(),
             proposed: false,
-            doubt_since: None,
+            unknown_outcome_since: None,
         }
     }
 
@@ -130,12 +130,12 @@ impl Leader {
         now_ms: i64,
     ) {
         self.epoch_start = epoch_start;
-        self.settle();
+        self.resolve_proposal();
         for follower in &mut self.followers {
             if assignment.isr.contains(&follower.id) {
                 follower.caught_up_ms = follower.caught_up_ms.max(now_ms);
             } else {
-                *follower = Progress::new(follower.id, false, now_ms);
+                *follower = FollowerState::new(follower.id, false, now_ms);
             }
         }
     }
@@ -144,39 +144,39 @@ impl Leader {
     ///
     /// With fetch sessions, followers do not request idle partitions and must not count as lagging.
     /// A dead one gets another lag period, but the controller fences it sooner.
-    pub(crate) fn outgrows(&mut self, end: i64) {
+    pub(crate) fn on_log_growth(&mut self, end: i64) {
         for follower in self.followers.iter_mut().filter(|follower| follower.end == end) {
             follower.caught_up_ms = follower.caught_up_ms.max(self.now_ms);
         }
     }
 
     /// Marks all proposals as resolved.
-    pub(crate) fn settle(&mut self) {
-        self.counted.clear();
+    pub(crate) fn resolve_proposal(&mut self) {
+        self.pending_isr.clear();
         self.proposed = false;
-        self.doubt_since = None;
+        self.unknown_outcome_since = None;
     }
 
     /// Updates the follower set, keeping the progress of existing followers.
     pub(crate) fn set_followers(&mut self, node_id: i32, assignment: &Assignment, now_ms: i64) {
-        let wanted = |id: i32| {
+        let is_follower = |id: i32| {
             id != node_id && (assignment.replicas.contains(&id) || assignment.isr.contains(&id))
         };
-        self.followers.retain(|follower| wanted(follower.id));
+        self.followers.retain(|follower| is_follower(follower.id));
         // A replica that left the ISR may be dead. It must not hold back the high watermark until
         // it fetches again.
         for follower in &mut self.followers {
             follower.eligible &= assignment.isr.contains(&follower.id);
         }
         for id in assignment.replicas.iter().chain(&*assignment.isr).copied() {
-            if wanted(id) && !self.followers.iter().any(|known| known.id == id) {
+            if is_follower(id) && !self.followers.iter().any(|known| known.id == id) {
                 let in_sync = assignment.isr.contains(&id);
-                self.followers.push(Progress::new(id, in_sync, now_ms));
+                self.followers.push(FollowerState::new(id, in_sync, now_ms));
             }
         }
     }
 
-    pub(crate) fn follower(&mut self, id: i32) -> Option<&mut Progress> {
+    pub(crate) fn follower(&mut self, id: i32) -> Option<&mut FollowerState> {
         self.followers.iter_mut().find(|follower| follower.id == id)
     }
 }

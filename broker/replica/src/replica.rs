@@ -5,7 +5,7 @@ use storage::log::{AppendError, Appended, FlushPlan, OffsetPosition};
 use storage::{DiskError, Log};
 use thiserror::Error;
 
-use crate::assignment::Eligible;
+use crate::assignment::ElrState;
 use crate::follower::LastComplete;
 use crate::leader::Leader;
 use crate::{Assignment, FollowerFetch, Registration, Rules};
@@ -25,7 +25,7 @@ pub struct Replica {
     pub(crate) log: Log,
     pub(crate) rules: Rules,
     pub(crate) assignment: Assignment,
-    pub(crate) eligible: Eligible,
+    pub(crate) eligible: ElrState,
     /// How much of the log is on disk.
     pub(crate) durable: OffsetPosition,
     pub(crate) high_watermark: OffsetPosition,
@@ -120,15 +120,15 @@ impl Replica {
         };
         // Start leaderless and before all epochs, so that the assignment counts as a change.
         log.producers_mut().committed(committed.offset);
-        let nothing =
+        let unassigned =
             Assignment { leader: -1, leader_epoch: -1, partition_epoch: -1, ..assignment.clone() };
         let last_complete = LastComplete::of_log(log.written_before_ms());
         let mut replica = Self {
             node_id,
             log,
             rules,
-            assignment: nothing,
-            eligible: Eligible::Nobody,
+            assignment: unassigned,
+            eligible: ElrState::Empty,
             durable: end,
             high_watermark: committed,
             role: Role::Idle,
@@ -188,15 +188,15 @@ impl Replica {
         eligible: &[i32],
         now_ms: i64,
     ) -> Changed {
-        let somebody = eligible.iter().any(|id| !next.isr.contains(id));
-        let eligible = if somebody { Eligible::Somebody } else { Eligible::Nobody };
-        self.take_assignment(next, eligible, now_ms)
+        let has_elr = eligible.iter().any(|id| !next.isr.contains(id));
+        let eligible = if has_elr { ElrState::NonEmpty } else { ElrState::Empty };
+        self.apply_assignment(next, eligible, now_ms)
     }
 
-    pub(crate) fn take_assignment(
+    pub(crate) fn apply_assignment(
         &mut self,
         next: Assignment,
-        eligible: Eligible,
+        eligible: ElrState,
         now_ms: i64,
     ) -> Changed {
         let known = &self.assignment;
@@ -214,12 +214,12 @@ impl Replica {
         let led = self.is_leader();
         self.assignment = next;
         self.eligible = eligible;
-        let (leads, follows) = self.wanted_role();
+        let (leads, follows) = self.assigned_role();
         if leads {
             if skipped {
                 self.role = Role::Idle;
             }
-            self.lead(new_epoch || !led, decided, now_ms);
+            self.become_leader(new_epoch || !led, decided, now_ms);
         } else if follows {
             if !self.is_follower() || new_epoch {
                 // Epochs under which this node led and wrote nothing would look like a divergence.
@@ -231,7 +231,7 @@ impl Replica {
             self.role = Role::Idle;
         }
         Changed {
-            committed: self.advance(),
+            committed: self.advance_high_watermark(),
             lost: led && !leads,
             role: new_epoch || led != leads,
             grown: false,
@@ -239,19 +239,19 @@ impl Replica {
     }
 
     /// Whether this node leads, and whether it follows.
-    fn wanted_role(&self) -> (bool, bool) {
+    fn assigned_role(&self) -> (bool, bool) {
         let Assignment { leader, replicas, .. } = &self.assignment;
         let leads = *leader == self.node_id;
         (leads, !leads && *leader >= 0 && replicas.contains(&self.node_id))
     }
 
-    fn lead(&mut self, new_epoch: bool, decided: bool, now_ms: i64) {
+    fn become_leader(&mut self, new_epoch: bool, decided: bool, now_ms: i64) {
         let end = self.log.end_offset();
         if let Role::Leader(leader) = &mut self.role {
             if new_epoch {
                 leader.begin_next_epoch(end, &self.assignment, now_ms);
             } else if decided {
-                leader.settle();
+                leader.resolve_proposal();
             }
         } else {
             self.role = Role::Leader(Leader::new(end, now_ms));
@@ -269,7 +269,7 @@ impl Replica {
     /// Applies changed settings.
     pub fn set_rules(&mut self, rules: Rules) -> Changed {
         self.rules = rules;
-        Changed { committed: self.advance(), ..Changed::default() }
+        Changed { committed: self.advance_high_watermark(), ..Changed::default() }
     }
 
     /// Stops all reads and writes after the topic is deleted or the replica is reassigned.
@@ -321,7 +321,7 @@ impl Replica {
         self.serve(-1)?;
         // A non-empty ELR means the ISR is below the controller's minimum. While the ELR is
         // unknown, records can wait.
-        let enough = self.has_enough_in_sync() && self.eligible != Eligible::Somebody;
+        let enough = self.meets_min_isr() && self.eligible != ElrState::NonEmpty;
         if acks == -1 && !enough { Err(ServeError::NotEnoughReplicas) } else { Ok(()) }
     }
 
@@ -381,9 +381,9 @@ impl Replica {
         let appended = self.log.append(batch, epoch, append_time_ms, wall_ms)?;
         self.last_complete = LastComplete::At(wall_ms);
         if let Role::Leader(leader) = &mut self.role {
-            leader.outgrows(end);
+            leader.on_log_growth(end);
         }
-        let committed = self.advance();
+        let committed = self.advance_high_watermark();
         Ok((appended, Changed { committed, grown: true, ..Changed::default() }))
     }
 
@@ -393,7 +393,7 @@ impl Replica {
         if self.log.flushed(plan) && end.offset > self.durable.offset {
             self.durable = end;
         }
-        Changed { committed: self.advance(), ..Changed::default() }
+        Changed { committed: self.advance_high_watermark(), ..Changed::default() }
     }
 
     /// Rolls the active segment if its first record is older than `age_ms`, so it can be compacted.
@@ -428,6 +428,6 @@ impl Replica {
         // the first records, which were committed even if the checkpoint did not show that.
         self.high_watermark =
             self.log.bound(self.high_watermark.offset.max(self.log.start_offset()));
-        (old, Changed { committed: self.advance(), ..Changed::default() })
+        (old, Changed { committed: self.advance_high_watermark(), ..Changed::default() })
     }
 }

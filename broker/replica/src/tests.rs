@@ -34,11 +34,11 @@ fn assignment(leader: i32, epoch: i32, partition_epoch: i32, isr: &[i32]) -> Ass
 }
 
 fn open(rules: Rules, assignment: Assignment) -> Fixture {
-    open_beside(rules, assignment, &[])
+    open_with_elr(rules, assignment, &[])
 }
 
 /// Like [`open`], with eligible leader replicas.
-fn open_beside(rules: Rules, assignment: Assignment, eligible: &[i32]) -> Fixture {
+fn open_with_elr(rules: Rules, assignment: Assignment, eligible: &[i32]) -> Fixture {
     let dir = tempfile::tempdir().unwrap();
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let state = OpenState::default();
@@ -85,7 +85,7 @@ impl Fixture {
         self.replica.note_fetch(&fetch, registered, now_ms)
     }
 
-    fn mark(&self) -> i64 {
+    fn high_watermark(&self) -> i64 {
         self.replica.high_watermark().offset
     }
 }
@@ -95,7 +95,7 @@ fn unflushed_records_are_not_committed() {
     let mut f = leader(rules(), &[1]);
     assert!(!f.append(3).committed);
     assert!(f.flush().committed);
-    assert_eq!(f.mark(), 3);
+    assert_eq!(f.high_watermark(), 3);
     let mut f = leader(Rules { flush_before_ack: false, ..rules() }, &[1]);
     assert!(f.append(3).committed);
 }
@@ -114,17 +114,17 @@ fn high_watermark_is_isr_minimum() {
     let _ = (f.append(5), f.flush());
     assert!(!f.fetch(2, 5, 1).unwrap().changed.committed);
     assert!(f.fetch(3, 2, 1).unwrap().changed.committed);
-    assert_eq!(f.mark(), 2);
+    assert_eq!(f.high_watermark(), 2);
     // A lower fetch offset after a disk loss does not lower the high watermark.
     let _ = f.fetch(3, 0, 2).unwrap();
-    assert_eq!(f.mark(), 2);
+    assert_eq!(f.high_watermark(), 2);
 }
 
 #[test]
 fn high_watermark_stalls_below_min_isr() {
     let mut f = leader(Rules { min_insync_replicas: 2, ..rules() }, &[1]);
     let _ = (f.append(5), f.flush());
-    assert_eq!(f.mark(), 0);
+    assert_eq!(f.high_watermark(), 0);
     assert_eq!(f.replica.admit(-1), Err(ServeError::NotEnoughReplicas));
     assert_eq!(f.replica.admit(1), Ok(()));
 }
@@ -138,13 +138,13 @@ fn nothing_commits_while_elr_is_non_empty() {
     assert_eq!(f.replica.admit(-1), Err(ServeError::NotEnoughReplicas));
     assert_eq!(f.replica.admit(1), Ok(()));
     let _ = (f.append(1), f.flush());
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
     assert!(f.replica.assign_with_eligible(assignment(1, 5, 2, &[1]), &[], 3).committed);
-    assert_eq!((f.mark(), f.replica.admit(-1)), (6, Ok(())));
+    assert_eq!((f.high_watermark(), f.replica.admit(-1)), (6, Ok(())));
     // The same applies at startup.
-    let mut f = open_beside(rules(), assignment(1, 5, 1, &[1]), &[2]);
+    let mut f = open_with_elr(rules(), assignment(1, 5, 1, &[1]), &[2]);
     let _ = (f.append(1), f.flush());
-    assert_eq!(f.mark(), 0);
+    assert_eq!(f.high_watermark(), 0);
 }
 
 /// The controller's response has no ELR, and the minimum may have been raised.
@@ -161,15 +161,15 @@ fn isr_shrink_holds_high_watermark_until_metadata_arrives() {
         isr: isr.to_vec(),
     };
     let _ = f.replica.isr_answered(&proposal, decided(1, &[1, 2]), late);
-    assert_eq!((f.mark(), f.replica.admit(-1)), (0, Ok(())), "records may wait for it");
+    assert_eq!((f.high_watermark(), f.replica.admit(-1)), (0, Ok(())), "records may wait for it");
     assert!(f.replica.assign_with_eligible(assignment(1, 5, 1, &[1, 2]), &[], late).committed);
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
     // No replica left the ISR, so none became eligible.
     let _ = f.fetch(3, 5, late).unwrap();
     let proposal = f.replica.propose(late, |_, _| true).unwrap();
     let _ = f.replica.isr_answered(&proposal, decided(2, &[1, 2, 3]), late);
     let _ = (f.append(1), f.flush(), f.fetch(2, 6, late), f.fetch(3, 6, late));
-    assert_eq!(f.mark(), 6);
+    assert_eq!(f.high_watermark(), 6);
 }
 
 /// The controller's response has no replica list, and this node may have been removed.
@@ -184,7 +184,7 @@ fn deposed_leader_waits_for_metadata_before_following() {
     assert_eq!(f.replica.assignment(), &assignment(1, 5, 0, &[1, 2]));
     let _ = f.append(1);
     let _ = (f.flush(), f.fetch(2, 6, 2));
-    assert_eq!(f.mark(), 5, "3 may be in sync");
+    assert_eq!(f.high_watermark(), 5, "3 may be in sync");
 }
 
 #[test]
@@ -193,32 +193,32 @@ fn min_isr_is_capped_at_replication_factor() {
     let mut f = open(Rules { min_insync_replicas: 2, ..rules() }, alone);
     assert_eq!(f.replica.admit(-1), Ok(()));
     let _ = (f.append(5), f.flush());
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
 }
 
 #[test]
-fn a_pending_member_counts_until_the_controller_has_decided() {
+fn pending_isr_member_counts_until_controller_responds() {
     let mut f = leader(rules(), &[1, 2]);
     let _ = (f.append(5), f.flush());
     let _ = f.fetch(2, 5, 1).unwrap();
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
     assert!(f.fetch(3, 5, 1).unwrap().may_join);
     let proposal = f.replica.propose(1, |_, _| true).unwrap();
     assert_eq!(proposal.isr, [(1, -1), (2, 7), (3, 7)]);
     assert_eq!(f.replica.propose(1, |_, _| true), None, "one at a time");
     let _ = (f.append(2), f.flush());
     let _ = f.fetch(2, 7, 2).unwrap();
-    assert_eq!(f.mark(), 5, "3 may be in sync already");
+    assert_eq!(f.high_watermark(), 5, "3 may be in sync already");
     // No answer: it still counts, and is proposed again.
     let _ = f.replica.isr_answered(&proposal, IsrOutcome::Unknown, 3);
     let late = 3 + 2 * LAG_MS;
     let _ = f.fetch(2, 7, late).unwrap();
     let _ = f.replica.tick(late);
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
     let decided =
         IsrOutcome::Decided { leader: 1, leader_epoch: 5, partition_epoch: 1, isr: vec![1, 2] };
     assert!(f.replica.isr_answered(&proposal, decided, late).committed);
-    assert_eq!(f.mark(), 7);
+    assert_eq!(f.high_watermark(), 7);
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn removes_lagging_but_not_idle_followers() {
 fn joining_isr_requires_high_watermark_and_eligibility() {
     let mut f = leader(rules(), &[1]);
     let _ = (f.append(5), f.flush());
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
     assert!(!f.fetch(2, 4, 1).unwrap().may_join);
     assert_eq!(f.replica.propose(1, |_, _| true), None);
     assert!(f.fetch(2, 5, 1).unwrap().may_join);
@@ -319,7 +319,7 @@ fn new_epoch_resets_progress_outside_isr() {
     assert!(f.replica.propose(1, |_, _| true).is_some());
     let _ = f.replica.assign_with_eligible(assignment(1, 6, 2, &[1, 3]), &[], 2);
     assert_eq!(f.replica.propose(2, |_, _| true), None);
-    assert_eq!(f.mark(), 5, "what is known of those in sync stays");
+    assert_eq!(f.high_watermark(), 5, "what is known of those in sync stays");
     assert!(!f.fetch(2, 0, 3).unwrap().may_join);
     assert!(f.fetch(2, 5, 4).unwrap().may_join);
     assert!(f.replica.propose(4, |_, _| true).is_some());
@@ -330,11 +330,11 @@ fn new_epoch_resets_progress_outside_isr() {
 fn skipped_epoch_resets_all_progress() {
     let mut f = leader(rules(), &[1, 2, 3]);
     let _ = (f.append(5), f.flush(), f.fetch(2, 2, 1), f.fetch(3, 5, 1));
-    assert_eq!(f.mark(), 2);
+    assert_eq!(f.high_watermark(), 2);
     let _ = f.replica.assign_with_eligible(assignment(1, 7, 2, &[1, 3]), &[], 2);
-    assert_eq!(f.mark(), 2, "3 may have no more than 2 had");
+    assert_eq!(f.high_watermark(), 2, "3 may have no more than 2 had");
     let _ = f.fetch(3, 5, 3).unwrap();
-    assert_eq!(f.mark(), 5);
+    assert_eq!(f.high_watermark(), 5);
 }
 
 #[test]
@@ -411,27 +411,27 @@ fn follower_appends_only_valid_batches() {
 
     let mut f = open(rules(), assignment(2, 5, 0, &[1, 2]));
     let NextFetch::From(position) = f.replica.next_fetch() else { panic!("it follows") };
-    let answer = |records: bytes::Bytes, position| FromLeader {
+    let response = |records: bytes::Bytes, position| FromLeader {
         position,
         high_watermark: 4,
         log_start_offset: 0,
         records,
     };
     let stale = FetchPosition { leader_epoch: 4, ..position };
-    assert_eq!(f.replica.take(&answer(records.clone(), stale), 0).unwrap(), Changed::default());
+    assert_eq!(f.replica.take(&response(records.clone(), stale), 0).unwrap(), Changed::default());
     let mut torn = records.to_vec();
     torn[70] ^= 1;
-    let error = f.replica.take(&answer(torn.into(), position), 0).unwrap_err();
+    let error = f.replica.take(&response(torn.into(), position), 0).unwrap_err();
     assert!(matches!(error, TakeError::Corrupt { offset: 0, .. }), "{error}");
     // A batch truncated by the response size limit is fetched again.
     let cut = records.slice(..records.len() - 1);
-    assert!(f.replica.take(&answer(cut, position), 0).unwrap().committed);
-    assert_eq!((f.replica.log().end_offset(), f.mark()), (2, 2));
+    assert!(f.replica.take(&response(cut, position), 0).unwrap().committed);
+    assert_eq!((f.replica.log().end_offset(), f.high_watermark()), (2, 2));
     assert_eq!(f.replica.next_fetch(), NextFetch::AfterFlush);
     let _ = f.flush();
     let NextFetch::From(position) = f.replica.next_fetch() else { panic!("it follows") };
     assert_eq!((position.offset, position.last_fetched_epoch), (2, 5));
-    let error = f.replica.take(&answer(records.clone(), position), 0).unwrap_err();
+    let error = f.replica.take(&response(records.clone(), position), 0).unwrap_err();
     assert!(matches!(error, TakeError::Gap { got: 0, expected: 2 }), "{error}");
 }
 
@@ -466,7 +466,7 @@ fn high_watermark_ignores_fenced_follower() {
     let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1, 2]), &[], 2);
     let _ = (f.append(1), f.flush());
     let _ = f.fetch(2, 6, 3).unwrap();
-    assert_eq!(f.mark(), 6, "3 is gone");
+    assert_eq!(f.high_watermark(), 6, "3 is gone");
 }
 
 /// The truncation deletes the high watermark's segment, so the next append goes to the previous
@@ -502,20 +502,20 @@ fn high_watermark_never_exceeds_reset_log() {
     let NextFetch::From(position) = f.replica.next_fetch() else { panic!("it follows") };
     let truncation = f.replica.out_of_range(&position, 2).unwrap();
     assert!(f.replica.prepare(&truncation) && f.replica.truncate(&truncation, 0).unwrap());
-    assert_eq!((f.replica.log().end_offset(), f.mark()), (2, 2));
+    assert_eq!((f.replica.log().end_offset(), f.high_watermark()), (2, 2));
     let _ = f.flush();
     let NextFetch::From(position) = f.replica.next_fetch() else { panic!("it follows") };
     let mut records = batch(3).bytes().to_vec();
-    let mut answer = |epoch: i32| {
+    let mut response = |epoch: i32| {
         records[12..16].copy_from_slice(&epoch.to_be_bytes());
         let records = records.clone().into();
         FromLeader { position, high_watermark: 3, log_start_offset: 2, records }
     };
-    let error = f.replica.take(&answer(6), 0).unwrap_err();
+    let error = f.replica.take(&response(6), 0).unwrap_err();
     assert!(matches!(error, TakeError::Epoch { got: 6, .. }), "{error}");
-    assert_eq!((f.replica.log().end_offset(), f.mark()), (0, 0));
+    assert_eq!((f.replica.log().end_offset(), f.high_watermark()), (0, 0));
     let NextFetch::From(position) = f.replica.next_fetch() else { panic!("it follows") };
-    let answer = FromLeader { position, ..answer(5) };
-    assert!(f.replica.take(&answer, 0).unwrap().committed);
-    assert_eq!((f.replica.log().start_offset(), f.mark()), (2, 3));
+    let response = FromLeader { position, ..response(5) };
+    assert!(f.replica.take(&response, 0).unwrap().committed);
+    assert_eq!((f.replica.log().start_offset(), f.high_watermark()), (2, 3));
 }

@@ -22,7 +22,7 @@ pub struct EpochFile {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     /// The stored epoch, if any.
-    noted: Option<i64>,
+    stored: Option<i64>,
     /// Whether unflushed records may have been acknowledged.
     tainted: bool,
 }
@@ -51,13 +51,13 @@ impl EpochFile {
         }
         let content = disk.read_file(&path)?;
         let parse = |bytes: &[u8]| std::str::from_utf8(bytes).ok()?.trim().parse().ok();
-        let noted = content.as_deref().and_then(parse);
-        Ok(Self { disk, path, noted, tainted: false })
+        let stored = content.as_deref().and_then(parse);
+        Ok(Self { disk, path, stored, tainted: false })
     }
 
     /// Returns the last epoch since which no data was lost, or -1.
     pub fn epoch(&self) -> i64 {
-        self.noted.unwrap_or(-1)
+        self.stored.unwrap_or(-1)
     }
 
     /// Stores the epoch, or removes it unless acknowledged records are `durable`. Must be called
@@ -67,11 +67,11 @@ impl EpochFile {
     /// If a disk operation fails.
     pub fn note(&mut self, broker_epoch: i64, durable: bool) -> Result<(), DiskError> {
         self.tainted |= !durable;
-        let wanted = (!self.tainted).then_some(broker_epoch);
-        if wanted == self.noted {
+        let desired = (!self.tainted).then_some(broker_epoch);
+        if desired == self.stored {
             return Ok(());
         }
-        match wanted {
+        match desired {
             Some(epoch) => {
                 self.disk.write_file_atomically(&self.path, epoch.to_string().as_bytes())?;
             }
@@ -82,7 +82,7 @@ impl EpochFile {
                 }
             }
         }
-        self.noted = wanted;
+        self.stored = desired;
         Ok(())
     }
 }
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_epoch_is_kept_only_while_nothing_can_be_lost() {
+    fn stores_epoch_only_while_no_data_can_be_lost() {
         let dir = tempfile::tempdir().unwrap();
         let open = || EpochFile::open(Arc::new(OsDisk), dir.path()).unwrap();
         let mut file = open();

@@ -76,7 +76,7 @@ impl LeaderEpochs {
         if epoch < 0 || self.latest().is_some_and(|latest| latest >= epoch) {
             return;
         }
-        self.count_begun(offset);
+        self.mark_pending_epoch_dirty(offset);
         let (version, before) = (self.version, self.entries.len());
         self.assign(epoch, offset);
         let only_added = self.entries.len() == before + 1;
@@ -114,12 +114,12 @@ impl LeaderEpochs {
         let before = self.entries.len();
         self.entries.retain(|e| e.start_offset < offset);
         self.version += u64::from(self.entries.len() != before);
-        self.count_begun(offset);
+        self.mark_pending_epoch_dirty(offset);
         self.begun = false;
     }
 
     /// Marks a started epoch for writing once it has a record.
-    fn count_begun(&mut self, end_offset: i64) {
+    fn mark_pending_epoch_dirty(&mut self, end_offset: i64) {
         if self.begun && self.entries.last().is_some_and(|last| last.start_offset < end_offset) {
             self.begun = false;
             self.version += 1;
@@ -127,7 +127,7 @@ impl LeaderEpochs {
     }
 
     /// Copies the entries of another log with the same records.
-    pub(crate) fn take_over(&mut self, other: &Self) {
+    pub(crate) fn copy_from(&mut self, other: &Self) {
         *self =
             Self { entries: other.entries.clone(), version: self.version + 1, begun: other.begun };
     }
@@ -151,7 +151,7 @@ impl LeaderEpochs {
     /// Returns the content to write if it is newer than version `written`. `end_offset` is the log
     /// end.
     pub(crate) fn unwritten(&mut self, written: u64, end_offset: i64) -> Option<EpochsFile> {
-        self.count_begun(end_offset);
+        self.mark_pending_epoch_dirty(end_offset);
         let content = || EpochsFile { version: self.version, content: self.format() };
         (self.version > written).then(content)
     }
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leadership_is_written_with_its_first_record() {
+    fn persists_leader_epoch_with_its_first_record() {
         let mut epochs = epochs();
         let written = epochs.version;
         epochs.begin(6, 30);

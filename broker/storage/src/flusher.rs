@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flush_that_panics_is_a_failure() {
+    fn treats_flush_panic_as_failure() {
         let errors = Arc::new(Mutex::new(Vec::new()));
         let seen = Arc::clone(&errors);
         let on_failure = move |error: &DiskError| seen.lock().push(error.to_string());

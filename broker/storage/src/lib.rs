@@ -27,12 +27,13 @@
 //! - An error that the system reports to one of several syncs fails them all (`log::syncing`).
 //! - Checkpoints describe only the currently open logs, never earlier ones of the same name. A
 //!   partition's entries are removed before its directory (`log_dir::forget`).
-//! - A log modifies files by path only while it owns the directory (`log::shared::InFolder`), since
+//! - A log modifies files by path only while it owns the directory (`log::shared::DirGuard`), since
 //!   another log may reuse the name.
-//! - A new directory entry gets exactly one directory sync, from any caller (`names`).
+//! - A new directory entry gets exactly one directory sync, from any caller (`dir_entries`).
 //! - Kafka's `kafka-dump-log` reads every file that is written here.
 
 pub mod checkpoint;
+mod dir_entries;
 pub mod disk;
 pub mod epoch_file;
 pub mod epochs;
@@ -41,7 +42,6 @@ pub mod flusher;
 pub mod folder_mark;
 pub mod log;
 pub mod log_dir;
-mod names;
 pub mod producers;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

@@ -50,7 +50,7 @@ impl HookedDisk {
         Arc::new(Self(Arc::new(hook)))
     }
 
-    fn ask(&self, call: Call, path: &Path) -> Result<(), DiskError> {
+    fn run_hook(&self, call: Call, path: &Path) -> Result<(), DiskError> {
         let op = match call {
             Call::Open => "open",
             Call::Read => "read",
@@ -64,7 +64,7 @@ impl HookedDisk {
 
 impl Drop for HookedFile {
     fn drop(&mut self) {
-        self.disk.ask(Call::Close, &self.path).ok();
+        self.disk.run_hook(Call::Close, &self.path).ok();
     }
 }
 
@@ -82,9 +82,9 @@ impl std::fmt::Debug for HookedFile {
 
 impl Disk for HookedDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError> {
-        self.ask(Call::Open, path)?;
+        self.run_hook(Call::Open, path)?;
         let file = OsDisk.open(path, mode).inspect_err(|_| {
-            self.ask(Call::Close, path).ok();
+            self.run_hook(Call::Close, path).ok();
         })?;
         Ok(Arc::new(HookedFile { file, path: path.to_owned(), disk: self.clone() }))
     }
@@ -107,24 +107,24 @@ impl Disk for HookedDisk {
         OsDisk.remove_dir(dir)
     }
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        self.ask(Call::SyncFolder, dir)?;
+        self.run_hook(Call::SyncFolder, dir)?;
         OsDisk.sync_dir(dir)
     }
 }
 
 impl DiskFile for HookedFile {
     fn read_at(&self, buf: &mut [u8], offset: u64) -> Result<usize, DiskError> {
-        self.disk.ask(Call::Read, &self.path)?;
+        self.disk.run_hook(Call::Read, &self.path)?;
         self.file.read_at(buf, offset)
     }
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError> {
-        self.disk.ask(Call::Write, &self.path)?;
+        self.disk.run_hook(Call::Write, &self.path)?;
         self.file.write_at(bufs, offset)
     }
     fn sync(&self) -> Result<(), DiskError> {
-        self.disk.ask(Call::Sync, &self.path)?;
+        self.disk.run_hook(Call::Sync, &self.path)?;
         let synced = self.file.sync();
-        self.disk.ask(Call::Synced, &self.path)?;
+        self.disk.run_hook(Call::Synced, &self.path)?;
         synced
     }
     fn truncate(&self, len: u64) -> Result<(), DiskError> {

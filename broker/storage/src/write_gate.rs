@@ -3,10 +3,10 @@
 use crate::{DiskError, DiskFailure};
 
 /// Initial backoff before probing a full disk. Doubles whenever the disk refills quickly.
-const FIRST_PAUSE_MS: u64 = 500;
-const MAX_PAUSE_MS: u64 = 30_000;
+const INITIAL_BACKOFF_MS: u64 = 500;
+const MAX_BACKOFF_MS: u64 = 30_000;
 /// A disk that refills within this time had no significant free space.
-const SOON_MS: u64 = 60_000;
+const REFILL_WINDOW_MS: u64 = 60_000;
 
 /// Write state of a log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -27,7 +27,7 @@ pub struct WriteGate {
     writes: Writes,
     /// Time of the next probe. `None` until the first poll after the disk fills.
     probe_at_ms: Option<u64>,
-    pause_ms: u64,
+    backoff_ms: u64,
     /// Time of the last successful probe.
     opened_ms: Option<u64>,
 }
@@ -70,10 +70,14 @@ impl WriteGate {
         if let Some(at) = self.probe_at_ms {
             return at <= now_ms;
         }
-        let soon = self.opened_ms.is_some_and(|opened| now_ms.saturating_sub(opened) < SOON_MS);
-        self.pause_ms =
-            if soon { self.pause_ms.saturating_mul(2).min(MAX_PAUSE_MS) } else { FIRST_PAUSE_MS };
-        self.probe_at_ms = Some(now_ms.saturating_add(self.pause_ms));
+        let soon =
+            self.opened_ms.is_some_and(|opened| now_ms.saturating_sub(opened) < REFILL_WINDOW_MS);
+        self.backoff_ms = if soon {
+            self.backoff_ms.saturating_mul(2).min(MAX_BACKOFF_MS)
+        } else {
+            INITIAL_BACKOFF_MS
+        };
+        self.probe_at_ms = Some(now_ms.saturating_add(self.backoff_ms));
         false
     }
 
@@ -83,7 +87,7 @@ impl WriteGate {
             return false;
         }
         if !found_space {
-            self.probe_at_ms = Some(now_ms.saturating_add(self.pause_ms.max(FIRST_PAUSE_MS)));
+            self.probe_at_ms = Some(now_ms.saturating_add(self.backoff_ms.max(INITIAL_BACKOFF_MS)));
             return false;
         }
         self.writes = Writes::Open;
@@ -109,7 +113,7 @@ mod tests {
 
     /// Polls every millisecond until a probe is due.
     fn wait(gate: &mut WriteGate, from: u64) -> u64 {
-        (from..from + 2 * MAX_PAUSE_MS).find(|now| gate.probe_is_due(*now)).unwrap()
+        (from..from + 2 * MAX_BACKOFF_MS).find(|now| gate.probe_is_due(*now)).unwrap()
     }
 
     #[test]
@@ -120,10 +124,10 @@ mod tests {
         assert!(!gate.refused(&full()), "nothing new");
         assert_eq!(gate.writes(), Writes::Full);
         let at = wait(&mut gate, 1_000);
-        assert_eq!(at, 1_000 + FIRST_PAUSE_MS);
+        assert_eq!(at, 1_000 + INITIAL_BACKOFF_MS);
         assert!(!gate.probed(false, at));
         let again = wait(&mut gate, at);
-        assert_eq!(again, at + FIRST_PAUSE_MS);
+        assert_eq!(again, at + INITIAL_BACKOFF_MS);
         assert!(gate.probed(true, again));
         assert_eq!(gate.writes(), Writes::Open);
     }
@@ -140,10 +144,10 @@ mod tests {
             now = at + 10;
         }
         assert_eq!(&pauses[..3], [500, 1_000, 2_000]);
-        assert_eq!(pauses[9], MAX_PAUSE_MS);
+        assert_eq!(pauses[9], MAX_BACKOFF_MS);
         gate.refused(&full());
-        let at = wait(&mut gate, now + SOON_MS);
-        assert_eq!(at - now - SOON_MS, FIRST_PAUSE_MS, "it was well for a while");
+        let at = wait(&mut gate, now + REFILL_WINDOW_MS);
+        assert_eq!(at - now - REFILL_WINDOW_MS, INITIAL_BACKOFF_MS, "it was well for a while");
     }
 
     #[test]

@@ -16,7 +16,8 @@ pub enum Protocol {
 }
 
 impl Protocol {
-    const BEST_FIRST: [Protocol; 3] = [Protocol::Sessioned, Protocol::Compatible, Protocol::Eager];
+    const BY_PREFERENCE: [Protocol; 3] =
+        [Protocol::Sessioned, Protocol::Compatible, Protocol::Eager];
 
     /// Returns the name used in JoinGroup.
     pub fn name(self) -> &'static str {
@@ -29,7 +30,7 @@ impl Protocol {
 
     /// Parses a JoinGroup protocol name.
     pub fn from_name(name: &str) -> Option<Protocol> {
-        Self::BEST_FIRST.into_iter().find(|protocol| protocol.name() == name)
+        Self::BY_PREFERENCE.into_iter().find(|protocol| protocol.name() == name)
     }
 
     /// Parses a `connect.protocol` value, ignoring case.
@@ -49,7 +50,7 @@ impl Protocol {
 
     /// Returns the protocols to offer, in order of preference.
     pub fn offered(self) -> impl Iterator<Item = Protocol> {
-        Self::BEST_FIRST.into_iter().filter(move |protocol| *protocol <= self)
+        Self::BY_PREFERENCE.into_iter().filter(move |protocol| *protocol <= self)
     }
 
     pub(crate) fn version(self) -> i16 {

@@ -43,7 +43,7 @@ fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
     let mut report = Report::default();
     let violation = |step: u32, what: String| Violation { seed, step, what };
     let (mut log, mut image) = open(&disk).map_err(|what| violation(0, what))?;
-    let mut answered = image.clone();
+    let mut acknowledged = image.clone();
     let mut next_topic = 0_u64;
 
     for step in 0..steps {
@@ -60,7 +60,7 @@ fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
             for records in &commands {
                 image = image.with(records).map_err(|error| wrong(error.to_string()))?;
             }
-            answered = image.clone();
+            acknowledged = image.clone();
             // Run out of file descriptors for the directory sync after renaming the new snapshot or
             // log.
             let fails = random.u8(..10) == 0;
@@ -72,7 +72,7 @@ fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
                 // The process exits and restarts.
                 Err(_) if fails => {
                     disk.kill();
-                    (log, image) = reopen(&disk, &answered).map_err(wrong)?;
+                    (log, image) = reopen(&disk, &acknowledged).map_err(wrong)?;
                     report.failures += 1;
                 }
                 Err(error) => return Err(wrong(error.to_string())),
@@ -80,7 +80,7 @@ fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
             disk.cancel_dir_sync_failure();
         } else {
             disk.crash();
-            (log, image) = reopen(&disk, &answered).map_err(wrong)?;
+            (log, image) = reopen(&disk, &acknowledged).map_err(wrong)?;
             report.crashes += 1;
         }
     }
@@ -90,19 +90,19 @@ fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
 
 fn reopen(
     disk: &SimDisk,
-    answered: &MetadataImage,
+    acknowledged: &MetadataImage,
 ) -> Result<(MetadataLog, MetadataImage), String> {
     let (log, image) = open(disk)?;
-    check(answered, &image)?;
+    check(acknowledged, &image)?;
     Ok((log, image))
 }
 
 /// Commands are synced before they are acknowledged, so the images must be equal.
-fn check(answered: &MetadataImage, found: &MetadataImage) -> Result<(), String> {
-    if found == answered {
+fn check(acknowledged: &MetadataImage, found: &MetadataImage) -> Result<(), String> {
+    if found == acknowledged {
         return Ok(());
     }
-    let (had, has) = (answered.topics().len(), found.topics().len());
+    let (had, has) = (acknowledged.topics().len(), found.topics().len());
     Err(format!("{had} topics were answered for, {has} are there, or their partitions differ"))
 }
 

@@ -52,10 +52,10 @@ impl World {
                 }
             }
         }
-        let wanted =
+        let desired =
             |topic: &usize| self.members.iter().any(|(_, _, topics)| topics.contains(topic));
         let all: usize =
-            (0..self.topics.len()).filter(wanted).map(|topic| self.topics[topic].1).sum();
+            (0..self.topics.len()).filter(desired).map(|topic| self.topics[topic].1).sum();
         assert_eq!(owned.len(), all, "every partition must have an owner");
     }
 
@@ -135,7 +135,7 @@ fn range_copartitions_topics() {
 }
 
 #[test]
-fn random_groups_are_balanced_by_both() {
+fn both_assignors_balance_random_groups() {
     for seed in 0..300 {
         let mut random = fastrand::Rng::with_seed(seed);
         let topics: Vec<usize> = (0..random.usize(1..6)).map(|_| random.usize(0..12)).collect();

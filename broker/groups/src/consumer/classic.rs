@@ -11,7 +11,7 @@ use protocol::messages::consumer_protocol_assignment::TopicPartition;
 use protocol::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use protocol::{ErrorCode, Message, Str, Uuid};
 
-use super::edit::{Edit, Refusal};
+use super::edit::{Edit, Rejection};
 use super::group::{Change, ConsumerGroup};
 use super::member::{Classic, Member, MemberState, Profile, Progress};
 use super::settings::Migration;
@@ -22,36 +22,39 @@ use crate::record::encode;
 use crate::subscription::{CONSUMER, assignment_of, subscription_of};
 use crate::timers::Timer;
 
-const NOT_SUPPORTED: Refusal = Refusal(
+const NOT_SUPPORTED: Rejection = Rejection(
     ErrorCode::INCONSISTENT_GROUP_PROTOCOL,
     "The member's protocols are incompatible with those of the existing members.",
 );
 
 /// A converted classic member and the partitions it owns.
-pub(crate) type Convert = (Str, Profile, Partitions);
+pub(crate) type ConvertedMember = (Str, Profile, Partitions);
 
 /// Converts the members of a classic group to consumer group members.
 ///
 /// # Errors
 /// If the group cannot be upgraded.
-pub(crate) fn convert(group: &Group, topics: &dyn Topics) -> Result<Vec<Convert>, Refusal> {
-    let refuse = |message| Err(Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message));
+pub(crate) fn convert(
+    group: &Group,
+    topics: &dyn Topics,
+) -> Result<Vec<ConvertedMember>, Rejection> {
+    let reject = |message| Err(Rejection(ErrorCode::GROUP_ID_NOT_FOUND, message));
     let (mut converted, mut taken, mut owned) = (Vec::new(), BTreeSet::new(), Vec::new());
     for member in group.members() {
         let chosen = group.protocol_name().and_then(|name| member.metadata(name));
         let metadata = chosen.or_else(|| member.protocols.first().map(|(_, metadata)| metadata));
         let Some(subscription) = metadata.and_then(subscription_of) else {
-            return refuse("The classic group does not use the consumer protocol type.");
+            return reject("The classic group does not use the consumer protocol type.");
         };
         let assignment = match member.assignment.is_empty() {
             true => Some(ConsumerProtocolAssignment::default()),
             false => assignment_of(&member.assignment),
         };
         let Some(assignment) = assignment else {
-            return refuse("The assignment of the classic group cannot be read.");
+            return reject("The assignment of the classic group cannot be read.");
         };
         if assignment.user_data.is_some_and(|data| !data.is_empty()) {
-            return refuse("The classic group uses a custom assignor.");
+            return reject("The classic group uses a custom assignor.");
         }
         let assigned = assignment.assigned_partitions.iter();
         let assigned = assigned.map(|of| (&*of.topic, &of.partitions[..]));
@@ -59,7 +62,7 @@ pub(crate) fn convert(group: &Group, topics: &dyn Topics) -> Result<Vec<Convert>
         let mut partitions =
             assigned.iter().flat_map(|(topic, of)| of.iter().map(|p| (*topic, *p)));
         if !partitions.all(|partition| taken.insert(partition)) {
-            return refuse("The classic group's assignor gives a partition to several members.");
+            return reject("The classic group's assignor gives a partition to several members.");
         }
         let profile = Profile {
             instance_id: member.instance_id.clone(),
@@ -158,7 +161,7 @@ pub(super) fn assignment_for<'a>(
 
 impl Edit<'_> {
     /// Handles JoinGroup: adds the member or advances its reconciliation.
-    pub(crate) fn join_classic(&mut self, join: &Join) -> Result<JoinAnswer, Refusal> {
+    pub(crate) fn join_classic(&mut self, join: &Join) -> Result<JoinAnswer, Rejection> {
         let counts = &self.group.counts;
         let is_common = |(name, _): &(Str, Bytes)| {
             counts.protocols.get(name).copied().unwrap_or(0) == counts.classic
@@ -207,9 +210,9 @@ impl Edit<'_> {
         let owned = by_id(owned.map(|of| (&*of.topic, &of.partitions[..])), self.world.topics);
         self.reconcile(&id, Some(&owned), has_new_subscription)?;
         self.touch(&id);
-        self.memory.timers.cancel(&id, Timer::Join);
+        self.transient.timers.cancel(&id, Timer::Join);
         // Each join restarts the sync timeout.
-        self.memory.timers.cancel(&id, Timer::Sync);
+        self.transient.timers.cancel(&id, Timer::Sync);
         self.wait_for(&id, Timer::Sync);
         let epoch = self.group.members.get(&id).map_or(0, |member| member.progress.epoch);
         Ok(JoinAnswer {
@@ -248,14 +251,14 @@ impl Edit<'_> {
         let assigned = progress.assigned.iter();
         let assigned = assigned.map(|(topic, of)| (topic, of.keys().copied().collect()));
         let assignment = assignment_for(&classic, assigned, self.world.topics);
-        self.memory.timers.cancel(&id, Timer::Sync);
+        self.transient.timers.cancel(&id, Timer::Sync);
         self.touch(&id);
         let protocol_type = Some(CONSUMER.into());
         Ok(SyncAnswer { error: ErrorCode::NONE, protocol_type, protocol_name: name, assignment })
     }
 
     /// Handles Heartbeat: renews the session and tells the member if it must rejoin.
-    pub(crate) fn beat_classic(
+    pub(crate) fn heartbeat_classic(
         &mut self,
         member: (&str, Option<&str>),
         generation: i32,
@@ -298,7 +301,7 @@ impl Edit<'_> {
                     gone.push(id.clone());
                     ErrorCode::NONE
                 }
-                Err(refusal) => refusal.0,
+                Err(rejection) => rejection.0,
             }
         });
         let codes = codes.collect();
@@ -311,7 +314,7 @@ impl Edit<'_> {
         (id, instance): (&str, Option<&str>),
         generation: i32,
     ) -> Result<(Str, &Member), ErrorCode> {
-        let (id, member) = self.find(id, instance).map_err(|refusal| refusal.0)?;
+        let (id, member) = self.find(id, instance).map_err(|rejection| rejection.0)?;
         if !member.is_classic() {
             return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         }
@@ -336,17 +339,17 @@ impl Edit<'_> {
 
     /// Starts a timer with the member's rebalance timeout, unless it is already running.
     fn wait_for(&mut self, id: &Str, timer: Timer) {
-        if self.memory.timers.is_set(id, timer) {
+        if self.transient.timers.is_set(id, timer) {
             return;
         }
         let timeout_ms = self.group.members.get(id).map_or(0, |m| m.profile.rebalance_timeout_ms);
         let at_ms = self.world.now.monotonic_ms + u64::try_from(timeout_ms).unwrap_or(0);
-        self.memory.timers.set(id, timer, at_ms);
+        self.transient.timers.set(id, timer, at_ms);
     }
 
     /// Adopts the members of a classic group at its generation. Bumps the epoch, because a pending
     /// rebalance would otherwise be lost.
-    pub(crate) fn adopt(&mut self, generation: i32, members: Vec<Convert>) {
+    pub(crate) fn adopt(&mut self, generation: i32, members: Vec<ConvertedMember>) {
         for (id, profile, _) in &members {
             self.make(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));
         }
@@ -369,7 +372,7 @@ impl Edit<'_> {
             self.make(Change::Progress(id.clone(), Some(progress)));
             if let Some(classic) = profile.classic {
                 let session_ms = u64::try_from(classic.session_timeout_ms).unwrap_or(0);
-                self.memory.timers.set(
+                self.transient.timers.set(
                     &id,
                     Timer::Session,
                     self.world.now.monotonic_ms + session_ms,

@@ -8,9 +8,9 @@ use protocol::{ErrorCode, Str};
 
 use super::group::{Change, ConsumerGroup, Matches};
 use super::member::MemberState;
-use super::memory::Memory;
 use super::settings::ConsumerConfigs;
 use super::topics::{self, Topics};
+use super::transient::TransientState;
 use crate::assignors::{Assignor, Candidate, Partitions, Subject};
 use crate::machine::Now;
 
@@ -18,17 +18,17 @@ use crate::machine::Now;
 pub(crate) struct Edit<'a> {
     pub(super) id: &'a Str,
     pub(super) group: &'a mut ConsumerGroup,
-    pub(super) memory: &'a mut Memory,
-    pub(super) world: World<'a>,
+    pub(super) transient: &'a mut TransientState,
+    pub(super) world: Context<'a>,
     /// In the order of the records.
     pub(crate) changes: Vec<Change>,
     /// Regular expressions to resolve.
-    pub(crate) question: Option<Vec<Str>>,
+    pub(crate) unresolved_regexes: Option<Vec<Str>>,
 }
 
 /// Inputs to an update other than the group.
 #[derive(Clone, Copy)]
-pub(crate) struct World<'a> {
+pub(crate) struct Context<'a> {
     pub(crate) topics: &'a dyn Topics,
     /// Changes whenever the topic metadata is replaced.
     pub(crate) topics_version: u64,
@@ -38,9 +38,9 @@ pub(crate) struct World<'a> {
 
 /// The reason for rejecting a request. The group is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Refusal(pub(crate) ErrorCode, pub(crate) &'static str);
+pub(crate) struct Rejection(pub(crate) ErrorCode, pub(crate) &'static str);
 
-impl Refusal {
+impl Rejection {
     pub(crate) fn response(self) -> ConsumerGroupHeartbeatResponse {
         ConsumerGroupHeartbeatResponse {
             error_code: self.0.0,
@@ -54,10 +54,10 @@ impl<'a> Edit<'a> {
     pub(crate) fn new(
         id: &'a Str,
         group: &'a mut ConsumerGroup,
-        memory: &'a mut Memory,
-        world: World<'a>,
+        transient: &'a mut TransientState,
+        world: Context<'a>,
     ) -> Self {
-        Self { id, group, memory, world, changes: Vec::new(), question: None }
+        Self { id, group, transient, world, changes: Vec::new(), unresolved_regexes: None }
     }
 
     pub(super) fn make(&mut self, change: Change) {
@@ -67,16 +67,16 @@ impl<'a> Edit<'a> {
 
     pub(super) fn assignor(&self) -> Assignor {
         let assignors = &self.world.configs.all.assignors;
-        let wanted = self.group.wanted_assignor().and_then(|name| Assignor::named(name));
-        let wanted = wanted.filter(|wanted| assignors.contains(wanted));
-        wanted.or(assignors.first().copied()).unwrap_or(Assignor::Uniform)
+        let desired = self.group.preferred_assignor().and_then(|name| Assignor::named(name));
+        let desired = desired.filter(|desired| assignors.contains(desired));
+        desired.or(assignors.first().copied()).unwrap_or(Assignor::Uniform)
     }
 
     /// Bumps the group epoch, at most once per update, to invalidate the target assignment.
     pub(super) fn begin_epoch(&mut self) {
-        self.forget_unused();
+        self.remove_unused();
         let hash = topics::hash(self.group.topics().into_iter(), self.world.topics);
-        self.memory.topics_version = Some(self.world.topics_version);
+        self.transient.topics_version = Some(self.world.topics_version);
         let has_begun = self.changes.iter().any(|of| matches!(of, Change::Group(Some(_))));
         let epoch = self.group.epoch.saturating_add(i32::from(!has_begun));
         self.make(Change::Group(Some((epoch, hash))));
@@ -87,7 +87,7 @@ impl<'a> Edit<'a> {
 
     /// Returns whether subscribed topics were created, deleted or expanded during this epoch.
     pub(super) fn has_new_topics(&mut self) -> bool {
-        if self.memory.topics_version == Some(self.world.topics_version) {
+        if self.transient.topics_version == Some(self.world.topics_version) {
             return false;
         }
         let hash = topics::hash(self.group.topics().into_iter(), self.world.topics);
@@ -95,7 +95,7 @@ impl<'a> Edit<'a> {
             // Keep reporting the change until the epoch is bumped.
             return true;
         }
-        self.memory.topics_version = Some(self.world.topics_version);
+        self.transient.topics_version = Some(self.world.topics_version);
         false
     }
 
@@ -114,7 +114,7 @@ impl<'a> Edit<'a> {
     pub(crate) fn remove(&mut self, ids: &[Str]) {
         for id in ids {
             self.remove_records(id);
-            self.memory.timers.forget(id);
+            self.transient.timers.forget(id);
         }
         self.begin_epoch();
         if self.group.members.is_empty() {
@@ -130,7 +130,7 @@ impl<'a> Edit<'a> {
         self.make(Change::Profile(id.clone(), None));
     }
 
-    pub(super) fn forget_unused(&mut self) {
+    pub(super) fn remove_unused(&mut self) {
         let used = &self.group.counts.regexes;
         let unused = self.group.matches.keys().filter(|regex| !used.contains_key(*regex));
         for regex in unused.cloned().collect::<Vec<_>>() {
@@ -144,9 +144,9 @@ const MIN_INTERVAL_MS: i64 = 10_000;
 
 impl Edit<'_> {
     /// Requests resolution of the group's expressions if they are unresolved or stale.
-    pub(super) fn look_for_matches(&mut self) {
+    pub(super) fn resolve_regexes(&mut self) {
         let regexes = &self.group.counts.regexes;
-        if regexes.is_empty() || self.memory.is_matching {
+        if regexes.is_empty() || self.transient.is_matching {
             return;
         }
         // All expressions are resolved together, so checking the first is enough.
@@ -160,7 +160,7 @@ impl Edit<'_> {
             || known.is_some_and(|known| known.version < self.world.topics.last_created())
             || !(0..=self.world.configs.all.regex_refresh_interval_ms).contains(&age_ms);
         if is_old {
-            self.question = Some(regexes.keys().cloned().collect());
+            self.unresolved_regexes = Some(regexes.keys().cloned().collect());
         }
     }
 

@@ -87,7 +87,7 @@ impl ConsumerState {
 }
 
 /// Value of `AuthorizedOperations` when not requested.
-const NOT_ASKED: i32 = i32::MIN;
+const OPERATIONS_OMITTED: i32 = i32::MIN;
 
 impl ConsumerGroup {
     /// Computes the state by scanning all members.
@@ -127,7 +127,7 @@ impl ConsumerGroup {
     }
 
     /// Returns the most requested `serverAssignor`, breaking ties by name.
-    pub(super) fn wanted_assignor(&self) -> Option<&Str> {
+    pub(super) fn preferred_assignor(&self) -> Option<&Str> {
         let most = self.counts.assignors.values().max()?;
         self.counts.assignors.iter().find(|(_, count)| *count == most).map(|(name, _)| name)
     }
@@ -293,9 +293,9 @@ impl ConsumerGroup {
             group_state: self.state().name().into(),
             group_epoch: self.epoch,
             assignment_epoch: self.assignment_epoch,
-            assignor_name: self.wanted_assignor().cloned().unwrap_or(assignor.into()),
+            assignor_name: self.preferred_assignor().cloned().unwrap_or(assignor.into()),
             members: self.members.iter().map(member).collect(),
-            authorized_operations: NOT_ASKED,
+            authorized_operations: OPERATIONS_OMITTED,
         }
     }
 }
@@ -406,7 +406,7 @@ pub(crate) fn no_group(id: &Str, has_other_type: bool) -> DescribedGroup {
         error_code: ErrorCode::GROUP_ID_NOT_FOUND.0,
         error_message: Some(format!("Group {id} {problem}.").into()),
         group_id: id.clone(),
-        authorized_operations: NOT_ASKED,
+        authorized_operations: OPERATIONS_OMITTED,
         ..DescribedGroup::default()
     }
 }

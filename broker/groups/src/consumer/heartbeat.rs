@@ -7,11 +7,11 @@ use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPar
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Str};
 
-use super::edit::{Edit, Refusal};
+use super::edit::{Edit, Rejection};
 use super::group::Change;
 use super::member::{AWAY, LEAVING, Member, MemberState, Owned, Profile, Progress};
-use super::memory::session_timeout_ms;
 use super::reconcile::Step;
+use super::transient::session_timeout_ms;
 use crate::assignors::{Assignor, Partitions};
 use crate::timers::Timer;
 
@@ -28,17 +28,17 @@ pub struct ConsumerHeartbeat {
 }
 
 /// First version in which consumers generate their member ids.
-const OWN_MEMBER_IDS: i16 = 1;
+const CLIENT_MEMBER_ID_VERSION: i16 = 1;
 /// Heartbeat interval of a member that is waiting for its first partitions.
 const WAITING_INTERVAL_MS: i32 = 500;
 
-pub(crate) const NO_MEMBER: Refusal =
-    Refusal(ErrorCode::UNKNOWN_MEMBER_ID, "The group has no such member. It must join again.");
-pub(crate) const UNKNOWN_STATE: Refusal = Refusal(
+pub(crate) const NO_MEMBER: Rejection =
+    Rejection(ErrorCode::UNKNOWN_MEMBER_ID, "The group has no such member. It must join again.");
+pub(crate) const UNKNOWN_STATE: Rejection = Rejection(
     ErrorCode::FENCED_MEMBER_EPOCH,
     "The member is in an unknown state. It must rejoin the group.",
 );
-const FENCED: Refusal = Refusal(
+const FENCED: Rejection = Rejection(
     ErrorCode::FENCED_MEMBER_EPOCH,
     "The member epoch does not match. The member must abandon its partitions and rejoin.",
 );
@@ -47,13 +47,16 @@ const FENCED: Refusal = Refusal(
 ///
 /// # Errors
 /// If a field is missing or invalid.
-pub(crate) fn check(beat: &ConsumerHeartbeat, assignors: &[Assignor]) -> Result<(), Refusal> {
-    let request = &beat.request;
+pub(crate) fn check(
+    heartbeat: &ConsumerHeartbeat,
+    assignors: &[Assignor],
+) -> Result<(), Rejection> {
+    let request = &heartbeat.request;
     let epoch = request.member_epoch;
-    let invalid = |message| Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+    let invalid = |message| Err(Rejection(ErrorCode::INVALID_REQUEST, message));
     let is_empty =
         |text: &Option<Str>| text.as_ref().is_some_and(|text| text.trim_ascii().is_empty());
-    let needs_id = beat.version >= OWN_MEMBER_IDS || epoch > 0 || epoch == LEAVING;
+    let needs_id = heartbeat.version >= CLIENT_MEMBER_ID_VERSION || epoch > 0 || epoch == LEAVING;
     if needs_id && request.member_id.trim_ascii().is_empty() {
         return invalid("MemberId can't be empty.");
     }
@@ -79,13 +82,13 @@ pub(crate) fn check(beat: &ConsumerHeartbeat, assignors: &[Assignor]) -> Result<
     let is_served = |name: &Str| Assignor::named(name).is_some_and(|one| assignors.contains(&one));
     if !assignor.is_none_or(is_served) {
         let message = "The coordinator does not support this ServerAssignor.";
-        return Err(Refusal(ErrorCode::UNSUPPORTED_ASSIGNOR, message));
+        return Err(Rejection(ErrorCode::UNSUPPORTED_ASSIGNOR, message));
     }
     Ok(())
 }
 
-fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
-    let invalid = |message| Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+fn check_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), Rejection> {
+    let invalid = |message| Err(Rejection(ErrorCode::INVALID_REQUEST, message));
     if request.rebalance_timeout_ms == -1 {
         return invalid("A member that joins must give its RebalanceTimeoutMs.");
     }
@@ -108,15 +111,15 @@ impl Edit<'_> {
     /// If the request is rejected. The caller must roll back partial changes.
     pub(crate) fn heartbeat(
         &mut self,
-        beat: &ConsumerHeartbeat,
-    ) -> Result<ConsumerGroupHeartbeatResponse, Refusal> {
-        let request = &beat.request;
-        let id = self.admit(beat)?;
+        heartbeat: &ConsumerHeartbeat,
+    ) -> Result<ConsumerGroupHeartbeatResponse, Rejection> {
+        let request = &heartbeat.request;
+        let id = self.admit(heartbeat)?;
         let epoch = |this: &Self| this.group.members.get(&id).map(|member| member.progress.epoch);
         // The response with the member epoch was lost, or the member reset its state.
         let knows_less = epoch(self).is_none_or(|epoch| epoch != request.member_epoch);
-        let has_new_subscription = self.update_profile(&id, beat);
-        self.look_for_matches();
+        let has_new_subscription = self.update_profile(&id, heartbeat);
+        self.resolve_regexes();
         self.update_target();
         let owned = request.topic_partitions.as_ref().map(|topics| {
             let partitions =
@@ -161,21 +164,21 @@ impl Edit<'_> {
         if let Some(member) = self.group.members.get(id) {
             let session_ms = session_timeout_ms(member, self.world.configs, self.id);
             let at_ms = self.world.now.monotonic_ms + session_ms;
-            self.memory.timers.set(id, Timer::Session, at_ms);
+            self.transient.timers.set(id, Timer::Session, at_ms);
         }
     }
 
     /// Updates the member's metadata. Returns whether its subscription changed.
-    fn update_profile(&mut self, id: &Str, beat: &ConsumerHeartbeat) -> bool {
+    fn update_profile(&mut self, id: &Str, heartbeat: &ConsumerHeartbeat) -> bool {
         let before = self.group.members.get(id);
-        if before.is_some_and(|before| !says_anything(beat, before)) {
+        if before.is_some_and(|before| !may_change_metadata(heartbeat, before)) {
             if self.has_new_topics() {
                 self.begin_epoch();
             }
             return false;
         }
         let before = before.map(|before| before.profile.clone());
-        let profile = profile(beat, before.as_ref());
+        let profile = profile(heartbeat, before.as_ref());
         self.replace_profile(id, before, profile)
     }
 
@@ -194,7 +197,7 @@ impl Edit<'_> {
         let has_new_names = before.topics != profile.topics;
         let has_new_regex = before.regex != profile.regex;
         if has_new_regex {
-            self.forget_unused();
+            self.remove_unused();
         }
         // A new expression triggers a new target only once it is resolved.
         let is_known =
@@ -215,7 +218,7 @@ impl Edit<'_> {
         id: &Str,
         owned: Option<&Partitions>,
         has_new_subscription: bool,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, Rejection> {
         let Some(member) = self.group.members.get(id) else { return Ok(false) };
         let target_epoch = self.group.assignment_epoch;
         if member.progress.has_reached(target_epoch) && !has_new_subscription {
@@ -235,16 +238,16 @@ impl Edit<'_> {
                 group.owners.get(&(*topic, partition)).is_none_or(|owner| owner == id)
             },
         };
-        let next = step.take().map_err(|error| Refusal(error, UNKNOWN_STATE.1))?;
+        let next = step.take().map_err(|error| Rejection(error, UNKNOWN_STATE.1))?;
         let Some(next) = next else { return Ok(false) };
         let has_new_assignment = next.assigned != member.progress.assigned;
         let (state, timeout_ms) = (next.state, member.profile.rebalance_timeout_ms);
         if state == MemberState::Unrevoked && !member.is_classic() {
             let timeout_ms = u64::try_from(timeout_ms).unwrap_or(0);
             let at_ms = self.world.now.monotonic_ms + timeout_ms;
-            self.memory.timers.set(id, Timer::Revocation, at_ms);
+            self.transient.timers.set(id, Timer::Revocation, at_ms);
         } else {
-            self.memory.timers.cancel(id, Timer::Revocation);
+            self.transient.timers.cancel(id, Timer::Revocation);
         }
         self.make(Change::Progress(id.clone(), Some(next)));
         Ok(has_new_assignment)
@@ -252,8 +255,8 @@ impl Edit<'_> {
 
     /// Adds or finds a member and returns its id. A rejoining static member replaces its
     /// predecessor.
-    pub(super) fn admit(&mut self, beat: &ConsumerHeartbeat) -> Result<Str, Refusal> {
-        let request = &beat.request;
+    pub(super) fn admit(&mut self, heartbeat: &ConsumerHeartbeat) -> Result<Str, Rejection> {
+        let request = &heartbeat.request;
         let instance = request.instance_id.as_deref();
         self.check_size(&request.member_id, instance)?;
         if request.member_epoch > 0 {
@@ -261,15 +264,18 @@ impl Edit<'_> {
             check_epoch(member, request.member_epoch, request.topic_partitions.as_deref())?;
             return Ok(id.clone());
         }
-        let id =
-            if request.member_id.is_empty() { &beat.fresh_member_id } else { &request.member_id };
+        let id = if request.member_id.is_empty() {
+            &heartbeat.fresh_member_id
+        } else {
+            &request.member_id
+        };
         let id = Str::copy(id);
         match instance.and_then(|instance| self.group.instance(instance)) {
             // The first heartbeat response was lost, or the member was told to rejoin.
             Some((before, _)) if *before == id => {}
             Some((before, member)) => {
                 if member.progress.epoch != AWAY && !member.is_classic() {
-                    return Err(Refusal(
+                    return Err(Rejection(
                         ErrorCode::UNRELEASED_INSTANCE_ID,
                         "Another member has this InstanceId. It must leave first.",
                     ));
@@ -282,14 +288,14 @@ impl Edit<'_> {
         Ok(id)
     }
 
-    pub(super) fn check_size(&self, id: &str, instance: Option<&str>) -> Result<(), Refusal> {
+    pub(super) fn check_size(&self, id: &str, instance: Option<&str>) -> Result<(), Rejection> {
         let is_member = self.group.members.contains_key(id)
             || instance.is_some_and(|instance| self.group.instances.contains_key(instance));
         if is_member || self.group.members.len() < self.world.configs.all.max_size {
             return Ok(());
         }
         let message = "The group has reached group.consumer.max.size.";
-        Err(Refusal(ErrorCode::GROUP_MAX_SIZE_REACHED, message))
+        Err(Rejection(ErrorCode::GROUP_MAX_SIZE_REACHED, message))
     }
 
     /// Looks up a member and checks its instance id, if one is given.
@@ -297,13 +303,13 @@ impl Edit<'_> {
         &self,
         id: &str,
         instance: Option<&str>,
-    ) -> Result<(&Str, &Member), Refusal> {
+    ) -> Result<(&Str, &Member), Rejection> {
         let Some(instance) = instance else {
             return self.group.members.get_key_value(id).ok_or(NO_MEMBER);
         };
         match self.group.instance(instance) {
             None => Err(NO_MEMBER),
-            Some((present, _)) if *present != *id => Err(Refusal(
+            Some((present, _)) if *present != *id => Err(Rejection(
                 ErrorCode::FENCED_INSTANCE_ID,
                 "Another member has taken over this InstanceId.",
             )),
@@ -316,7 +322,7 @@ impl Edit<'_> {
         let Some(member) = self.group.members.get(before).cloned() else { return };
         let target = self.group.target.get(before).cloned().unwrap_or_default();
         self.remove_records(before);
-        self.memory.timers.forget(before);
+        self.transient.timers.forget(before);
         self.make(Change::Profile(id.clone(), Some(Box::new(member.profile))));
         self.make(Change::Target(id.clone(), Some(target)));
         let progress = Progress { epoch: 0, previous_epoch: 0, ..member.progress };
@@ -327,7 +333,10 @@ impl Edit<'_> {
     ///
     /// # Errors
     /// If the request is rejected. The group is unchanged.
-    pub(crate) fn leave(&mut self, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
+    pub(crate) fn leave(
+        &mut self,
+        request: &ConsumerGroupHeartbeatRequest,
+    ) -> Result<(), Rejection> {
         let (id, member) = self.find(&request.member_id, request.instance_id.as_deref())?;
         let id = id.clone();
         if request.member_epoch != AWAY {
@@ -341,7 +350,7 @@ impl Edit<'_> {
         let progress =
             Progress { epoch: AWAY, assigned, revoking: Owned::new(), ..member.progress.clone() };
         if progress != member.progress {
-            self.memory.timers.cancel(&id, Timer::Revocation);
+            self.transient.timers.cancel(&id, Timer::Revocation);
             self.make(Change::Progress(id, Some(progress)));
         }
         Ok(())
@@ -349,21 +358,21 @@ impl Edit<'_> {
 }
 
 /// Returns whether the heartbeat may change the member's metadata.
-fn says_anything(beat: &ConsumerHeartbeat, known: &Member) -> bool {
-    let request = &beat.request;
+fn may_change_metadata(heartbeat: &ConsumerHeartbeat, known: &Member) -> bool {
+    let request = &heartbeat.request;
     request.instance_id.as_ref().is_some_and(|id| known.profile.instance_id.as_ref() != Some(id))
         || request.rack_id.is_some()
         || request.rebalance_timeout_ms != -1
         || request.subscribed_topic_names.is_some()
         || request.subscribed_topic_regex.is_some()
         || request.server_assignor.is_some()
-        || beat.client_id != known.profile.client_id
-        || beat.client_host != known.profile.client_host
+        || heartbeat.client_id != known.profile.client_id
+        || heartbeat.client_host != known.profile.client_host
         || known.is_classic()
 }
 
-fn profile(beat: &ConsumerHeartbeat, before: Option<&Profile>) -> Profile {
-    let request = &beat.request;
+fn profile(heartbeat: &ConsumerHeartbeat, before: Option<&Profile>) -> Profile {
+    let request = &heartbeat.request;
     let none = Profile::default();
     let before = before.unwrap_or(&none);
     let newer = |new: &Option<Str>, old: &Option<Str>| {
@@ -373,8 +382,8 @@ fn profile(beat: &ConsumerHeartbeat, before: Option<&Profile>) -> Profile {
     Profile {
         instance_id: newer(&request.instance_id, &before.instance_id),
         rack_id: newer(&request.rack_id, &before.rack_id),
-        client_id: Str::copy(&beat.client_id),
-        client_host: Str::copy(&beat.client_host),
+        client_id: Str::copy(&heartbeat.client_id),
+        client_host: Str::copy(&heartbeat.client_host),
         topics: topics.map_or_else(
             || before.topics.clone(),
             |topics| topics.iter().map(|topic| Str::copy(topic)).collect(),
@@ -402,7 +411,7 @@ fn assignment(owned: &Owned) -> Vec<TopicPartitions> {
 
 /// Builds the response for a group that this broker cannot currently serve.
 pub fn unserved_consumer(error: ErrorCode) -> ConsumerGroupHeartbeatResponse {
-    Refusal(error, error.message()).response()
+    Rejection(error, error.message()).response()
 }
 
 /// Checks the member epoch. The previous epoch is accepted, since a response may be lost, provided
@@ -411,7 +420,7 @@ fn check_epoch(
     member: &Member,
     epoch: i32,
     owned: Option<&[OwnedPartitions]>,
-) -> Result<(), Refusal> {
+) -> Result<(), Rejection> {
     let progress = &member.progress;
     if epoch == progress.epoch {
         return Ok(());

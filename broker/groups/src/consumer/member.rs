@@ -110,7 +110,7 @@ impl MemberState {
         }
     }
 
-    pub(super) fn of_byte(byte: i8) -> Self {
+    pub(super) fn from_byte(byte: i8) -> Self {
         match byte {
             0 => Self::Stable,
             1 => Self::Unrevoked,

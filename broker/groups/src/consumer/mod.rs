@@ -27,11 +27,11 @@ mod edit;
 mod group;
 mod heartbeat;
 mod member;
-mod memory;
 mod reconcile;
 pub(crate) mod record;
 mod settings;
 mod topics;
+mod transient;
 
 use protocol::{EncodeError, Str};
 
@@ -43,12 +43,12 @@ pub use member::{AWAY, Classic, LEAVING, Member, MemberState, Owned, Profile, Pr
 pub use settings::{ConsumerConfigs, ConsumerSettings, GroupConfigs, Migration};
 pub use topics::{Topic, Topics};
 
-pub(crate) use classic::{Convert, convert, revert};
-pub(crate) use edit::{Edit, Refusal, World};
+pub(crate) use classic::{ConvertedMember, convert, revert};
+pub(crate) use edit::{Context, Edit, Rejection};
 pub(crate) use group::no_group;
 pub(crate) use heartbeat::{NO_MEMBER, UNKNOWN_STATE, check};
-pub(crate) use memory::Memory;
 pub(crate) use topics::{NoTopics, hash as topics_hash};
+pub(crate) use transient::TransientState;
 
 #[derive(Debug, Default)]
 pub(crate) struct Consumer {
@@ -56,7 +56,7 @@ pub(crate) struct Consumer {
     pub(crate) latest: Option<ConsumerGroup>,
     /// The committed state, which survives failover and is visible to clients.
     pub(crate) committed: Option<ConsumerGroup>,
-    pub(crate) memory: Memory,
+    pub(crate) transient: TransientState,
 }
 
 impl Consumer {

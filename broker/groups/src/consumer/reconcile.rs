@@ -38,7 +38,7 @@ impl Step<'_> {
     pub(super) fn take(&self) -> Result<Option<Progress>, ErrorCode> {
         let waits = match self.progress.state {
             MemberState::Stable => self.progress.epoch == self.target_epoch,
-            MemberState::Unrevoked => self.still_has(&self.progress.revoking),
+            MemberState::Unrevoked => self.still_owns(&self.progress.revoking),
             MemberState::Unreleased => false,
             MemberState::Unknown => {
                 if self.owned.is_none_or(|owned| !owned.is_empty()) {
@@ -56,7 +56,7 @@ impl Step<'_> {
     }
 
     /// Returns whether the member may still own any partition in `revoked`.
-    fn still_has(&self, revoked: &Owned) -> bool {
+    fn still_owns(&self, revoked: &Owned) -> bool {
         let Some(owned) = self.owned else { return true };
         owned.iter().any(|(topic, partitions)| {
             let revoked = revoked.get(topic);
@@ -68,7 +68,7 @@ impl Step<'_> {
         let (mut assigned, revoking) = self.split(|topic, partition| {
             self.target.get(topic).is_some_and(|target| target.contains(&partition))
         });
-        if !revoking.is_empty() && self.still_has(&revoking) {
+        if !revoking.is_empty() && self.still_owns(&revoking) {
             return self.at(self.progress.epoch, MemberState::Unrevoked, assigned, revoking);
         }
         let mut state = MemberState::Stable;
@@ -98,7 +98,7 @@ impl Step<'_> {
             revoking.entry(topic).or_default().extend(partitions);
         }
         let epoch = self.progress.epoch;
-        Some(if self.still_has(&revoking) {
+        Some(if self.still_owns(&revoking) {
             self.at(epoch, MemberState::Unrevoked, assigned, revoking)
         } else {
             self.at(epoch, self.progress.state, assigned, Owned::new())

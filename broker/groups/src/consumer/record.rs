@@ -34,44 +34,44 @@ pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeErro
     let group_id = group.clone();
     let member = |id: &Str| (group_id.clone(), id.clone());
     match change {
-        Change::Group(said) => {
+        Change::Group(decoded) => {
             let value = |(epoch, metadata_hash)| GroupValue { epoch, metadata_hash };
-            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, said.map(value))
+            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, decoded.map(value))
         }
         Change::OldMetadata(_) => {
             let (kind, key) = (OldMetadataKey::RECORD_TYPE, OldMetadataKey { group_id });
             record::<_, GroupValue>(kind, &key, None)
         }
-        Change::Assignment(said) => {
+        Change::Assignment(decoded) => {
             let value = |(assignment_epoch, assignment_timestamp)| AssignmentValue {
                 assignment_epoch,
                 assignment_timestamp,
             };
-            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, said.map(value))
+            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, decoded.map(value))
         }
-        Change::Target(id, said) => {
+        Change::Target(id, decoded) => {
             let (group_id, member_id) = member(id);
             let key = TargetKey { group_id, member_id };
-            record(TargetKey::RECORD_TYPE, &key, said.as_ref().map(target_value))
+            record(TargetKey::RECORD_TYPE, &key, decoded.as_ref().map(target_value))
         }
-        Change::Matches(regex, said) => {
+        Change::Matches(regex, decoded) => {
             let key = MatchesKey { group_id, regular_expression: regex.clone() };
             let value = |matches: &Matches| MatchesValue {
                 topics: matches.topics.iter().cloned().collect(),
                 version: matches.version,
                 timestamp: matches.looked_ms,
             };
-            record(MatchesKey::RECORD_TYPE, &key, said.as_ref().map(value))
+            record(MatchesKey::RECORD_TYPE, &key, decoded.as_ref().map(value))
         }
-        Change::Profile(id, said) => {
+        Change::Profile(id, decoded) => {
             let (group_id, member_id) = member(id);
             let key = ProfileKey { group_id, member_id };
-            record(ProfileKey::RECORD_TYPE, &key, said.as_deref().map(profile_value))
+            record(ProfileKey::RECORD_TYPE, &key, decoded.as_deref().map(profile_value))
         }
-        Change::Progress(id, said) => {
+        Change::Progress(id, decoded) => {
             let (group_id, member_id) = member(id);
             let key = ProgressKey { group_id, member_id };
-            record(ProgressKey::RECORD_TYPE, &key, said.as_ref().map(progress_value))
+            record(ProgressKey::RECORD_TYPE, &key, decoded.as_ref().map(progress_value))
         }
     }
 }
@@ -93,10 +93,11 @@ pub(crate) fn read(
 ) -> Result<Option<(Str, Change)>, DecodeError> {
     let mut d = Decoder::new(key.clone());
     let kind = d.i16()?;
-    let said = match kind {
+    let decoded = match kind {
         GroupKey::RECORD_TYPE => {
-            let said = value.map(decode_versioned::<GroupValue>).transpose()?;
-            let change = Change::Group(said.map(|said| (said.epoch, said.metadata_hash)));
+            let decoded = value.map(decode_versioned::<GroupValue>).transpose()?;
+            let change =
+                Change::Group(decoded.map(|decoded| (decoded.epoch, decoded.metadata_hash)));
             (GroupKey::decode(&mut d, VERSION)?.group_id, change)
         }
         OldMetadataKey::RECORD_TYPE => {
@@ -104,40 +105,44 @@ pub(crate) fn read(
             (group_id, Change::OldMetadata(value.is_some()))
         }
         AssignmentKey::RECORD_TYPE => {
-            let said = value.map(decode_versioned::<AssignmentValue>).transpose()?;
-            let said = said.map(|said| (said.assignment_epoch, said.assignment_timestamp));
-            (AssignmentKey::decode(&mut d, VERSION)?.group_id, Change::Assignment(said))
+            let decoded = value.map(decode_versioned::<AssignmentValue>).transpose()?;
+            let decoded =
+                decoded.map(|decoded| (decoded.assignment_epoch, decoded.assignment_timestamp));
+            (AssignmentKey::decode(&mut d, VERSION)?.group_id, Change::Assignment(decoded))
         }
         TargetKey::RECORD_TYPE => {
             let key = TargetKey::decode(&mut d, VERSION)?;
-            let said = value.map(decode_versioned::<TargetValue>).transpose()?;
-            (key.group_id, Change::Target(Str::copy(&key.member_id), said.map(target)))
+            let decoded = value.map(decode_versioned::<TargetValue>).transpose()?;
+            (key.group_id, Change::Target(Str::copy(&key.member_id), decoded.map(target)))
         }
         MatchesKey::RECORD_TYPE => {
             let key = MatchesKey::decode(&mut d, VERSION)?;
-            let said = value.map(decode_versioned::<MatchesValue>).transpose()?;
-            let matches = |said: MatchesValue| Matches {
-                topics: said.topics.iter().map(|topic| Str::copy(topic)).collect(),
-                version: said.version,
-                looked_ms: said.timestamp,
+            let decoded = value.map(decode_versioned::<MatchesValue>).transpose()?;
+            let matches = |decoded: MatchesValue| Matches {
+                topics: decoded.topics.iter().map(|topic| Str::copy(topic)).collect(),
+                version: decoded.version,
+                looked_ms: decoded.timestamp,
             };
-            (key.group_id, Change::Matches(Str::copy(&key.regular_expression), said.map(matches)))
+            (
+                key.group_id,
+                Change::Matches(Str::copy(&key.regular_expression), decoded.map(matches)),
+            )
         }
         ProfileKey::RECORD_TYPE => {
             let key = ProfileKey::decode(&mut d, VERSION)?;
-            let said = value.map(decode_versioned::<ProfileValue>).transpose()?;
-            let profile = said.as_ref().map(|said| Box::new(profile(said)));
+            let decoded = value.map(decode_versioned::<ProfileValue>).transpose()?;
+            let profile = decoded.as_ref().map(|decoded| Box::new(profile(decoded)));
             (key.group_id, Change::Profile(Str::copy(&key.member_id), profile))
         }
         ProgressKey::RECORD_TYPE => {
             let key = ProgressKey::decode(&mut d, VERSION)?;
-            let said = value.map(decode_versioned::<ProgressValue>).transpose()?;
-            let progress = said.as_ref().map(progress);
+            let decoded = value.map(decode_versioned::<ProgressValue>).transpose()?;
+            let progress = decoded.as_ref().map(progress);
             (key.group_id, Change::Progress(Str::copy(&key.member_id), progress))
         }
         _ => return Ok(None),
     };
-    Ok(Some((Str::copy(&said.0), said.1)))
+    Ok(Some((Str::copy(&decoded.0), decoded.1)))
 }
 
 fn target_value(target: &Partitions) -> TargetValue {
@@ -236,7 +241,7 @@ fn progress(value: &ProgressValue) -> Progress {
     Progress {
         epoch: value.member_epoch,
         previous_epoch: value.previous_member_epoch,
-        state: MemberState::of_byte(value.state),
+        state: MemberState::from_byte(value.state),
         assigned: owned(&value.assigned_partitions),
         revoking: owned(&value.partitions_pending_revocation),
     }

@@ -6,7 +6,7 @@ use protocol::{EncodeError, ErrorCode, Str};
 
 use super::members::{Reverted, TOO_LARGE};
 use super::{Answer, Coordinator, Output};
-use crate::consumer::{self, Change, ConsumerGroup, Edit, MemberState, Refusal, World};
+use crate::consumer::{self, Change, ConsumerGroup, Context, Edit, MemberState, Rejection};
 use crate::machine::{Effect, JoinAnswer, Now, Persist, SyncAnswer};
 use crate::record::{self, KeyValue};
 use crate::shard::Protocol;
@@ -19,23 +19,25 @@ use crate::transactional::TransactionalProducer;
 const MAX_BATCH_BYTES: usize = 512 * 1024;
 
 pub(super) struct Decision<R> {
-    pub(super) result: Result<R, Refusal>,
+    pub(super) result: Result<R, Rejection>,
     pub(super) changes: Vec<Change>,
-    pub(super) question: Option<Vec<Str>>,
+    pub(super) unresolved_regexes: Option<Vec<Str>>,
 }
 
 #[derive(Debug)]
 pub(super) struct Reply<W> {
-    pub(super) who: W,
+    pub(super) waiter: W,
     pub(super) group_id: Str,
     pub(super) member_id: Str,
-    pub(super) answer: Answer,
+    pub(super) response: Answer,
 }
 
 impl<W> Reply<W> {
-    fn refused(self, error: ErrorCode) -> Output<W> {
-        let answer = match self.answer {
-            Answer::Joined(answer) => Answer::Joined(JoinAnswer::error(answer.member_id, error)),
+    fn fail(self, error: ErrorCode) -> Output<W> {
+        let response = match self.response {
+            Answer::Joined(response) => {
+                Answer::Joined(JoinAnswer::error(response.member_id, error))
+            }
             Answer::Synced(_) => Answer::Synced(SyncAnswer::error(error)),
             Answer::Written(_) => Answer::Written(Err(error)),
             Answer::Left(_) => Answer::Left(Err(error)),
@@ -44,7 +46,7 @@ impl<W> Reply<W> {
                 Answer::Streams(Box::new(StreamsAnswer::refused(error, error.message())))
             }
         };
-        Output::Answer(self.who, answer)
+        Output::Answer(self.waiter, response)
     }
 }
 
@@ -70,7 +72,7 @@ pub(super) enum Purpose<W> {
     Commit {
         id: Str,
         member_id: Str,
-        who: W,
+        waiter: W,
     },
     /// A consumer or streams group update. Its remaining batches are appended after this one.
     Decision {
@@ -97,31 +99,35 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         now: Now,
-        decide: impl FnOnce(&mut Edit<'_>) -> Result<R, Refusal>,
+        decide: impl FnOnce(&mut Edit<'_>) -> Result<R, Rejection>,
     ) -> Decision<R> {
-        let world = World {
+        let world = Context {
             topics: &*self.topics,
             topics_version: self.topics_version,
             configs: &self.consumers,
             now,
         };
         let Some(cell) = self.shard.cells.get_mut(group_id) else {
-            let missing = Refusal(ErrorCode::GROUP_ID_NOT_FOUND, "There is no such group.");
-            return Decision { result: Err(missing), changes: Vec::new(), question: None };
+            let missing = Rejection(ErrorCode::GROUP_ID_NOT_FOUND, "There is no such group.");
+            return Decision {
+                result: Err(missing),
+                changes: Vec::new(),
+                unresolved_regexes: None,
+            };
         };
         let consumer = cell.consumer.get_or_insert_default();
         let is_new = consumer.latest.is_none();
         let group = consumer.latest.get_or_insert_default();
-        let mut edit = Edit::new(group_id, group, &mut consumer.memory, world);
+        let mut edit = Edit::new(group_id, group, &mut consumer.transient, world);
         let result = decide(&mut edit);
-        let (changes, question) = (edit.changes, edit.question);
+        let (changes, unresolved_regexes) = (edit.changes, edit.unresolved_regexes);
         if result.is_ok() && (!changes.is_empty() || !is_new) {
-            return Decision { result, changes, question };
+            return Decision { result, changes, unresolved_regexes };
         }
         if is_new || !changes.is_empty() {
             self.undo(group_id, now);
         }
-        Decision { result, changes: Vec::new(), question: None }
+        Decision { result, changes: Vec::new(), unresolved_regexes: None }
     }
 
     /// Rolls a group back to its state in the log.
@@ -144,12 +150,12 @@ impl<W> Coordinator<W> {
         if let Some(consumer) = &mut cell.consumer
             && let Some(group) = &consumer.latest
         {
-            consumer.memory.resume(group_id, group, &self.consumers, now.monotonic_ms);
+            consumer.transient.resume(group_id, group, &self.consumers, now.monotonic_ms);
         }
         if let Some(streams) = &mut cell.streams
             && let Some(group) = &streams.latest
         {
-            streams.memory.resume(group, self.streams.of(group_id), now.monotonic_ms);
+            streams.transient.resume(group, self.streams.of(group_id), now.monotonic_ms);
         }
     }
 
@@ -192,9 +198,9 @@ impl<W> Coordinator<W> {
         let cell = self.shard.cells.get_mut(group_id)?;
         // A non-empty group must migrate atomically, so the log never has two groups with one id.
         let is_whole = reverted.is_some() || cell.group.members().len() > 0;
-        let (Ok(mut all), Ok(records)) = (cell.tombstones_besides(protocol), records) else {
+        let (Ok(mut all), Ok(records)) = (cell.tombstones_except(protocol), records) else {
             self.undo(group_id, now);
-            return reply.map(|reply| reply.refused(ErrorCode::INVALID_REQUEST));
+            return reply.map(|reply| reply.fail(ErrorCode::INVALID_REQUEST));
         };
         all.extend(records);
         if let Some(reply) = &reply {
@@ -224,7 +230,7 @@ impl<W> Coordinator<W> {
         let writes = &self.writes;
         let cell = self.shard.cells.get_mut(&reply.group_id);
         let Some(cell) = cell.filter(|cell| !cell.is_committed(&reply.member_id)) else {
-            return Some(Output::Answer(reply.who, reply.answer));
+            return Some(Output::Answer(reply.waiter, reply.response));
         };
         match cell.pending.last_write.filter(|write| writes.contains_key(write)) {
             Some(write) => {
@@ -232,7 +238,7 @@ impl<W> Coordinator<W> {
                 self.followers.entry(write).or_default().push(reply);
                 None
             }
-            None => Some(reply.refused(ErrorCode::COORDINATOR_NOT_AVAILABLE)),
+            None => Some(reply.fail(ErrorCode::COORDINATOR_NOT_AVAILABLE)),
         }
     }
 
@@ -259,8 +265,8 @@ impl<W> Coordinator<W> {
             self.touch_streams(&reply.group_id, &reply.member_id, now);
             self.schedule(&reply.group_id, out);
             out.push(match result {
-                Ok(()) => Output::Answer(reply.who, reply.answer),
-                Err(error) => reply.refused(error),
+                Ok(()) => Output::Answer(reply.waiter, reply.response),
+                Err(error) => reply.fail(error),
             });
         }
     }
@@ -268,14 +274,14 @@ impl<W> Coordinator<W> {
     pub(super) fn expire_consumers(&mut self, group_id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         let Some(consumer) = &mut cell.consumer else { return };
-        let due = Due::take(&mut consumer.memory.timers, &cell.pending, now.monotonic_ms);
+        let due = Due::take(&mut consumer.transient.timers, &cell.pending, now.monotonic_ms);
         if due.is_empty() || consumer.latest.is_none() {
             return;
         }
         let decision = self.decide(group_id, now, |edit| {
             due.waiting.iter().for_each(|id| edit.touch(id));
-            let gone = due.gone(|id| edit.state_of(id) == Some(MemberState::Unrevoked));
-            edit.remove_present(gone);
+            let expired = due.expired(|id| edit.state_of(id) == Some(MemberState::Unrevoked));
+            edit.remove_present(expired);
             Ok(())
         });
         self.write_decision(group_id, decision.changes, None, now, out);
@@ -301,8 +307,8 @@ impl<W> Coordinator<W> {
                 out.push(self.write(vec![record], purpose));
             }
             Err(_) => {
-                let refused = Err(ErrorCode::INVALID_REQUEST);
-                self.group_written(group_id, persist, refused, now, out);
+                let rejected = Err(ErrorCode::INVALID_REQUEST);
+                self.group_written(group_id, persist, rejected, now, out);
             }
         }
     }
@@ -372,20 +378,20 @@ impl<W> Coordinator<W> {
             Some(Purpose::Group { id, persist }) => {
                 self.group_written(&id, persist, result, now, &mut out);
             }
-            Some(Purpose::Commit { id, member_id, who }) => {
+            Some(Purpose::Commit { id, member_id, waiter }) => {
                 if let Some(cell) = self.shard.cells.get_mut(&id) {
                     cell.group.commit_answered(&member_id, now);
                     cell.pending.answered(&member_id);
                 }
                 self.schedule(&id, &mut out);
-                out.push(Output::Answer(who, Answer::Written(result)));
+                out.push(Output::Answer(waiter, Answer::Written(result)));
             }
             Some(Purpose::Decision { id, reply, .. }) => {
                 self.decision_written(write, reply, result, now, &mut out);
                 self.schedule(&id, &mut out);
             }
-            Some(Purpose::Transactional(who) | Purpose::Deletion(who)) => {
-                out.push(Output::Answer(who, Answer::Written(result)));
+            Some(Purpose::Transactional(waiter) | Purpose::Deletion(waiter)) => {
+                out.push(Output::Answer(waiter, Answer::Written(result)));
             }
             Some(Purpose::Expiry) | None => {}
         }
@@ -406,13 +412,13 @@ impl<W> Coordinator<W> {
                 cell.group.persisted(persist, result, &self.settings, now, &mut effects);
             }
             // The group has since been deleted, so the member must rejoin.
-            (None, Persist::Replaced { request, answer, .. }) => {
-                let refused = JoinAnswer::error(answer.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
-                effects.push(Effect::Joined(request, refused));
+            (None, Persist::Replaced { request, answer: response, .. }) => {
+                let rejected = JoinAnswer::error(response.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
+                effects.push(Effect::Joined(request, rejected));
             }
             (None, _) => {}
         }
-        self.carry_out(group_id, effects, now, out);
+        self.execute(group_id, effects, now, out);
     }
 }
 

@@ -16,16 +16,16 @@ use protocol::{ErrorCode, Str};
 use super::decisions::{Purpose, Reply};
 use super::{Answer, Coordinator, Output, WriteId};
 use crate::consumer::{
-    self, AWAY, Change, ConsumerConfigs, ConsumerHeartbeat, Convert, LEAVING, NO_MEMBER, Refusal,
-    Topics,
+    self, AWAY, Change, ConsumerConfigs, ConsumerHeartbeat, ConvertedMember, LEAVING, NO_MEMBER,
+    Rejection, Topics,
 };
 use crate::machine::{Group, Join, JoinAnswer, Leaving, Now, State, Sync, SyncAnswer};
 use crate::record::{self, KeyValue};
 use crate::shard::Protocol;
 use crate::subscription::CONSUMER;
 
-pub(super) const TOO_MANY_GROUPS: Refusal =
-    Refusal(ErrorCode::COORDINATOR_NOT_AVAILABLE, "There are too many groups.");
+pub(super) const TOO_MANY_GROUPS: Rejection =
+    Rejection(ErrorCode::COORDINATOR_NOT_AVAILABLE, "There are too many groups.");
 
 /// The code that [`crate::refusal`] returns for an oversized batch.
 pub(super) const TOO_LARGE: ErrorCode = ErrorCode::INVALID_COMMIT_OFFSET_SIZE;
@@ -40,47 +40,47 @@ pub(super) struct Reverted {
 
 impl<W> Coordinator<W> {
     /// Handles JoinGroup and responds to `who` after the rebalance. Assigns the request id.
-    pub fn join(&mut self, group_id: &Str, join: Join, who: W, now: Now) -> Vec<Output<W>> {
-        let refuse = |member_id, error| Answer::Joined(JoinAnswer::error(member_id, error));
+    pub fn join(&mut self, group_id: &Str, join: Join, waiter: W, now: Now) -> Vec<Output<W>> {
+        let reject = |member_id, error| Answer::Joined(JoinAnswer::error(member_id, error));
         if !join.member_id.is_empty() && !self.shard.cells.contains_key(group_id) {
-            let answer = refuse(join.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
-            return vec![Output::Answer(who, answer)];
+            let response = reject(join.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
+            return vec![Output::Answer(waiter, response)];
         }
         if self.has_consumers(group_id) {
-            return self.join_consumers(group_id, &join, who, now);
+            return self.join_consumers(group_id, &join, waiter, now);
         }
         if self.has_streams_members(group_id) {
-            let answer = refuse(join.member_id, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
-            return vec![Output::Answer(who, answer)];
+            let response = reject(join.member_id, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+            return vec![Output::Answer(waiter, response)];
         }
         let request = self.next_id();
         let Some(cell) = self.shard.get_or_create(group_id, now) else {
-            let answer = refuse(join.member_id, ErrorCode::COORDINATOR_NOT_AVAILABLE);
-            return vec![Output::Answer(who, answer)];
+            let response = reject(join.member_id, ErrorCode::COORDINATOR_NOT_AVAILABLE);
+            return vec![Output::Answer(waiter, response)];
         };
         let mut effects = Vec::new();
         cell.group.join(Join { request, ..join }, &self.settings, now, &mut effects);
-        self.shard.waiting.insert(request, who);
+        self.shard.waiting.insert(request, waiter);
         let mut out = self.close_empty_group(group_id);
-        self.carry_out(group_id, effects, now, &mut out);
+        self.execute(group_id, effects, now, &mut out);
         out
     }
 
     /// Handles SyncGroup and responds to `who` once the leader's assignment is committed. Assigns
     /// the request id.
-    pub fn sync(&mut self, group_id: &Str, sync: Sync, who: W, now: Now) -> Vec<Output<W>> {
+    pub fn sync(&mut self, group_id: &Str, sync: Sync, waiter: W, now: Now) -> Vec<Output<W>> {
         if self.has_consumers(group_id) {
-            return self.sync_consumers(group_id, &sync, who, now);
+            return self.sync_consumers(group_id, &sync, waiter, now);
         }
         let request = self.next_id();
         let Some(cell) = self.shard.cells.get_mut(group_id) else {
-            let answer = Answer::Synced(SyncAnswer::error(ErrorCode::UNKNOWN_MEMBER_ID));
-            return vec![Output::Answer(who, answer)];
+            let response = Answer::Synced(SyncAnswer::error(ErrorCode::UNKNOWN_MEMBER_ID));
+            return vec![Output::Answer(waiter, response)];
         };
         let (mut effects, mut out) = (Vec::new(), Vec::new());
         cell.group.sync(Sync { request, ..sync }, now, &mut effects);
-        self.shard.waiting.insert(request, who);
-        self.carry_out(group_id, effects, now, &mut out);
+        self.shard.waiting.insert(request, waiter);
+        self.execute(group_id, effects, now, &mut out);
         out
     }
 
@@ -107,21 +107,21 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         leaving: &[Leaving],
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         if self.has_consumers(group_id) {
-            return self.leave_consumers(group_id, leaving, who, now);
+            return self.leave_consumers(group_id, leaving, waiter, now);
         }
         let Some(cell) = self.shard.cells.get_mut(group_id) else {
             let codes = vec![ErrorCode::UNKNOWN_MEMBER_ID; leaving.len()];
-            return vec![Output::Answer(who, Answer::Left(Ok(codes)))];
+            return vec![Output::Answer(waiter, Answer::Left(Ok(codes)))];
         };
         let mut effects = Vec::new();
         let leave = |one| cell.group.leave(one, &self.settings, now, &mut effects);
         let codes = leaving.iter().map(leave).collect();
-        let mut out = vec![Output::Answer(who, Answer::Left(Ok(codes)))];
-        self.carry_out(group_id, effects, now, &mut out);
+        let mut out = vec![Output::Answer(waiter, Answer::Left(Ok(codes)))];
+        self.execute(group_id, effects, now, &mut out);
         out
     }
 
@@ -140,48 +140,48 @@ impl<W> Coordinator<W> {
     /// caller must validate any regular expression.
     pub fn consumer_heartbeat(
         &mut self,
-        beat: &ConsumerHeartbeat,
-        who: W,
+        heartbeat: &ConsumerHeartbeat,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
-        let (request, mut out) = (&beat.request, Vec::new());
+        let (request, mut out) = (&heartbeat.request, Vec::new());
         let group_id = Str::copy(&request.group_id);
-        let refuse = |who, refusal: Refusal| {
-            vec![Output::Answer(who, Answer::Heartbeat(refusal.response()))]
+        let reject = |waiter, rejection: Rejection| {
+            vec![Output::Answer(waiter, Answer::Heartbeat(rejection.response()))]
         };
-        if let Err(refusal) = consumer::check(beat, &self.consumers.all.assignors) {
-            return refuse(who, refusal);
+        if let Err(rejection) = consumer::check(heartbeat, &self.consumers.all.assignors) {
+            return reject(waiter, rejection);
         }
         let members = match self.open(&group_id, request.member_epoch, now) {
             Ok(members) => members,
-            Err(refusal) => return refuse(who, refusal),
+            Err(rejection) => return reject(waiter, rejection),
         };
         let decision = self.decide(&group_id, now, |edit| match request.member_epoch {
             0 => {
                 if let Some((generation, members)) = members {
                     edit.adopt(generation, members);
                 }
-                edit.heartbeat(beat)
+                edit.heartbeat(heartbeat)
             }
             LEAVING | AWAY => edit.leave(request).map(|()| ConsumerGroupHeartbeatResponse {
                 member_id: Some(Str::copy(&request.member_id)),
                 member_epoch: request.member_epoch,
                 ..ConsumerGroupHeartbeatResponse::default()
             }),
-            _ => edit.heartbeat(beat),
+            _ => edit.heartbeat(heartbeat),
         });
         let response = match decision.result {
             Ok(response) => response,
-            Err(refusal) => return refuse(who, refusal),
+            Err(rejection) => return reject(waiter, rejection),
         };
         let member_id = response.member_id.clone().unwrap_or_default();
-        let answer = Answer::Heartbeat(response);
-        let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+        let response = Answer::Heartbeat(response);
+        let reply = Reply { waiter, group_id: group_id.clone(), member_id, response };
         self.write_decision(&group_id, decision.changes, Some(reply), now, &mut out);
-        if let Some(regexes) = decision.question
+        if let Some(regexes) = decision.unresolved_regexes
             && let Some(consumer) = self.consumer(&group_id)
         {
-            consumer.memory.is_matching = true;
+            consumer.transient.is_matching = true;
             out.push(Output::Match(group_id.clone(), regexes));
         }
         self.schedule(&group_id, &mut out);
@@ -199,7 +199,7 @@ impl<W> Coordinator<W> {
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let Some(consumer) = self.consumer(group_id) else { return out };
-        consumer.memory.is_matching = false;
+        consumer.transient.is_matching = false;
         if consumer.latest.is_some() && !found.is_empty() {
             let decision = self.decide(group_id, now, |edit| {
                 edit.matched(found, version);
@@ -245,8 +245,8 @@ impl<W> Coordinator<W> {
         group_id: &Str,
         member_epoch: i32,
         now: Now,
-    ) -> Result<Option<(i32, Vec<Convert>)>, Refusal> {
-        let no_group = |message| Err(Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message));
+    ) -> Result<Option<(i32, Vec<ConvertedMember>)>, Rejection> {
+        let no_group = |message| Err(Rejection(ErrorCode::GROUP_ID_NOT_FOUND, message));
         if self.cell(group_id).is_some_and(|cell| cell.latest().is_some()) {
             return Ok(None);
         }
@@ -283,7 +283,7 @@ impl<W> Coordinator<W> {
     /// members do not count, since they might never join.
     pub(super) fn close_empty_group(&mut self, group_id: &Str) -> Vec<Output<W>> {
         let cell = self.cell(group_id).filter(|cell| cell.group.state() != State::Empty);
-        let tombstones = cell.and_then(|cell| cell.tombstones_besides(Protocol::Classic).ok());
+        let tombstones = cell.and_then(|cell| cell.tombstones_except(Protocol::Classic).ok());
         let Some(tombstones) = tombstones.filter(|tombstones| !tombstones.is_empty()) else {
             return Vec::new();
         };
@@ -294,26 +294,26 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         join: &Join,
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         if !self.settings.allows_session(join.session_timeout_ms) {
             let error = ErrorCode::INVALID_SESSION_TIMEOUT;
-            let answer = Answer::Joined(JoinAnswer::error(join.member_id.clone(), error));
-            return vec![Output::Answer(who, answer)];
+            let response = Answer::Joined(JoinAnswer::error(join.member_id.clone(), error));
+            return vec![Output::Answer(waiter, response)];
         }
         let decision = self.decide(group_id, now, |edit| edit.join_classic(join));
         match decision.result {
-            Ok(answer) => {
-                let member_id = answer.member_id.clone();
-                let answer = Answer::Joined(answer);
-                let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+            Ok(response) => {
+                let member_id = response.member_id.clone();
+                let response = Answer::Joined(response);
+                let reply = Reply { waiter, group_id: group_id.clone(), member_id, response };
                 self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
             }
-            Err(Refusal(error, _)) => {
-                let answer = JoinAnswer::error(join.member_id.clone(), error);
-                out.push(Output::Answer(who, Answer::Joined(answer)));
+            Err(Rejection(error, _)) => {
+                let response = JoinAnswer::error(join.member_id.clone(), error);
+                out.push(Output::Answer(waiter, Answer::Joined(response)));
             }
         }
         self.schedule(group_id, &mut out);
@@ -324,15 +324,15 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         sync: &Sync,
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let decision = self.decide(group_id, now, |edit| Ok(edit.sync_classic(sync)));
-        let answer = decision.result.unwrap_or_else(|Refusal(error, _)| Err(error));
-        let answer = Answer::Synced(answer.unwrap_or_else(SyncAnswer::error));
+        let response = decision.result.unwrap_or_else(|Rejection(error, _)| Err(error));
+        let response = Answer::Synced(response.unwrap_or_else(SyncAnswer::error));
         let member_id = Str::copy(&sync.member_id);
-        let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+        let reply = Reply { waiter, group_id: group_id.clone(), member_id, response };
         self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
         self.schedule(group_id, &mut out);
         out
@@ -345,8 +345,9 @@ impl<W> Coordinator<W> {
         generation: i32,
         now: Now,
     ) -> ErrorCode {
-        let decision = self.decide(group_id, now, |edit| Ok(edit.beat_classic(member, generation)));
-        let result = decision.result.unwrap_or_else(|Refusal(error, _)| Err(error));
+        let decision =
+            self.decide(group_id, now, |edit| Ok(edit.heartbeat_classic(member, generation)));
+        let result = decision.result.unwrap_or_else(|Rejection(error, _)| Err(error));
         result.err().unwrap_or(ErrorCode::NONE)
     }
 
@@ -354,14 +355,14 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         leaving: &[Leaving],
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let decision = self.decide(group_id, now, |edit| Ok(edit.leave_classic(leaving)));
-        let answer = Answer::Left(decision.result.map_err(|Refusal(error, _)| error));
+        let response = Answer::Left(decision.result.map_err(|Rejection(error, _)| error));
         // Several members may have left, so the reply has no member id.
-        let reply = Reply { who, group_id: group_id.clone(), member_id: Str::EMPTY, answer };
+        let reply = Reply { waiter, group_id: group_id.clone(), member_id: Str::EMPTY, response };
         self.write_decision(group_id, decision.changes, Some(reply), now, &mut out);
         self.schedule(group_id, &mut out);
         out
@@ -379,7 +380,7 @@ impl<W> Coordinator<W> {
             (self.consumers.all.migration.downgrades(), self.settings.max_size);
         let topics = Arc::clone(&self.topics);
         let consumer = self.consumer(group_id)?;
-        let too_many = consumer.memory.too_many.unwrap_or(usize::MAX);
+        let too_many = consumer.transient.too_many.unwrap_or(usize::MAX);
         let group = consumer.latest.as_ref().filter(|group| {
             let count = group.members.len();
             allowed && group.is_classic() && count <= max_size && count < too_many
@@ -395,7 +396,7 @@ impl<W> Coordinator<W> {
         let decided = changes.clone();
         changes.extend(group.removal());
         for id in consumer.latest.take().iter().flat_map(|group| group.members.keys()) {
-            consumer.memory.timers.forget(id);
+            consumer.transient.timers.forget(id);
         }
         Some((Box::new(Reverted { group: reverted, changes: decided }), record))
     }
@@ -410,7 +411,7 @@ impl<W> Coordinator<W> {
         };
         self.undo_to(&id, &reverted.changes, now);
         if let Some(consumer) = self.consumer(&id) {
-            consumer.memory.too_many = consumer.latest.as_ref().map(|group| group.members.len());
+            consumer.transient.too_many = consumer.latest.as_ref().map(|group| group.members.len());
         }
         if let Some((reply, cell)) = reply.as_ref().zip(self.shard.cells.get_mut(&id)) {
             cell.pending.answered(&reply.member_id);
@@ -443,7 +444,7 @@ impl<W> Coordinator<W> {
             let new = Group::new(group_id.clone(), now);
             std::mem::replace(&mut cell.group, new).dissolve(&mut effects);
         }
-        self.carry_out(group_id, effects, now, out);
+        self.execute(group_id, effects, now, out);
     }
 }
 

@@ -137,11 +137,11 @@ impl<W> Coordinator<W> {
     }
 
     /// Returns whether a previous coordinator may have acknowledged an offset newer than the
-    /// visible one, for any partition selected by `is_asked`.
-    pub fn is_uncertain(&self, group_id: &str, is_asked: impl Fn(&str, i32) -> bool) -> bool {
+    /// visible one, for any partition selected by `is_requested`.
+    pub fn is_uncertain(&self, group_id: &str, is_requested: impl Fn(&str, i32) -> bool) -> bool {
         let uncommitted = self.shard.uncommitted_offsets(group_id);
         let ending = self.shard.ending_offsets(group_id);
-        uncommitted.iter().chain(&ending).any(|(topic, partition)| is_asked(topic, *partition))
+        uncommitted.iter().chain(&ending).any(|(topic, partition)| is_requested(topic, *partition))
     }
 
     /// Handles a group's timer, rescheduling it if the deadline has moved.
@@ -157,12 +157,12 @@ impl<W> Coordinator<W> {
         cell.group.tick(&self.settings, now, &mut effects);
         self.expire_consumers(group_id, now, &mut out);
         self.expire_streams(group_id, now, &mut out);
-        self.carry_out(group_id, effects, now, &mut out);
+        self.execute(group_id, effects, now, &mut out);
         out
     }
 
     /// Converts a group's effects into outputs.
-    fn carry_out(
+    fn execute(
         &mut self,
         group_id: &Str,
         effects: Vec<Effect>,
@@ -171,11 +171,11 @@ impl<W> Coordinator<W> {
     ) {
         for effect in effects {
             match effect {
-                Effect::Joined(request, answer) => {
-                    self.answer(request, Answer::Joined(answer), out);
+                Effect::Joined(request, response) => {
+                    self.respond(request, Answer::Joined(response), out);
                 }
-                Effect::Synced(request, answer) => {
-                    self.answer(request, Answer::Synced(answer), out);
+                Effect::Synced(request, response) => {
+                    self.respond(request, Answer::Synced(response), out);
                 }
                 Effect::Persist(persist) => self.persist(group_id, persist, now, out),
             }
@@ -183,9 +183,9 @@ impl<W> Coordinator<W> {
         self.schedule(group_id, out);
     }
 
-    fn answer(&mut self, request: RequestId, answer: Answer, out: &mut Vec<Output<W>>) {
-        if let Some(who) = self.shard.waiting.remove(&request) {
-            out.push(Output::Answer(who, answer));
+    fn respond(&mut self, request: RequestId, response: Answer, out: &mut Vec<Output<W>>) {
+        if let Some(waiter) = self.shard.waiting.remove(&request) {
+            out.push(Output::Answer(waiter, response));
         }
     }
 

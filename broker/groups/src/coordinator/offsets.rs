@@ -48,12 +48,12 @@ impl<W> Coordinator<W> {
         &mut self,
         committer: &Committer,
         partitions: &[CommitPartition],
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         match self.offset_records(committer, partitions, now) {
             Ok(records) if records.is_empty() => {
-                vec![Output::Answer(who, Answer::Written(Ok(())))]
+                vec![Output::Answer(waiter, Answer::Written(Ok(())))]
             }
             Ok(records) => {
                 let (id, member_id) =
@@ -64,9 +64,9 @@ impl<W> Coordinator<W> {
                         cell.pending.wait(&member_id);
                     }
                 }
-                vec![self.write(records, Purpose::Commit { id, member_id, who })]
+                vec![self.write(records, Purpose::Commit { id, member_id, waiter })]
             }
-            Err(error) => vec![Output::Answer(who, Answer::Written(Err(error)))],
+            Err(error) => vec![Output::Answer(waiter, Answer::Written(Err(error)))],
         }
     }
 
@@ -115,7 +115,7 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         partitions: &[(Str, i32)],
-        who: W,
+        waiter: W,
     ) -> Result<(Vec<ErrorCode>, Vec<Output<W>>), ErrorCode> {
         let cell = self.cell(group_id).ok_or(ErrorCode::GROUP_ID_NOT_FOUND)?;
         let subscribed = match cell.group.state() {
@@ -141,21 +141,21 @@ impl<W> Coordinator<W> {
         };
         let codes = partitions.iter().map(code).collect();
         if records.is_empty() {
-            return Ok((codes, vec![Output::Answer(who, Answer::Written(Ok(())))]));
+            return Ok((codes, vec![Output::Answer(waiter, Answer::Written(Ok(())))]));
         }
-        Ok((codes, vec![self.write(records, Purpose::Deletion(who))]))
+        Ok((codes, vec![self.write(records, Purpose::Deletion(waiter))]))
     }
 
     /// Deletes an empty group and its offsets, and responds to `who` on commit.
-    pub fn delete(&mut self, group_id: &Str, who: W) -> Vec<Output<W>> {
+    pub fn delete(&mut self, group_id: &Str, waiter: W) -> Vec<Output<W>> {
         let records = match self.cell(group_id) {
             None => Err(ErrorCode::GROUP_ID_NOT_FOUND),
             Some(cell) if !cell.has_no_members() => Err(ErrorCode::NON_EMPTY_GROUP),
             Some(_) => self.shard.tombstones(group_id).map_err(|_| ErrorCode::INVALID_REQUEST),
         };
         match records {
-            Ok(records) => vec![self.write(records, Purpose::Deletion(who))],
-            Err(error) => vec![Output::Answer(who, Answer::Written(Err(error)))],
+            Ok(records) => vec![self.write(records, Purpose::Deletion(waiter))],
+            Err(error) => vec![Output::Answer(waiter, Answer::Written(Err(error)))],
         }
     }
 

@@ -8,10 +8,12 @@ use protocol::{ErrorCode, Str};
 use super::decisions::Reply;
 use super::members::TOO_MANY_GROUPS;
 use super::{Answer, Coordinator, Output};
-use crate::consumer::{NO_MEMBER, Refusal};
+use crate::consumer::{NO_MEMBER, Rejection};
 use crate::machine::Now;
 use crate::shard::Protocol;
-use crate::streams::{self, Change, Edit, StreamsAnswer, StreamsConfigs, StreamsHeartbeat, World};
+use crate::streams::{
+    self, Change, Context, Edit, StreamsAnswer, StreamsConfigs, StreamsHeartbeat,
+};
 use crate::timers::Due;
 
 impl<W> Coordinator<W> {
@@ -24,27 +26,27 @@ impl<W> Coordinator<W> {
     /// caller must check that the topology's topic names are allowed.
     pub fn streams_heartbeat(
         &mut self,
-        beat: &StreamsHeartbeat,
-        who: W,
+        heartbeat: &StreamsHeartbeat,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
-        let (request, mut out) = (&beat.request, Vec::new());
+        let (request, mut out) = (&heartbeat.request, Vec::new());
         let group_id = Str::copy(&request.group_id);
         let decision = streams::check(request).and_then(|topology| {
             self.open_streams(&group_id, request.member_epoch, now)?;
-            self.decide_streams(&group_id, now, |edit| edit.heartbeat(beat, topology))
+            self.decide_streams(&group_id, now, |edit| edit.heartbeat(heartbeat, topology))
         });
         match decision {
-            Ok((answer, changes)) => {
-                let member_id = answer.response.member_id.clone();
-                let answer = Answer::Streams(Box::new(answer));
-                let reply = Reply { who, group_id: group_id.clone(), member_id, answer };
+            Ok((response, changes)) => {
+                let member_id = response.response.member_id.clone();
+                let response = Answer::Streams(Box::new(response));
+                let reply = Reply { waiter, group_id: group_id.clone(), member_id, response };
                 self.write_streams(&group_id, &changes, Some(reply), now, &mut out);
                 self.schedule(&group_id, &mut out);
             }
-            Err(Refusal(error, message)) => {
-                let answer = Box::new(StreamsAnswer::refused(error, message));
-                out.push(Output::Answer(who, Answer::Streams(answer)));
+            Err(Rejection(error, message)) => {
+                let response = Box::new(StreamsAnswer::refused(error, message));
+                out.push(Output::Answer(waiter, Answer::Streams(response)));
             }
         }
         out
@@ -65,7 +67,7 @@ impl<W> Coordinator<W> {
 
     /// Checks that the id can be used for a streams group. Replaces an empty group of another
     /// protocol and retains its offsets.
-    fn open_streams(&mut self, group_id: &Str, epoch: i32, now: Now) -> Result<(), Refusal> {
+    fn open_streams(&mut self, group_id: &Str, epoch: i32, now: Now) -> Result<(), Rejection> {
         if self.cell(group_id).is_some_and(|cell| cell.latest_streams().is_some()) {
             return Ok(());
         }
@@ -76,7 +78,7 @@ impl<W> Coordinator<W> {
         }
         if !self.shard.get_or_create(group_id, now).ok_or(TOO_MANY_GROUPS)?.has_no_members() {
             let message = "The group has members that do not use the streams protocol.";
-            return Err(Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message));
+            return Err(Rejection(ErrorCode::GROUP_ID_NOT_FOUND, message));
         }
         Ok(())
     }
@@ -86,9 +88,9 @@ impl<W> Coordinator<W> {
         &mut self,
         group_id: &Str,
         now: Now,
-        decide: impl FnOnce(&mut Edit<'_>) -> Result<R, Refusal>,
-    ) -> Result<(R, Vec<Change>), Refusal> {
-        let world = World {
+        decide: impl FnOnce(&mut Edit<'_>) -> Result<R, Rejection>,
+    ) -> Result<(R, Vec<Change>), Rejection> {
+        let world = Context {
             topics: &*self.topics,
             topics_version: self.topics_version,
             settings: self.streams.of(group_id),
@@ -98,7 +100,7 @@ impl<W> Coordinator<W> {
         let streams = cell.streams.get_or_insert_default();
         let is_new = streams.latest.is_none();
         let mut edit =
-            Edit::new(streams.latest.get_or_insert_default(), &mut streams.memory, world);
+            Edit::new(streams.latest.get_or_insert_default(), &mut streams.transient, world);
         let result = decide(&mut edit);
         let changes = edit.changes;
         if result.is_err() && (is_new || !changes.is_empty()) {
@@ -138,7 +140,7 @@ impl<W> Coordinator<W> {
     pub(super) fn expire_streams(&mut self, group_id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         let Some(streams) = &mut cell.streams else { return };
-        let due = Due::take(&mut streams.memory.timers, &cell.pending, now.monotonic_ms);
+        let due = Due::take(&mut streams.transient.timers, &cell.pending, now.monotonic_ms);
         if due.is_empty() || streams.latest.is_none() {
             return;
         }

@@ -15,9 +15,9 @@ const SETTINGS: GroupSettings = GroupSettings {
 struct Partition {
     coordinator: Coordinator<u32>,
     log: Vec<KeyValue>,
-    refusal: Option<ErrorCode>,
+    append_error: Option<ErrorCode>,
     open: VecDeque<WriteId>,
-    answers: Vec<(u32, Answer)>,
+    responses: Vec<(u32, Answer)>,
     wakes: Vec<(Str, u64)>,
     now: Now,
 }
@@ -29,32 +29,32 @@ impl Partition {
         Self {
             coordinator,
             log: Vec::new(),
-            refusal: None,
+            append_error: None,
             open: VecDeque::new(),
-            answers: Vec::new(),
+            responses: Vec::new(),
             wakes: Vec::new(),
             now: Now { monotonic_ms: 0, wall_ms: 0 },
         }
     }
 
-    fn ask(&mut self, ask: impl FnOnce(&mut Coordinator<u32>, Now) -> Vec<Output<u32>>) {
-        let out = ask(&mut self.coordinator, self.now);
-        self.carry_out(out);
+    fn request(&mut self, request: impl FnOnce(&mut Coordinator<u32>, Now) -> Vec<Output<u32>>) {
+        let out = request(&mut self.coordinator, self.now);
+        self.execute(out);
     }
 
-    fn carry_out(&mut self, out: Vec<Output<u32>>) {
+    fn execute(&mut self, out: Vec<Output<u32>>) {
         let mut out = VecDeque::from(out);
         while let Some(output) = out.pop_front() {
             match output {
                 Output::Append(write) => {
-                    let result = self.refusal.take().map_or(Ok(self.log.len() as i64), Err);
+                    let result = self.append_error.take().map_or(Ok(self.log.len() as i64), Err);
                     if result.is_ok() {
                         self.log.extend(write.records.iter().cloned());
                         self.open.push_back(write.id);
                     }
                     out.extend(self.coordinator.appended(&write, result, self.now));
                 }
-                Output::Answer(who, answer) => self.answers.push((who, answer)),
+                Output::Answer(waiter, response) => self.responses.push((waiter, response)),
                 Output::WakeAt(group, at_ms) => self.wakes.push((group, at_ms)),
                 Output::Match(group, _) => panic!("{group} has no expressions"),
             }
@@ -65,7 +65,7 @@ impl Partition {
         self.now.monotonic_ms = at_ms;
         for (group, at_ms) in self.wakes.extract_if(.., |(_, at)| *at <= at_ms).collect::<Vec<_>>()
         {
-            self.ask(|of, now| of.wake(&group, at_ms, now));
+            self.request(|of, now| of.wake(&group, at_ms, now));
         }
     }
 
@@ -73,25 +73,29 @@ impl Partition {
         self.coordinator.committed(self.log.len() as i64, self.now);
         while let Some(write) = self.open.pop_front() {
             let out = self.coordinator.written(write, Ok(()), self.now);
-            self.carry_out(out);
+            self.execute(out);
         }
     }
 
     /// Creates a stable group with one member.
     fn with_member() -> (Self, Str) {
         let mut partition = Self::new();
-        partition.ask(|of, now| of.join(&"g".into(), join(), 1, now));
-        let Some((1, Answer::Joined(joined))) = partition.answers.pop() else { panic!("no join") };
+        partition.request(|of, now| of.join(&"g".into(), join(), 1, now));
+        let Some((1, Answer::Joined(joined))) = partition.responses.pop() else {
+            panic!("no join")
+        };
         let member = joined.member_id;
-        partition.ask(|of, now| of.sync(&"g".into(), sync(&member), 2, now));
-        assert!(partition.answers.is_empty(), "the assignment may be lost until it is committed");
+        partition.request(|of, now| of.sync(&"g".into(), sync(&member), 2, now));
+        assert!(partition.responses.is_empty(), "the assignment may be lost until it is committed");
         partition.commit_log();
-        let Some((2, Answer::Synced(synced))) = partition.answers.pop() else { panic!("no sync") };
+        let Some((2, Answer::Synced(synced))) = partition.responses.pop() else {
+            panic!("no sync")
+        };
         assert_eq!(synced.error, ErrorCode::NONE);
         (partition, member)
     }
 
-    fn commit(&mut self, who: u32, member: &Str, offset: i64) {
+    fn commit(&mut self, waiter: u32, member: &Str, offset: i64) {
         let committer = Committer {
             group_id: "g".into(),
             member_id: member.clone(),
@@ -108,7 +112,7 @@ impl Partition {
             leader_epoch: -1,
             metadata: Str::EMPTY,
         };
-        self.ask(|of, now| of.commit(&committer, &[partition], who, now));
+        self.request(|of, now| of.commit(&committer, &[partition], waiter, now));
     }
 
     fn offset(&self) -> Option<i64> {
@@ -149,13 +153,13 @@ fn sync(member: &Str) -> Sync {
 fn offset_is_visible_after_commit() {
     let (mut partition, member) = Partition::with_member();
     partition.commit(3, &member, 5);
-    assert_eq!((partition.offset(), partition.answers.len()), (None, 0));
+    assert_eq!((partition.offset(), partition.responses.len()), (None, 0));
     assert!(
         partition.coordinator.is_uncertain("g", |topic, partition| (topic, partition) == ("t", 0))
     );
     partition.commit_log();
     assert_eq!(partition.offset(), Some(5));
-    assert_eq!(partition.answers, [(3, Answer::Written(Ok(())))]);
+    assert_eq!(partition.responses, [(3, Answer::Written(Ok(())))]);
     assert!(!partition.coordinator.is_uncertain("g", |_, _| true));
 }
 
@@ -164,10 +168,10 @@ fn offset_is_visible_after_commit() {
 fn pending_commit_keeps_session_alive_after_another_fails() {
     let (mut partition, member) = Partition::with_member();
     partition.commit(3, &member, 5);
-    partition.refusal = Some(ErrorCode::NOT_COORDINATOR);
+    partition.append_error = Some(ErrorCode::NOT_COORDINATOR);
     partition.commit(4, &member, 6);
-    let refused = Answer::Written(Err(ErrorCode::NOT_COORDINATOR));
-    assert_eq!(partition.answers, [(4, refused)]);
+    let rejected = Answer::Written(Err(ErrorCode::NOT_COORDINATOR));
+    assert_eq!(partition.responses, [(4, rejected)]);
     partition.wake(1_000);
     let state = |of: &Partition| of.coordinator.cell("g").unwrap().group.state();
     assert_eq!(state(&partition), State::Stable);
@@ -180,29 +184,29 @@ fn pending_commit_keeps_session_alive_after_another_fails() {
 #[test]
 fn unpersisted_assignment_is_not_returned() {
     let mut partition = Partition::new();
-    partition.ask(|of, now| of.join(&"g".into(), join(), 1, now));
-    partition.refusal = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
-    partition.ask(|of, now| of.sync(&"g".into(), sync(&"m".into()), 2, now));
-    let Some((2, Answer::Synced(synced))) = partition.answers.pop() else { panic!("no answer") };
+    partition.request(|of, now| of.join(&"g".into(), join(), 1, now));
+    partition.append_error = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    partition.request(|of, now| of.sync(&"g".into(), sync(&"m".into()), 2, now));
+    let Some((2, Answer::Synced(synced))) = partition.responses.pop() else { panic!("no answer") };
     assert_eq!(synced.error, ErrorCode::COORDINATOR_NOT_AVAILABLE);
 }
 
 #[test]
-fn a_group_is_deleted_with_its_offsets_when_it_is_empty() {
+fn deletes_empty_group_with_its_offsets() {
     let (mut partition, member) = Partition::with_member();
     partition.commit(3, &member, 5);
     partition.commit_log();
-    partition.answers.clear();
-    partition.ask(|of, _| of.delete(&"g".into(), 4));
+    partition.responses.clear();
+    partition.request(|of, _| of.delete(&"g".into(), 4));
     let in_use = Answer::Written(Err(ErrorCode::NON_EMPTY_GROUP));
-    assert_eq!(partition.answers, [(4, in_use)]);
+    assert_eq!(partition.responses, [(4, in_use)]);
     let leaving = crate::Leaving { member_id: member, instance_id: None };
-    partition.ask(|of, now| of.leave(&"g".into(), &[leaving], 9, now));
-    partition.ask(|of, _| of.delete(&"g".into(), 5));
+    partition.request(|of, now| of.leave(&"g".into(), &[leaving], 9, now));
+    partition.request(|of, _| of.delete(&"g".into(), 5));
     assert_eq!(partition.offset(), Some(5), "the deletion may be lost until it is committed");
     partition.commit_log();
     assert!(partition.coordinator.cell("g").is_none());
-    assert_eq!(partition.answers.last(), Some(&(5, Answer::Written(Ok(())))));
+    assert_eq!(partition.responses.last(), Some(&(5, Answer::Written(Ok(())))));
 }
 
 #[test]
@@ -213,13 +217,13 @@ fn responds_to_static_member_after_group_deletion() {
         ..join()
     };
     let mut partition = Partition::new();
-    partition.ask(|of, now| of.join(&"g".into(), comes("m"), 1, now));
-    partition.ask(|of, now| of.sync(&"g".into(), sync(&"m".into()), 2, now));
+    partition.request(|of, now| of.join(&"g".into(), comes("m"), 1, now));
+    partition.request(|of, now| of.sync(&"g".into(), sync(&"m".into()), 2, now));
     partition.commit_log();
-    partition.ask(|of, now| of.join(&"g".into(), comes("n"), 3, now));
+    partition.request(|of, now| of.join(&"g".into(), comes("n"), 3, now));
     let leaving = crate::Leaving { member_id: Str::EMPTY, instance_id: Some("i".into()) };
-    partition.ask(|of, now| of.leave(&"g".into(), &[leaving], 9, now));
-    partition.ask(|of, _| of.delete(&"g".into(), 4));
+    partition.request(|of, now| of.leave(&"g".into(), &[leaving], 9, now));
+    partition.request(|of, _| of.delete(&"g".into(), 4));
     partition.commit_log();
-    assert!(partition.answers.iter().any(|(who, _)| *who == 3));
+    assert!(partition.responses.iter().any(|(waiter, _)| *waiter == 3));
 }

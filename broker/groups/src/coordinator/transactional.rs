@@ -23,14 +23,14 @@ impl<W> Coordinator<W> {
         producer: TransactionalProducer,
         committer: &Committer,
         partitions: &[CommitPartition],
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         let records = match self.transactional_records(committer, partitions, now) {
             Ok(records) if !records.is_empty() => records,
-            result => return vec![Output::Answer(who, Answer::Written(result.map(drop)))],
+            result => return vec![Output::Answer(waiter, Answer::Written(result.map(drop)))],
         };
-        let mut output = self.write(records, Purpose::Transactional(who));
+        let mut output = self.write(records, Purpose::Transactional(waiter));
         if let Output::Append(write) = &mut output {
             write.producer = Some(producer);
         }

@@ -76,8 +76,8 @@ impl Group {
     /// Handles JoinGroup.
     pub fn join(&mut self, join: Join, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         if let Err(error) = self.check_join(&join, settings) {
-            let answer = JoinAnswer::error(join.member_id, error);
-            out.push(Effect::Joined(join.request, answer));
+            let response = JoinAnswer::error(join.member_id, error);
+            out.push(Effect::Joined(join.request, response));
             return;
         }
         if join.member_id.is_empty() {
@@ -141,8 +141,8 @@ impl Group {
         } else if join.instance_id.is_none() && join.require_known_member_id {
             let forget_at = now.monotonic_ms + timeout(join.session_timeout_ms);
             self.pending.insert(id.clone(), forget_at);
-            let answer = JoinAnswer::error(id, ErrorCode::MEMBER_ID_REQUIRED);
-            out.push(Effect::Joined(join.request, answer));
+            let response = JoinAnswer::error(id, ErrorCode::MEMBER_ID_REQUIRED);
+            out.push(Effect::Joined(join.request, response));
         } else {
             self.add_member(id, join, settings, now, out);
         }
@@ -189,8 +189,8 @@ impl Group {
         out: &mut Vec<Effect>,
     ) {
         let Some(member) = self.members.get(&join.member_id) else {
-            let answer = JoinAnswer::error(join.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
-            out.push(Effect::Joined(join.request, answer));
+            let response = JoinAnswer::error(join.member_id, ErrorCode::UNKNOWN_MEMBER_ID);
+            out.push(Effect::Joined(join.request, response));
             return;
         };
         let unchanged = member.protocols == join.protocols;
@@ -201,11 +201,11 @@ impl Group {
             _ => false,
         };
         if stays {
-            let answer = self.join_answer(&join.member_id);
+            let response = self.join_response(&join.member_id);
             if let Some(member) = self.members.get_mut(&join.member_id) {
                 member.touch(now);
             }
-            out.push(Effect::Joined(join.request, answer));
+            out.push(Effect::Joined(join.request, response));
             return;
         }
         let id = join.member_id.clone();
@@ -222,8 +222,8 @@ impl Group {
         member.client_host = join.client_host;
         // A new request means that the client abandoned the previous one.
         if let Some(older) = member.joining.replace(join.request) {
-            let answer = JoinAnswer::error(member.id.clone(), ErrorCode::REBALANCE_IN_PROGRESS);
-            out.push(Effect::Joined(older, answer));
+            let response = JoinAnswer::error(member.id.clone(), ErrorCode::REBALANCE_IN_PROGRESS);
+            out.push(Effect::Joined(older, response));
         }
     }
 
@@ -240,7 +240,7 @@ impl Group {
         let leader_before = self.leader.clone();
         let (request, can_skip) = (join.request, join.can_skip_assignment);
         self.rename_member(old, &new, now, out);
-        let (topics_before, owes) = (self.topics_of(&new), self.owes_partitions(&new));
+        let (topics_before, owes) = (self.topics_of(&new), self.must_revoke_partitions(&new));
         self.update_member(&new, join, out);
         // Newly subscribed topics and revoked partitions stay unassigned without a rebalance.
         let is_same = !owes
@@ -251,9 +251,13 @@ impl Group {
                 if let Some(member) = self.members.get_mut(&new) {
                     member.joining = None;
                 }
-                let answer = self.rejoined_answer(&new, leader_before, can_skip);
+                let response = self.rejoin_response(&new, leader_before, can_skip);
                 let generation = self.generation;
-                out.push(Effect::Persist(Persist::Replaced { generation, request, answer }));
+                out.push(Effect::Persist(Persist::Replaced {
+                    generation,
+                    request,
+                    answer: response,
+                }));
             }
             // In CompletingRebalance the leader was told the old id: it must assign again.
             State::Stable | State::CompletingRebalance => {
@@ -263,17 +267,17 @@ impl Group {
         }
     }
 
-    fn rejoined_answer(&self, new: &Str, leader_before: Option<Str>, can_skip: bool) -> JoinAnswer {
+    fn rejoin_response(&self, new: &Str, leader_before: Option<Str>, can_skip: bool) -> JoinAnswer {
         let leads = self.is_leader(new);
-        let mut answer = self.join_answer(new);
+        let mut response = self.join_response(new);
         if leads && can_skip {
-            answer.skip_assignment = true;
+            response.skip_assignment = true;
         } else {
             // An older client would reassign if it were named leader, so send the old leader id.
-            answer.members.clear();
-            answer.leader = leader_before.unwrap_or_default();
+            response.members.clear();
+            response.leader = leader_before.unwrap_or_default();
         }
-        answer
+        response
     }
 
     fn rename_member(&mut self, old: &Str, new: &Str, now: Now, out: &mut Vec<Effect>) {
@@ -302,7 +306,7 @@ impl Group {
     }
 
     /// Builds the JoinGroup response for the current generation.
-    pub(super) fn join_answer(&self, member_id: &Str) -> JoinAnswer {
+    pub(super) fn join_response(&self, member_id: &Str) -> JoinAnswer {
         let protocol = self.protocol_name.clone().unwrap_or_default();
         let member = |m: &Member| JoinMember {
             member_id: m.id.clone(),
@@ -449,11 +453,11 @@ impl Group {
 fn fence(member: &mut Member, out: &mut Vec<Effect>) {
     member.committing = 0;
     if let Some(request) = member.joining.take() {
-        let answer = JoinAnswer::error(member.id.clone(), ErrorCode::FENCED_INSTANCE_ID);
-        out.push(Effect::Joined(request, answer));
+        let response = JoinAnswer::error(member.id.clone(), ErrorCode::FENCED_INSTANCE_ID);
+        out.push(Effect::Joined(request, response));
     }
     if let Some(request) = member.syncing.take() {
-        let answer = super::SyncAnswer::error(ErrorCode::FENCED_INSTANCE_ID);
-        out.push(Effect::Synced(request, answer));
+        let response = super::SyncAnswer::error(ErrorCode::FENCED_INSTANCE_ID);
+        out.push(Effect::Synced(request, response));
     }
 }

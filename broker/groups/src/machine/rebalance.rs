@@ -59,7 +59,7 @@ impl Group {
                 }
             }
             State::CompletingRebalance | State::Stable => {
-                self.answer_syncs(ErrorCode::REBALANCE_IN_PROGRESS, now, out);
+                self.complete_syncs(ErrorCode::REBALANCE_IN_PROGRESS, now, out);
                 Rebalance {
                     deadline: now.monotonic_ms + self.rebalance_timeout_ms(),
                     initial: None,
@@ -132,18 +132,18 @@ impl Group {
             missing: self.members.keys().cloned().collect(),
             assignment: None,
         });
-        self.answer_joins(now, out);
+        self.complete_joins(now, out);
     }
 
-    fn answer_joins(&mut self, now: Now, out: &mut Vec<Effect>) {
+    fn complete_joins(&mut self, now: Now, out: &mut Vec<Effect>) {
         let waiting: Vec<Str> = self.members.keys().cloned().collect();
         for id in waiting {
-            let answer = self.join_answer(&id);
+            let response = self.join_response(&id);
             let Some(member) = self.members.get_mut(&id) else { continue };
             member.is_new = false;
             member.touch(now);
             if let Some(request) = member.joining.take() {
-                out.push(Effect::Joined(request, answer));
+                out.push(Effect::Joined(request, response));
             }
         }
     }
@@ -195,12 +195,12 @@ impl Group {
     pub(super) fn remove_member(&mut self, id: &str, out: &mut Vec<Effect>) {
         let Some(member) = self.members.remove(id) else { return };
         if let Some(request) = member.joining {
-            let answer = JoinAnswer::error(member.id.clone(), ErrorCode::UNKNOWN_MEMBER_ID);
-            out.push(Effect::Joined(request, answer));
+            let response = JoinAnswer::error(member.id.clone(), ErrorCode::UNKNOWN_MEMBER_ID);
+            out.push(Effect::Joined(request, response));
         }
         if let Some(request) = member.syncing {
-            let answer = SyncAnswer::error(ErrorCode::UNKNOWN_MEMBER_ID);
-            out.push(Effect::Synced(request, answer));
+            let response = SyncAnswer::error(ErrorCode::UNKNOWN_MEMBER_ID);
+            out.push(Effect::Synced(request, response));
         }
         if let Some(instance) = &member.instance_id
             && self.static_members.get(instance) == Some(&member.id)
@@ -229,8 +229,8 @@ impl Group {
             if let Some(member) = self.members.get_mut(&sync.member_id) {
                 member.touch(now);
             }
-            let answer = self.sync_answer(&sync.member_id);
-            out.push(Effect::Synced(sync.request, answer));
+            let response = self.sync_response(&sync.member_id);
+            out.push(Effect::Synced(sync.request, response));
             return;
         }
         let leads = self.is_leader(&sync.member_id);
@@ -238,8 +238,8 @@ impl Group {
             && let Some(older) = member.syncing.replace(sync.request)
         {
             // A new request means that the client abandoned the previous one.
-            let answer = SyncAnswer::error(ErrorCode::REBALANCE_IN_PROGRESS);
-            out.push(Effect::Synced(older, answer));
+            let response = SyncAnswer::error(ErrorCode::REBALANCE_IN_PROGRESS);
+            out.push(Effect::Synced(older, response));
         }
         if let Some(phase) = &mut self.sync
             && leads
@@ -286,21 +286,21 @@ impl Group {
     ) {
         match persist {
             Persist::Emptied => {}
-            Persist::Replaced { request, mut answer, .. } => {
+            Persist::Replaced { request, answer: mut response, .. } => {
                 // The group may have since rebalanced or changed protocol. The member detects that
                 // by its generation.
                 if let Err(error) = result {
-                    answer = JoinAnswer::error(answer.member_id, error);
+                    response = JoinAnswer::error(response.member_id, error);
                 }
-                out.push(Effect::Joined(request, answer));
+                out.push(Effect::Joined(request, response));
             }
             Persist::Assignment { generation }
                 if self.state == State::CompletingRebalance && generation == self.generation =>
             {
                 match result {
-                    Ok(()) => self.hand_out_assignments(now, out),
+                    Ok(()) => self.distribute_assignments(now, out),
                     Err(error) => {
-                        self.answer_syncs(error, now, out);
+                        self.complete_syncs(error, now, out);
                         self.rebalance_if_possible(settings, now, out);
                         self.complete_join_if_ready(settings, now, out);
                     }
@@ -311,7 +311,7 @@ impl Group {
         }
     }
 
-    fn hand_out_assignments(&mut self, now: Now, out: &mut Vec<Effect>) {
+    fn distribute_assignments(&mut self, now: Now, out: &mut Vec<Effect>) {
         let assignment = self.sync.as_mut().and_then(|sync| sync.assignment.take());
         let mut assignment = assignment.unwrap_or_default();
         for member in self.members.values_mut() {
@@ -328,12 +328,12 @@ impl Group {
             })
             .collect();
         for (id, request) in waiting {
-            out.push(Effect::Synced(request, self.sync_answer(&id)));
+            out.push(Effect::Synced(request, self.sync_response(&id)));
         }
         self.end_sync_phase();
     }
 
-    pub(super) fn answer_syncs(&mut self, error: ErrorCode, now: Now, out: &mut Vec<Effect>) {
+    pub(super) fn complete_syncs(&mut self, error: ErrorCode, now: Now, out: &mut Vec<Effect>) {
         for member in self.members.values_mut() {
             if let Some(request) = member.syncing.take() {
                 member.touch(now);
@@ -342,7 +342,7 @@ impl Group {
         }
     }
 
-    fn sync_answer(&self, member_id: &str) -> SyncAnswer {
+    fn sync_response(&self, member_id: &str) -> SyncAnswer {
         SyncAnswer {
             error: ErrorCode::NONE,
             protocol_type: self.protocol_type.clone(),
@@ -388,7 +388,7 @@ impl Group {
     fn expired_members(&mut self, at: u64) -> Vec<Str> {
         let mut expired = Vec::new();
         for member in self.members.values_mut().filter(|m| m.deadline.is_some_and(|d| d <= at)) {
-            if waits_for_us(member) {
+            if has_pending_request(member) {
                 // The session restarts when the response is sent.
                 member.deadline = None;
             } else {
@@ -419,7 +419,7 @@ impl Group {
 }
 
 /// Returns whether a pending request blocks the member's heartbeats. New members still time out.
-fn waits_for_us(member: &Member) -> bool {
+fn has_pending_request(member: &Member) -> bool {
     let waits = member.joining.is_some() || member.syncing.is_some() || member.committing > 0;
     !member.is_new && waits
 }

@@ -81,7 +81,7 @@ impl Cell {
     }
 
     /// Returns tombstones for this group's records in all protocols except `stays`.
-    pub(crate) fn tombstones_besides(&self, stays: Protocol) -> Result<Vec<KeyValue>, EncodeError> {
+    pub(crate) fn tombstones_except(&self, stays: Protocol) -> Result<Vec<KeyValue>, EncodeError> {
         let (id, mut tombstones) = (self.group.id(), Vec::new());
         if stays != Protocol::Classic && self.group.protocol_type().is_some() {
             tombstones.push(record::group_tombstone(id)?);
@@ -111,8 +111,8 @@ impl Cell {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<u64> {
-        let consumer = self.consumer.as_ref().and_then(|consumer| consumer.memory.timers.next());
-        let streams = self.streams.as_ref().and_then(|streams| streams.memory.timers.next());
+        let consumer = self.consumer.as_ref().and_then(|consumer| consumer.transient.timers.next());
+        let streams = self.streams.as_ref().and_then(|streams| streams.transient.timers.next());
         self.group.next_deadline().into_iter().chain(consumer).chain(streams).min()
     }
 
@@ -128,7 +128,7 @@ impl Cell {
     }
 
     /// Returns whether a deleted group is still unused. A pending member counts as use.
-    pub(super) fn is_forgotten(&self) -> bool {
+    pub(super) fn is_removable(&self) -> bool {
         self.group.state() == State::Empty
             && self.group.next_deadline().is_none()
             && self.consumer.as_ref().is_none_or(|consumer| consumer.is_gone())

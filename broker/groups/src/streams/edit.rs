@@ -5,9 +5,9 @@ use protocol::Str;
 use super::assignor::{self, Candidate};
 use super::group::{Change, Epoch, FIRST_EPOCH, StreamsGroup};
 use super::layout::Layout;
-use super::memory::Memory;
 use super::settings::StreamsSettings;
 use super::task::Tasks;
+use super::transient::TransientState;
 use crate::consumer::{MemberState, Topics};
 use crate::machine::Now;
 use crate::timers::{Due, Timer};
@@ -15,15 +15,15 @@ use crate::timers::{Due, Timer};
 /// A group update in progress. Its in-memory changes are all persisted or all rolled back.
 pub(crate) struct Edit<'a> {
     pub(super) group: &'a mut StreamsGroup,
-    pub(super) memory: &'a mut Memory,
-    pub(super) world: World<'a>,
+    pub(super) transient: &'a mut TransientState,
+    pub(super) world: Context<'a>,
     /// In the order of the records.
     pub(crate) changes: Vec<Change>,
 }
 
 /// Inputs to an update other than the group.
 #[derive(Clone, Copy)]
-pub(crate) struct World<'a> {
+pub(crate) struct Context<'a> {
     pub(crate) topics: &'a dyn Topics,
     /// Changes whenever the topic metadata is replaced.
     pub(crate) topics_version: u64,
@@ -34,10 +34,10 @@ pub(crate) struct World<'a> {
 impl<'a> Edit<'a> {
     pub(crate) fn new(
         group: &'a mut StreamsGroup,
-        memory: &'a mut Memory,
-        world: World<'a>,
+        transient: &'a mut TransientState,
+        world: Context<'a>,
     ) -> Self {
-        Self { group, memory, world, changes: Vec::new() }
+        Self { group, transient, world, changes: Vec::new() }
     }
 
     pub(super) fn make(&mut self, change: Change) {
@@ -48,13 +48,13 @@ impl<'a> Edit<'a> {
     /// Resolves the topology against the current topics.
     pub(super) fn layout(&mut self) -> Arc<Layout> {
         let version = self.world.topics_version;
-        if let Some((_, layout)) = self.memory.layout.as_ref().filter(|(of, _)| *of == version) {
+        if let Some((_, layout)) = self.transient.layout.as_ref().filter(|(of, _)| *of == version) {
             return Arc::clone(layout);
         }
         let topology = self.group.topology.as_ref();
         let layout = topology.map(|topology| Layout::new(topology, self.world.topics));
         let layout = Arc::new(layout.unwrap_or_default());
-        self.memory.layout = Some((version, Arc::clone(&layout)));
+        self.transient.layout = Some((version, Arc::clone(&layout)));
         layout
     }
 
@@ -83,7 +83,7 @@ impl<'a> Edit<'a> {
         if self.group.assignment_epoch >= epoch.number {
             return None;
         }
-        if now.monotonic_ms < self.memory.delayed_until_ms {
+        if now.monotonic_ms < self.transient.delayed_until_ms {
             return Some("The group waits for more members (streams.initial.rebalance.delay.ms).");
         }
         // Do not delay after a backward clock jump, or while members are idle without tasks.
@@ -111,17 +111,17 @@ impl<'a> Edit<'a> {
     pub(crate) fn touch(&mut self, id: &str) {
         if let Some((id, _)) = self.group.members.get_key_value(id) {
             let at_ms = self.world.now.monotonic_ms + self.world.settings.session_timeout_ms;
-            self.memory.timers.set(id, Timer::Session, at_ms);
+            self.transient.timers.set(id, Timer::Session, at_ms);
         }
     }
 
     pub(crate) fn expire(&mut self, due: Due) {
         due.waiting.iter().for_each(|id| self.touch(id));
         let state = |id: &Str| self.group.members.get(id).map(|member| member.progress.state);
-        let gone = due.gone(|id| state(id) == Some(MemberState::Unrevoked));
-        let gone: Vec<Str> = gone.into_iter().filter(|id| state(id).is_some()).collect();
-        if !gone.is_empty() {
-            self.remove(&gone);
+        let expired = due.expired(|id| state(id) == Some(MemberState::Unrevoked));
+        let expired: Vec<Str> = expired.into_iter().filter(|id| state(id).is_some()).collect();
+        if !expired.is_empty() {
+            self.remove(&expired);
         }
     }
 
@@ -129,7 +129,7 @@ impl<'a> Edit<'a> {
         ids.iter().for_each(|id| self.remove_records(id));
         self.update_epoch(true);
         if self.group.is_empty() {
-            self.memory.shutdown_by = None;
+            self.transient.shutdown_by = None;
             // No member needs an assignment. Offset retention starts now.
             let made = (self.group.epoch.number, self.world.now.wall_ms);
             self.make(Change::Assignment(Some(made)));
@@ -140,6 +140,6 @@ impl<'a> Edit<'a> {
         self.make(Change::Progress(id.clone(), None));
         self.make(Change::Target(id.clone(), None));
         self.make(Change::Profile(id.clone(), None));
-        self.memory.timers.forget(id);
+        self.transient.timers.forget(id);
     }
 }

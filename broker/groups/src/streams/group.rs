@@ -18,7 +18,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::member::{Member, Profile, Progress};
 use super::task::{Owned, Role, Task, TaskId, Tasks, by_subtopology};
 use super::topology::{Topology, inputs};
-use crate::consumer::{MemberState, Refusal, Topics, UNKNOWN_STATE};
+use crate::consumer::{MemberState, Rejection, Topics, UNKNOWN_STATE};
 use crate::coordinator::{CommitPartition, Committer};
 
 /// The member epoch before the first target assignment. 0 is reserved for joining.
@@ -280,12 +280,12 @@ impl StreamsGroup {
         &self,
         id: &Str,
         owned: Option<&Tasks>,
-    ) -> Result<Option<Progress>, Refusal> {
+    ) -> Result<Option<Progress>, Rejection> {
         let Some(member) = self.members.get(id) else { return Ok(None) };
         let progress = &member.progress;
         let waits = match progress.state {
             MemberState::Stable => progress.epoch == self.target_epoch(),
-            MemberState::Unrevoked => still_has(owned, &progress.revoking),
+            MemberState::Unrevoked => still_owns(owned, &progress.revoking),
             MemberState::Unreleased => false,
             MemberState::Unknown if owned.is_some_and(Tasks::is_empty) => false,
             MemberState::Unknown => return Err(UNKNOWN_STATE),
@@ -299,7 +299,7 @@ impl StreamsGroup {
         let target = self.target.get(id).unwrap_or(&none);
         let (mut assigned, revoking): (Owned, Owned) =
             progress.assigned.clone().into_iter().partition(|(task, _)| target.contains(task));
-        if !revoking.is_empty() && still_has(owned, &revoking) {
+        if !revoking.is_empty() && still_owns(owned, &revoking) {
             let state = MemberState::Unrevoked;
             return Progress { state, assigned, revoking, ..*progress };
         }
@@ -377,6 +377,6 @@ impl StreamsGroup {
 }
 
 /// Returns whether the member may still run any task in `revoked`.
-fn still_has(owned: Option<&Tasks>, revoked: &Owned) -> bool {
+fn still_owns(owned: Option<&Tasks>, revoked: &Owned) -> bool {
     owned.is_none_or(|owned| revoked.keys().any(|task| owned.contains(task)))
 }

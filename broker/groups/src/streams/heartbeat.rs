@@ -22,7 +22,7 @@ use super::layout::{InternalTopic, MAX_TASKS};
 use super::member::{Member, Profile};
 use super::task::{MAX_SUBTOPOLOGY_ID_BYTES, Role, Tasks, by_subtopology, of_partitions};
 use super::topology::Topology;
-use crate::consumer::{LEAVING, MemberState, NO_MEMBER, Refusal};
+use crate::consumer::{LEAVING, MemberState, NO_MEMBER, Rejection};
 use crate::timers::Timer;
 
 /// Maximum internal topics created per heartbeat. Later heartbeats create the rest.
@@ -59,7 +59,7 @@ impl StreamsAnswer {
 /// Size limit for a member's ids, interactive query host and tags.
 const MAX_PROFILE_BYTES: usize = 16 * 1024;
 
-const FENCED: Refusal = Refusal(
+const FENCED: Rejection = Rejection(
     ErrorCode::FENCED_MEMBER_EPOCH,
     "The member epoch does not match. The member must abandon its tasks and rejoin.",
 );
@@ -68,7 +68,7 @@ const FENCED: Refusal = Refusal(
 ///
 /// # Errors
 /// If a field is missing or invalid.
-pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Refusal> {
+pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Rejection> {
     let joins = request.member_epoch == 0;
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let mut entries = lists.into_iter().flatten().flatten();
@@ -76,8 +76,8 @@ pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Refusal> {
     let [active, standby, warmup] = lists.map(|list| {
         list.as_ref().map(|list| list.iter().map(|of| of.partitions.len()).sum::<usize>())
     });
-    let said = [active, standby, warmup].into_iter().flatten();
-    let (lists, tasks) = (said.clone().count(), said.sum::<usize>());
+    let reported = [active, standby, warmup].into_iter().flatten();
+    let (lists, tasks) = (reported.clone().count(), reported.sum::<usize>());
     let faults = [
         (request.member_id.trim_ascii().is_empty(), "MemberId can't be empty."),
         (request.group_id.trim_ascii().is_empty(), "GroupId can't be empty."),
@@ -100,7 +100,7 @@ pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Refusal> {
         (joins && (lists == 0 || tasks > 0), "Task lists must be empty when joining."),
     ];
     if let Some((_, message)) = faults.into_iter().find(|(is_so, _)| *is_so) {
-        return Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+        return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
     }
     request.topology.as_ref().map(Topology::of_request).transpose()
 }
@@ -130,29 +130,29 @@ impl Edit<'_> {
     /// If the request is rejected. The caller must roll back partial changes.
     pub(crate) fn heartbeat(
         &mut self,
-        beat: &StreamsHeartbeat,
+        heartbeat: &StreamsHeartbeat,
         topology: Option<Topology>,
-    ) -> Result<StreamsAnswer, Refusal> {
-        let (request, owned) = (&beat.request, owned(&beat.request));
+    ) -> Result<StreamsAnswer, Rejection> {
+        let (request, owned) = (&heartbeat.request, owned(&heartbeat.request));
         let id = Str::copy(&request.member_id);
-        let mut answer = StreamsAnswer::default();
-        let response = &mut answer.response;
+        let mut result = StreamsAnswer::default();
+        let response = &mut result.response;
         (response.member_id, response.status) = (id.clone(), Some(Vec::new()));
         if request.member_epoch == LEAVING {
             response.member_epoch = LEAVING;
-            return self.leave(request).map(|()| answer);
+            return self.leave(request).map(|()| result);
         }
         match topology {
             Some(topology) => self.join(&id, request, topology)?,
-            None => self.recognize(request, owned.as_ref())?,
+            None => self.validate_member(request, owned.as_ref())?,
         }
-        let has_new_profile = self.update_profile(&id, beat);
+        let has_new_profile = self.update_profile(&id, heartbeat);
         self.update_epoch(has_new_profile);
         let delay = self.update_target();
         let has_new_tasks = self.reconcile(&id, owned.as_ref())?;
         self.touch(&id);
         if request.shutdown_application {
-            self.memory.shutdown_by.get_or_insert_with(|| id.clone());
+            self.transient.shutdown_by.get_or_insert_with(|| id.clone());
         }
 
         let layout = self.layout();
@@ -174,12 +174,12 @@ impl Edit<'_> {
         if response.endpoint_information_epoch != request.endpoint_information_epoch {
             response.partitions_by_user_endpoint = Some(self.group.endpoints(self.world.topics));
         }
-        answer.missing_topics = layout.missing.iter().take(MAX_CREATED).cloned().collect();
-        Ok(answer)
+        result.missing_topics = layout.missing.iter().take(MAX_CREATED).cloned().collect();
+        Ok(result)
     }
 
     /// Advances the member's reconciliation. Returns whether its assignment changed.
-    fn reconcile(&mut self, id: &Str, owned: Option<&Tasks>) -> Result<bool, Refusal> {
+    fn reconcile(&mut self, id: &Str, owned: Option<&Tasks>) -> Result<bool, Rejection> {
         let (Some(next), Some(member)) = (self.group.step(id, owned)?, self.group.members.get(id))
         else {
             return Ok(false);
@@ -187,9 +187,9 @@ impl Edit<'_> {
         let has_new_tasks = next.assigned != member.progress.assigned;
         if next.state == MemberState::Unrevoked {
             let at_ms = self.world.now.monotonic_ms + member.rebalance_timeout_ms();
-            self.memory.timers.set(id, Timer::Revocation, at_ms);
+            self.transient.timers.set(id, Timer::Revocation, at_ms);
         } else {
-            self.memory.timers.cancel(id, Timer::Revocation);
+            self.transient.timers.cancel(id, Timer::Revocation);
         }
         self.make(Change::Progress(id.clone(), Some(next)));
         Ok(has_new_tasks)
@@ -201,11 +201,11 @@ impl Edit<'_> {
         id: &Str,
         request: &Request,
         own: Topology,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let (known, settings) = (self.group.members.get(id), self.world.settings);
         if known.is_none() && self.group.members.len() >= settings.max_size {
             let message = "The group has reached group.streams.max.size.";
-            return Err(Refusal(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
+            return Err(Rejection(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
         }
         let has_moved = known.is_some_and(|known| is_in_other_process(known, request));
         match self.group.topology.as_deref().filter(|_| !self.group.is_empty()) {
@@ -214,12 +214,12 @@ impl Edit<'_> {
             Some(topology) if *topology == own => {}
             Some(_) => {
                 let message = "The group's members run another topology. Stop them all first.";
-                return Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+                return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
             }
             None => {
                 self.make(Change::Topology(Some(Arc::new(own))));
-                (self.memory.layout, self.memory.shutdown_by) = (None, None);
-                self.memory.delayed_until_ms =
+                (self.transient.layout, self.transient.shutdown_by) = (None, None);
+                self.transient.delayed_until_ms =
                     self.world.now.monotonic_ms + settings.initial_rebalance_delay_ms;
             }
         }
@@ -231,11 +231,11 @@ impl Edit<'_> {
     }
 
     /// Validates an existing member's id and epoch.
-    pub(super) fn recognize(
+    pub(super) fn validate_member(
         &self,
         request: &Request,
         owned: Option<&Tasks>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), Rejection> {
         let member = self.group.members.get(&request.member_id);
         let member = member.filter(|_| self.group.topology.is_some()).ok_or(NO_MEMBER)?;
         let (progress, epoch) = (&member.progress, request.member_epoch);
@@ -248,20 +248,20 @@ impl Edit<'_> {
         if is_known && !is_in_other_process(member, request) { Ok(()) } else { Err(FENCED) }
     }
 
-    pub(super) fn leave(&mut self, request: &Request) -> Result<(), Refusal> {
+    pub(super) fn leave(&mut self, request: &Request) -> Result<(), Rejection> {
         let (id, _) = self.group.members.get_key_value(&request.member_id).ok_or(NO_MEMBER)?;
         let id = id.clone();
         if request.shutdown_application {
-            self.memory.shutdown_by.get_or_insert_with(|| id.clone());
+            self.transient.shutdown_by.get_or_insert_with(|| id.clone());
         }
         self.remove(&[id]);
         Ok(())
     }
 
     /// Updates the member's metadata. Returns whether it changed.
-    pub(super) fn update_profile(&mut self, id: &Str, beat: &StreamsHeartbeat) -> bool {
+    pub(super) fn update_profile(&mut self, id: &Str, heartbeat: &StreamsHeartbeat) -> bool {
         let before = self.group.members.get(id).map(|member| &member.profile);
-        let profile = profile(beat, before.cloned().unwrap_or_default());
+        let profile = profile(heartbeat, before.cloned().unwrap_or_default());
         let is_new = before != Some(&profile);
         if is_new {
             self.make(Change::Profile(id.clone(), Some(Box::new(profile))));
@@ -284,7 +284,7 @@ impl Edit<'_> {
             (Status::StaleTopology, detail.into())
         });
         let delay = delay.map(|why| (Status::AssignmentDelayed, why.into()));
-        let shutdown = self.memory.shutdown_by.as_ref().map(|id| {
+        let shutdown = self.transient.shutdown_by.as_ref().map(|id| {
             let detail = format!("Member {id} has asked for the whole application to shut down.");
             (Status::ShutdownApplication, detail.into())
         });
@@ -314,15 +314,15 @@ fn is_in_other_process(member: &Member, request: &Request) -> bool {
 }
 
 /// Merges the request's fields into `profile`, copying them out of the request buffer.
-fn profile(beat: &StreamsHeartbeat, mut profile: Profile) -> Profile {
-    let request = &beat.request;
-    let take = |known: &mut Str, said: &Str| {
-        if known != said {
-            *known = Str::copy(said);
+fn profile(heartbeat: &StreamsHeartbeat, mut profile: Profile) -> Profile {
+    let request = &heartbeat.request;
+    let take = |known: &mut Str, reported: &Str| {
+        if known != reported {
+            *known = Str::copy(reported);
         }
     };
-    take(&mut profile.client_id, &beat.client_id);
-    take(&mut profile.client_host, &beat.client_host);
+    take(&mut profile.client_id, &heartbeat.client_id);
+    take(&mut profile.client_host, &heartbeat.client_host);
     if let Some(process_id) = &request.process_id {
         take(&mut profile.process_id, process_id);
     }

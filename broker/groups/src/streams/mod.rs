@@ -29,12 +29,12 @@ mod group;
 mod heartbeat;
 mod layout;
 mod member;
-mod memory;
 pub(crate) mod record;
 mod record_values;
 mod settings;
 mod task;
 mod topology;
+mod transient;
 
 pub use group::{StreamsGroup, StreamsState};
 pub use heartbeat::{Status, StreamsAnswer, StreamsHeartbeat};
@@ -42,7 +42,7 @@ pub use layout::InternalTopic;
 pub use settings::{StreamsConfigs, StreamsSettings};
 
 pub(crate) use describe::no_group;
-pub(crate) use edit::{Edit, World};
+pub(crate) use edit::{Context, Edit};
 pub(crate) use group::Change;
 pub(crate) use heartbeat::check;
 
@@ -52,7 +52,7 @@ pub(crate) struct Streams {
     pub(crate) latest: Option<StreamsGroup>,
     /// The committed state, which survives failover and is visible to clients.
     pub(crate) committed: Option<StreamsGroup>,
-    pub(crate) memory: memory::Memory,
+    pub(crate) transient: transient::TransientState,
 }
 
 impl Streams {

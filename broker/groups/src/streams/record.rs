@@ -36,31 +36,31 @@ impl StreamsGroup {
 pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeError> {
     let group_id = group.clone();
     match change {
-        Change::Group(said) => {
-            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, said.map(group_value))
+        Change::Group(decode_owned) => {
+            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, decode_owned.map(group_value))
         }
-        Change::Topology(said) => {
-            let value = said.as_ref().map(|topology| topology.value().clone());
+        Change::Topology(decode_owned) => {
+            let value = decode_owned.as_ref().map(|topology| topology.value().clone());
             record(TopologyKey::RECORD_TYPE, &TopologyKey { group_id }, value)
         }
-        Change::Assignment(said) => {
+        Change::Assignment(decode_owned) => {
             let value = |(assignment_epoch, assignment_timestamp)| AssignmentValue {
                 assignment_epoch,
                 assignment_timestamp,
             };
-            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, said.map(value))
+            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, decode_owned.map(value))
         }
-        Change::Target(id, said) => {
+        Change::Target(id, decode_owned) => {
             let key = TargetKey { group_id, member_id: id.clone() };
-            record(TargetKey::RECORD_TYPE, &key, said.as_ref().map(target_value))
+            record(TargetKey::RECORD_TYPE, &key, decode_owned.as_ref().map(target_value))
         }
-        Change::Profile(id, said) => {
+        Change::Profile(id, decode_owned) => {
             let key = ProfileKey { group_id, member_id: id.clone() };
-            record(ProfileKey::RECORD_TYPE, &key, said.as_deref().cloned())
+            record(ProfileKey::RECORD_TYPE, &key, decode_owned.as_deref().cloned())
         }
-        Change::Progress(id, said) => {
+        Change::Progress(id, decode_owned) => {
             let key = ProgressKey { group_id, member_id: id.clone() };
-            record(ProgressKey::RECORD_TYPE, &key, said.as_ref().map(progress_value))
+            record(ProgressKey::RECORD_TYPE, &key, decode_owned.as_ref().map(progress_value))
         }
     }
 }
@@ -72,29 +72,39 @@ pub(crate) fn read(
 ) -> Result<Option<(Str, Change)>, DecodeError> {
     let mut d = Decoder::new(key.clone());
     let (group_id, change) = match d.i16()? {
-        GroupKey::RECORD_TYPE => {
-            (GroupKey::decode(&mut d, VERSION)?.group_id, Change::Group(said(value)?.map(epoch)))
-        }
+        GroupKey::RECORD_TYPE => (
+            GroupKey::decode(&mut d, VERSION)?.group_id,
+            Change::Group(decode_owned(value)?.map(epoch)),
+        ),
         TopologyKey::RECORD_TYPE => {
-            let topology = said(value)?.map(Topology::new).map(Arc::new);
+            let topology = decode_owned(value)?.map(Topology::new).map(Arc::new);
             (TopologyKey::decode(&mut d, VERSION)?.group_id, Change::Topology(topology))
         }
         AssignmentKey::RECORD_TYPE => {
             let made = |of: AssignmentValue| (of.assignment_epoch, of.assignment_timestamp);
-            let change = Change::Assignment(said(value)?.map(made));
+            let change = Change::Assignment(decode_owned(value)?.map(made));
             (AssignmentKey::decode(&mut d, VERSION)?.group_id, change)
         }
         TargetKey::RECORD_TYPE => {
             let key = TargetKey::decode(&mut d, VERSION)?;
-            (key.group_id, Change::Target(Str::copy(&key.member_id), said(value)?.map(target)))
+            (
+                key.group_id,
+                Change::Target(Str::copy(&key.member_id), decode_owned(value)?.map(target)),
+            )
         }
         ProfileKey::RECORD_TYPE => {
             let key = ProfileKey::decode(&mut d, VERSION)?;
-            (key.group_id, Change::Profile(Str::copy(&key.member_id), said(value)?.map(Box::new)))
+            (
+                key.group_id,
+                Change::Profile(Str::copy(&key.member_id), decode_owned(value)?.map(Box::new)),
+            )
         }
         ProgressKey::RECORD_TYPE => {
             let key = ProgressKey::decode(&mut d, VERSION)?;
-            (key.group_id, Change::Progress(Str::copy(&key.member_id), said(value)?.map(progress)))
+            (
+                key.group_id,
+                Change::Progress(Str::copy(&key.member_id), decode_owned(value)?.map(progress)),
+            )
         }
         _ => return Ok(None),
     };
@@ -102,6 +112,6 @@ pub(crate) fn read(
 }
 
 /// Decodes a copy of the value, so the result does not keep the batch in memory.
-fn said<M: Message>(value: Option<&Bytes>) -> Result<Option<M>, DecodeError> {
+fn decode_owned<M: Message>(value: Option<&Bytes>) -> Result<Option<M>, DecodeError> {
     value.map(|value| decode_versioned(&Bytes::copy_from_slice(value))).transpose()
 }

@@ -14,7 +14,7 @@ use protocol::{ErrorCode, Str};
 
 use super::layout::LayoutError;
 use super::task::MAX_SUBTOPOLOGY_ID_BYTES;
-use crate::consumer::Refusal;
+use crate::consumer::Rejection;
 use crate::consumer::record::VERSION;
 use crate::record::encode;
 
@@ -35,10 +35,10 @@ impl Topology {
     ///
     /// # Errors
     /// If the topology is invalid regardless of which topics exist.
-    pub(super) fn of_request(sent: &request::Topology) -> Result<Self, Refusal> {
+    pub(super) fn of_request(sent: &request::Topology) -> Result<Self, Rejection> {
         if sent.epoch < 0 {
             let message = "The epoch of a topology can't be negative.";
-            return Err(Refusal(ErrorCode::STREAMS_INVALID_TOPOLOGY_EPOCH, message));
+            return Err(Rejection(ErrorCode::STREAMS_INVALID_TOPOLOGY_EPOCH, message));
         }
         let subtopologies = sent.subtopologies.iter().map(subtopology).collect();
         let topology = Self::new(Value { epoch: sent.epoch, subtopologies });
@@ -92,14 +92,14 @@ pub(super) fn inputs(of: &Subtopology) -> impl Iterator<Item = &Str> {
     of.source_topics.iter().chain(of.repartition_source_topics.iter().map(|topic| &topic.name))
 }
 
-fn invalid<T>(message: &'static str) -> Result<T, Refusal> {
-    Err(Refusal(ErrorCode::STREAMS_INVALID_TOPOLOGY, message))
+fn invalid<T>(message: &'static str) -> Result<T, Rejection> {
+    Err(Rejection(ErrorCode::STREAMS_INVALID_TOPOLOGY, message))
 }
 
-fn check(of: &Subtopology) -> Result<(), Refusal> {
+fn check(of: &Subtopology) -> Result<(), Rejection> {
     if !of.source_topic_regex.is_empty() {
         let message = "Streams groups do not support regular expressions for source topics.";
-        return Err(Refusal(ErrorCode::INVALID_REQUEST, message));
+        return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
     }
     if of.subtopology_id.len() > MAX_SUBTOPOLOGY_ID_BYTES {
         return invalid("The id of a subtopology exceeds 255 bytes.");
@@ -202,9 +202,9 @@ pub(super) fn copartition<'a>(
     existing: &dyn Fn(&str) -> Option<i32>,
     needed: &mut HashMap<&'a Str, i32>,
 ) -> Result<(), LayoutError> {
-    let sources = picked(&of.source_topics, &group.source_topics);
+    let sources = select(&of.source_topics, &group.source_topics);
     let (fixed, free): (Vec<_>, Vec<_>) =
-        picked(&of.repartition_source_topics, &group.repartition_source_topics)
+        select(&of.repartition_source_topics, &group.repartition_source_topics)
             .partition(|topic| topic.partitions > 0);
     let mut given = sources
         .filter_map(|name| Some((name, existing(name)?)))
@@ -223,6 +223,6 @@ pub(super) fn copartition<'a>(
     Ok(())
 }
 
-fn picked<'a, T>(all: &'a [T], indexes: &[i16]) -> impl Iterator<Item = &'a T> {
+fn select<'a, T>(all: &'a [T], indexes: &[i16]) -> impl Iterator<Item = &'a T> {
     indexes.iter().filter_map(|index| all.get(usize::try_from(*index).ok()?))
 }

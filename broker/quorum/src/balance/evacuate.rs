@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use protocol::Str;
 
 use super::error::MoveError;
-use super::load::{Loads, Weight, is_at_rest, size, under_way};
+use super::load::{Loads, Weight, is_stable, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
 
@@ -80,7 +80,7 @@ pub fn evacuate(
 ) -> Plan {
     let mut loads = Loads::of(image, survey, leaving);
     let mut plan = Plan::default();
-    let mut room = max_moving.saturating_sub(under_way(image));
+    let mut budget = max_moving.saturating_sub(under_way(image));
     for topic in image.topics().iter() {
         for (index, partition) in topic.iter() {
             let target = partition.target_replicas();
@@ -97,10 +97,10 @@ pub fn evacuate(
                 }
             };
             // Override a move in progress to another departing broker. Other partitions wait.
-            if room == 0 && is_at_rest(partition) {
+            if budget == 0 && is_stable(partition) {
                 continue;
             }
-            room = room.saturating_sub(usize::from(is_at_rest(partition)));
+            budget = budget.saturating_sub(usize::from(is_stable(partition)));
             plan.add((&topic.name, index), partition, replicas, weight.bytes);
         }
     }
@@ -124,7 +124,7 @@ fn without(
         let others: Vec<i32> =
             replicas.iter().copied().filter(|id| !leaving.contains(id)).collect();
         let holds = (&*partition.replicas, weight.bytes);
-        let Some(home) = loads.best_beside(&others, position == 0, holds) else {
+        let Some(home) = loads.best_destination(&others, position == 0, holds) else {
             loads.add(target, weight);
             let (replicas, brokers) = (target.len(), loads.brokers.len());
             return Err(loads

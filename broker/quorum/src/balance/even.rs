@@ -5,13 +5,13 @@
 //! swaps two. It must reduce the excess by half of the amount moved or by 5% of the mean. This
 //! prevents moves caused by noise, and large moves for small gains.
 
-use super::board::{Board, Candidate};
 use super::load::{Load, Weight};
+use super::placement::{Candidate, Placement};
 
 /// A broker may exceed the mean by `mean / TOLERANCE`.
 const TOLERANCE: u64 = 5;
-/// A step is worthwhile if it gains `mean / GREAT_GAIN`.
-const GREAT_GAIN: u64 = 20;
+/// A step is worthwhile if it gains `mean / WORTHWHILE_GAIN_DIVISOR`.
+const WORTHWHILE_GAIN_DIVISOR: u64 = 20;
 /// A step is also worthwhile if it gains `moved / FAIR_SHARE`.
 const FAIR_SHARE: u64 = 2;
 /// Every step must gain at least `mean / MIN_GAIN`.
@@ -54,8 +54,8 @@ impl Resource {
 }
 
 /// Returns the load above which a broker is overloaded.
-fn limit(board: &Board, resource: Resource) -> u64 {
-    let mean = board.loads.mean(|load| resource.of(load));
+fn limit(placement: &Placement, resource: Resource) -> u64 {
+    let mean = placement.loads.mean(|load| resource.of(load));
     mean.saturating_add((mean / TOLERANCE).max(resource.floor()))
 }
 
@@ -68,10 +68,11 @@ struct Pair {
 }
 
 impl Pair {
-    fn of(board: &Board, resource: Resource, (from, to): (i32, i32)) -> Self {
-        let has =
-            |id: i32| i128::from(board.loads.brokers.get(&id).map_or(0, |load| resource.of(load)));
-        Self { from: has(from), to: has(to), limit: limit(board, resource).into() }
+    fn of(placement: &Placement, resource: Resource, (from, to): (i32, i32)) -> Self {
+        let has = |id: i32| {
+            i128::from(placement.loads.brokers.get(&id).map_or(0, |load| resource.of(load)))
+        };
+        Self { from: has(from), to: has(to), limit: limit(placement, resource).into() }
     }
 
     /// Returns how much moving `amount` reduces the pair's excess.
@@ -89,58 +90,62 @@ pub(super) struct Exchange {
 }
 
 /// Applies all worthwhile steps and returns their count. The excess of `first` never grows.
-pub(super) fn even_out(board: &mut Board, resource: Resource, first: Option<Resource>) -> usize {
+pub(super) fn even_out(
+    placement: &mut Placement,
+    resource: Resource,
+    first: Option<Resource>,
+) -> usize {
     let mut steps = 0;
-    let step = |board: &Board, from: i32, to: i32| {
-        let alone = replicas(board, from) > replicas(board, to);
-        let gives = movable(board, from, to);
-        let takes = movable(board, to, from);
-        let kept = first.map(|first| (first, Pair::of(board, first, (from, to))));
+    let step = |placement: &Placement, from: i32, to: i32| {
+        let alone = replicas(placement, from) > replicas(placement, to);
+        let gives = movable(placement, from, to);
+        let takes = movable(placement, to, from);
+        let kept = first.map(|first| (first, Pair::of(placement, first, (from, to))));
         let spares = |gives: &Candidate, takes: Option<&Candidate>| {
             kept.is_none_or(|(first, pair)| {
                 let amount = |c: &Candidate| first.weigh(&c.weight, c.replicas.len());
                 pair.gain(i128::from(amount(gives)) - i128::from(takes.map_or(0, amount))) >= 0
             })
         };
-        best(board, resource, (from, to), (&gives, &takes), alone, spares)
+        best(placement, resource, (from, to), (&gives, &takes), alone, spares)
     };
-    while board.may_exchange()
-        && let Some((exchange, from, to)) = find(board, resource, step)
+    while placement.may_exchange()
+        && let Some((exchange, from, to)) = find(placement, resource, step)
     {
-        board.exchanges -= 1;
-        board.replace(exchange.gives, from, to);
+        placement.exchanges -= 1;
+        placement.replace(exchange.gives, from, to);
         if let Some(back) = exchange.takes {
-            board.replace(back, to, from);
+            placement.replace(back, to, from);
         }
         steps += 1;
     }
     steps
 }
 
-fn replicas(board: &Board, id: i32) -> usize {
-    board.loads.brokers.get(&id).map_or(0, |load| load.replicas)
+fn replicas(placement: &Placement, id: i32) -> usize {
+    placement.loads.brokers.get(&id).map_or(0, |load| load.replicas)
 }
 
-fn movable(board: &Board, from: i32, to: i32) -> Vec<usize> {
+fn movable(placement: &Placement, from: i32, to: i32) -> Vec<usize> {
     let may = |(_, candidate): &(usize, &Candidate)| {
-        board.may_go(candidate, from, to) && board.fits(candidate, to)
+        placement.may_move(candidate, from, to) && placement.fits(candidate, to)
     };
-    board.candidates.iter().enumerate().filter(may).map(|(index, _)| index).collect()
+    placement.candidates.iter().enumerate().filter(may).map(|(index, _)| index).collect()
 }
 
 /// Finds the first worthwhile step, from the most overloaded broker to the least loaded.
 pub(super) fn find(
-    board: &Board,
+    placement: &Placement,
     resource: Resource,
-    best: impl Fn(&Board, i32, i32) -> Option<Exchange>,
+    best: impl Fn(&Placement, i32, i32) -> Option<Exchange>,
 ) -> Option<(Exchange, i32, i32)> {
-    let limit = limit(board, resource);
+    let limit = limit(placement, resource);
     let mut brokers: Vec<(u64, i32)> =
-        board.loads.brokers.iter().map(|(id, load)| (resource.of(load), *id)).collect();
+        placement.loads.brokers.iter().map(|(id, load)| (resource.of(load), *id)).collect();
     brokers.sort_unstable();
     for (_, from) in brokers.iter().rev().take_while(|(has, _)| *has > limit) {
         for (_, to) in brokers.iter().take_while(|(has, _)| *has < limit) {
-            if let Some(exchange) = best(board, *from, *to) {
+            if let Some(exchange) = best(placement, *from, *to) {
                 return Some((exchange, *from, *to));
             }
         }
@@ -150,7 +155,7 @@ pub(super) fn find(
 
 /// Returns the swap with the highest gain, then the least copying. `alone` allows one-way moves.
 pub(super) fn best(
-    board: &Board,
+    placement: &Placement,
     resource: Resource,
     (from, to): (i32, i32),
     (gives, takes): (&[usize], &[usize]),
@@ -158,13 +163,13 @@ pub(super) fn best(
     allowed: impl Fn(&Candidate, Option<&Candidate>) -> bool,
 ) -> Option<Exchange> {
     let weigh = |index: usize| {
-        board.candidates.get(index).map_or(0, |c| resource.weigh(&c.weight, c.replicas.len()))
+        placement.candidates.get(index).map_or(0, |c| resource.weigh(&c.weight, c.replicas.len()))
     };
-    let pair = Pair::of(board, resource, (from, to));
+    let pair = Pair::of(placement, resource, (from, to));
     let room = u64::try_from(pair.limit - pair.to).unwrap_or(0);
-    let mean = board.loads.mean(|load| resource.of(load));
+    let mean = placement.loads.mean(|load| resource.of(load));
     let least_gain = |given: u64| {
-        let fair = given.div_ceil(FAIR_SHARE).min(mean / GREAT_GAIN);
+        let fair = given.div_ceil(FAIR_SHARE).min(mean / WORTHWHILE_GAIN_DIVISOR);
         i128::from(fair.max(mean / MIN_GAIN).max(1))
     };
     let mut partners: Vec<(u64, usize)> =
@@ -172,9 +177,9 @@ pub(super) fn best(
     partners.sort_unstable();
     let mut found: Option<((i128, i128), Exchange)> = None;
     for give in gives.iter().copied() {
-        let Some(given) = board.candidates.get(give) else { continue };
+        let Some(given) = placement.candidates.get(give) else { continue };
         let mut consider = |takes: Option<usize>| {
-            let taken = takes.and_then(|index| board.candidates.get(index));
+            let taken = takes.and_then(|index| placement.candidates.get(index));
             let net = i128::from(weigh(give)) - i128::from(takes.map_or(0, weigh));
             let gained = pair.gain(net);
             let copied =
@@ -182,7 +187,7 @@ pub(super) fn best(
             let rank = (gained, -copied);
             if gained >= least_gain(weigh(give))
                 && found.is_none_or(|(best, _)| rank > best)
-                && board.affords([give].into_iter().chain(takes))
+                && placement.is_within_budget([give].into_iter().chain(takes))
                 && allowed(given, taken)
             {
                 found = Some((rank, Exchange { gives: give, takes }));
@@ -192,8 +197,8 @@ pub(super) fn best(
             consider(None);
         }
         // Start at the lightest partner that keeps `to` within its limit.
-        let wanted = weigh(give).saturating_sub(room);
-        let at = partners.partition_point(|(weight, _)| *weight < wanted);
+        let desired = weigh(give).saturating_sub(room);
+        let at = partners.partition_point(|(weight, _)| *weight < desired);
         for (_, take) in partners.iter().skip(at).take(MAX_PARTNERS) {
             consider(Some(*take));
         }
@@ -203,8 +208,9 @@ pub(super) fn best(
 
 /// Returns the total excess of all brokers.
 #[cfg(test)]
-pub(super) fn above_limits(board: &Board, resource: Resource) -> u128 {
-    let limit = limit(board, resource);
-    let above = board.loads.brokers.values().map(|load| resource.of(load).saturating_sub(limit));
+pub(super) fn above_limits(placement: &Placement, resource: Resource) -> u128 {
+    let limit = limit(placement, resource);
+    let above =
+        placement.loads.brokers.values().map(|load| resource.of(load).saturating_sub(limit));
     above.map(u128::from).sum()
 }

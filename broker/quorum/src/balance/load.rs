@@ -153,7 +153,7 @@ impl Loads {
     /// Picks a broker for a new replica, among those that hold the partition or have space for it.
     /// Prefers a rack not used by `others`, then the fewest replicas, then the lowest disk and
     /// network load relative to the mean.
-    pub(super) fn best_beside(
+    pub(super) fn best_destination(
         &self,
         others: &[i32],
         first: bool,
@@ -196,11 +196,11 @@ impl Loads {
         // Report a broker with unknown disk usage first, since it may have space.
         let free = self.brokers.keys().filter(|id| !others.contains(id));
         let id = free.min_by_key(|id| self.headrooms.contains_key(id))?;
-        Some(MoveError::NoSpace(self.why_not_to(*id)))
+        Some(MoveError::NoSpace(self.explain_no_space(*id)))
     }
 
     /// Explains why a disk cannot take a partition.
-    pub(super) fn why_not_to(&self, id: i32) -> SpaceError {
+    pub(super) fn explain_no_space(&self, id: i32) -> SpaceError {
         match self.headrooms.get(&id) {
             None => SpaceError::Unreported(id),
             Some(headroom) => SpaceError::BelowHeadroom { id, mib: headroom.div_ceil(1 << 20) },
@@ -236,7 +236,7 @@ fn is_moving(partition: &PartitionImage) -> bool {
 }
 
 /// Returns whether a new move may be planned for the partition.
-pub(super) fn is_at_rest(partition: &PartitionImage) -> bool {
+pub(super) fn is_stable(partition: &PartitionImage) -> bool {
     !partition.is_reassigning()
 }
 

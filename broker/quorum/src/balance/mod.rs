@@ -8,12 +8,12 @@
 //! Plans move only the replicas that must move. They leave at least [`Disk::headroom`] free on each
 //! destination, and never target a broker that has not reported its free space.
 
-mod board;
 mod error;
 mod evacuate;
 mod even;
 mod leaders;
 mod load;
+mod placement;
 mod resize;
 mod spread;
 mod survey;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::error::MoveError;
-use super::load::{Loads, Weight, is_at_rest, size, under_way};
+use super::load::{Loads, Weight, is_stable, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
 
@@ -28,7 +28,7 @@ pub fn misfits(
     let topic = image.topic(topic)?;
     let mut found = Misfits::default();
     for (index, partition) in topic.iter() {
-        let moving = !is_at_rest(partition);
+        let moving = !is_stable(partition);
         let target = partition.target_replicas().len();
         if !moving && target == factor {
             continue;
@@ -54,10 +54,10 @@ pub fn resize(
     let topic = image.topic(topic)?;
     let mut loads = Loads::of(image, survey, &[]);
     let mut plan = Plan::default();
-    let mut room = max_moving.saturating_sub(under_way(image));
+    let mut budget = max_moving.saturating_sub(under_way(image));
     for (index, partition) in topic.iter() {
         let target = partition.target_replicas();
-        if target.len() == factor || (room == 0 && is_at_rest(partition)) {
+        if target.len() == factor || (budget == 0 && is_stable(partition)) {
             continue;
         }
         let weight = Weight::of(survey, topic, index);
@@ -69,7 +69,7 @@ pub fn resize(
                 return Some(plan);
             }
         };
-        room = room.saturating_sub(usize::from(is_at_rest(partition)));
+        budget = budget.saturating_sub(usize::from(is_stable(partition)));
         plan.add((&topic.name, index), partition, replicas, weight.bytes);
     }
     Some(plan)
@@ -87,7 +87,7 @@ fn resized(
     loads.remove(&target, weight);
     let holds = (&*partition.replicas, weight.bytes);
     while replicas.len() < factor {
-        let Some(home) = loads.best_beside(&replicas, replicas.is_empty(), holds) else {
+        let Some(home) = loads.best_destination(&replicas, replicas.is_empty(), holds) else {
             loads.add(&target, weight);
             let brokers = loads.brokers.len();
             return Err(loads

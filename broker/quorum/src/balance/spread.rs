@@ -9,43 +9,43 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::board::Board;
 use super::even::{Resource, even_out};
-use super::leaders::turn_leaders;
+use super::leaders::balance_leaders;
 use super::load::under_way;
+use super::placement::Placement;
 use super::{Plan, Survey};
 use crate::image::MetadataImage;
 
 /// Plans the next balancing moves, with at most `max_moving` in progress cluster-wide. Balances
 /// preferred leaders once nothing is left to copy.
 pub fn spread(image: &MetadataImage, survey: &Survey, max_moving: usize) -> Plan {
-    let mut board = Board::of(image, survey, max_moving);
-    let at_rest = under_way(image) == 0;
+    let mut placement = Placement::of(image, survey, max_moving);
+    let stable = under_way(image) == 0;
     loop {
-        let mut steps = even_counts(&mut board);
-        steps += even_out(&mut board, Resource::Disk, None);
-        steps += even_out(&mut board, Resource::BytesIn, Some(Resource::Disk));
+        let mut steps = even_counts(&mut placement);
+        steps += even_out(&mut placement, Resource::Disk, None);
+        steps += even_out(&mut placement, Resource::BytesIn, Some(Resource::Disk));
         // Later goals wait until no replicas are moving.
-        if steps == 0 && at_rest && board.may_exchange() {
-            steps += turn_leaders(&mut board);
+        if steps == 0 && stable && placement.may_exchange() {
+            steps += balance_leaders(&mut placement);
         }
         if steps == 0 {
-            return board.plan(image);
+            return placement.plan(image);
         }
     }
 }
 
 /// Moves replicas until counts differ by at most one. Returns the step count.
-fn even_counts(board: &mut Board) -> usize {
+fn even_counts(placement: &mut Placement) -> usize {
     let mut steps = 0;
     loop {
         // A stuck broker may become a valid destination after other moves.
         let mut stuck = BTreeSet::new();
         let before = steps;
-        while board.budget > 0
-            && let Some(to) = least(board, &stuck)
+        while placement.budget > 0
+            && let Some(to) = least(placement, &stuck)
         {
-            if step(board, to) {
+            if step(placement, to) {
                 steps += 1;
             } else {
                 stuck.insert(to);
@@ -58,34 +58,36 @@ fn even_counts(board: &mut Board) -> usize {
 }
 
 /// Returns the destination with the fewest replicas.
-fn least(board: &Board, stuck: &BTreeSet<i32>) -> Option<i32> {
-    let most = board.loads.brokers.values().map(|load| load.replicas).max()?;
-    let open = board.loads.brokers.iter().filter(|(id, _)| !stuck.contains(id));
+fn least(placement: &Placement, stuck: &BTreeSet<i32>) -> Option<i32> {
+    let most = placement.loads.brokers.values().map(|load| load.replicas).max()?;
+    let open = placement.loads.brokers.iter().filter(|(id, _)| !stuck.contains(id));
     let (id, load) = open.min_by_key(|(id, load)| (load.replicas, **id))?;
     (most > load.replicas + 1).then_some(*id)
 }
 
 /// Moves one replica to `to` from the most loaded broker possible.
-fn step(board: &mut Board, to: i32) -> bool {
-    let has = |id: i32| board.loads.brokers.get(&id).map_or(0, |load| load.replicas);
+fn step(placement: &mut Placement, to: i32) -> bool {
+    let has = |id: i32| placement.loads.brokers.get(&id).map_or(0, |load| load.replicas);
     let enough = has(to) + 1;
     let mut givers: Vec<i32> =
-        board.loads.brokers.keys().copied().filter(|id| has(*id) > enough).collect();
+        placement.loads.brokers.keys().copied().filter(|id| has(*id) > enough).collect();
     givers.sort_by_key(|id| (Reverse(has(*id)), *id));
-    let mut refused = None;
+    let mut rejected = None;
     for from in givers {
         let movable = || {
-            (0..).zip(&board.candidates).filter(|(_, candidate)| board.may_go(candidate, from, to))
+            (0..)
+                .zip(&placement.candidates)
+                .filter(|(_, candidate)| placement.may_move(candidate, from, to))
         };
-        if let Some((index, _)) = movable().find(|(_, candidate)| board.fits(candidate, to)) {
-            board.replace(index, from, to);
+        if let Some((index, _)) = movable().find(|(_, candidate)| placement.fits(candidate, to)) {
+            placement.replace(index, from, to);
             return true;
         }
-        refused =
-            refused.or_else(|| movable().next().map(|(_, candidate)| candidate.topic.clone()));
+        rejected =
+            rejected.or_else(|| movable().next().map(|(_, candidate)| candidate.topic.clone()));
     }
-    if let Some(topic) = refused {
-        board.refuse(topic, to);
+    if let Some(topic) = rejected {
+        placement.reject(topic, to);
     }
     false
 }

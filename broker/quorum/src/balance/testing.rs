@@ -80,7 +80,7 @@ pub(super) fn leaderless(image: &MetadataImage, partition: i32) -> PartitionChan
 }
 
 /// Returns the image after all moves complete.
-pub(super) fn carry_out(image: &MetadataImage, plan: &Plan) -> MetadataImage {
+pub(super) fn execute(image: &MetadataImage, plan: &Plan) -> MetadataImage {
     let topic_id = image.topic("t").unwrap().id;
     let change = |m: &Reassignment| {
         MetadataRecord::PartitionChange(PartitionChange {
@@ -103,7 +103,7 @@ pub(super) fn new_replicas(image: &MetadataImage, plan: &Plan) -> usize {
 }
 
 /// Returns a survey with ample disk space and no partition data.
-pub(super) fn roomy(image: &MetadataImage) -> Survey {
+pub(super) fn with_ample_space(image: &MetadataImage) -> Survey {
     let disk = Disk { total: 1 << 50, usable: 1 << 49, coming: 0 };
     let disks = image.brokers().map(|broker| (broker.id, disk)).collect();
     Survey { disks, ..Survey::default() }
@@ -116,5 +116,5 @@ pub(super) fn measured(image: &MetadataImage, weights: &[(u64, u64, u64)]) -> Su
     let sizes: Sizes = keys().zip(weights.iter().map(|(bytes, ..)| *bytes)).collect();
     let rates = weights.iter().map(|&(_, bytes_in, bytes_out)| Rate { bytes_in, bytes_out });
     let rates: HashMap<_, _> = keys().zip(rates).collect();
-    Survey { sizes, traffic: Traffic::known(rates), ..roomy(image) }
+    Survey { sizes, traffic: Traffic::known(rates), ..with_ample_space(image) }
 }

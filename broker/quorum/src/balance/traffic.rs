@@ -119,14 +119,14 @@ mod tests {
     fn ignores_traffic_if_a_broker_does_not_report() {
         let image = cluster(&BROKERS, 2, 2);
         let id = image.topic("t").unwrap().id;
-        let told = report(&image, 1, Some(&[0]));
-        for reports in [vec![told.clone()], vec![told.clone(), report(&image, 2, None)]] {
+        let reported = report(&image, 1, Some(&[0]));
+        for reports in [vec![reported.clone()], vec![reported.clone(), report(&image, 2, None)]] {
             let traffic = Traffic::of(&image, &reports);
             assert_eq!(traffic.rate(id, 0), Rate::default());
             assert!(traffic.note().unwrap().contains("broker 2 did not"), "{:?}", traffic.note());
         }
         // An offline broker leads no partitions.
-        let traffic = Traffic::of(&fence(&image, 2), &[told]);
+        let traffic = Traffic::of(&fence(&image, 2), &[reported]);
         assert_eq!(traffic.rate(id, 0), RATE);
     }
 

@@ -80,7 +80,7 @@ impl Command for CreateAcls {
                 }
             }
             if records.len() > MAX_PER_REQUEST || bytes > MAX_REQUEST_BYTES {
-                return Decision::refusal(vec![Err(AclError::TooManyCreations); self.0.len()]);
+                return Decision::rejection(vec![Err(AclError::TooManyCreations); self.0.len()]);
             }
             answer.push(result);
         }
@@ -105,7 +105,7 @@ impl Command for DeleteAcls {
         let index = controller.image.acls().index();
         let searches = self.0.iter().filter(|filter| filter.as_acl().is_none()).count();
         if searches.saturating_mul(index.len()) > MAX_COMPARISONS {
-            return Decision::refusal(Err(AclError::TooManyFilters));
+            return Decision::rejection(Err(AclError::TooManyFilters));
         }
         let all: Vec<&Acl> = if searches > 0 { index.iter().collect() } else { Vec::new() };
         let (mut left, mut selected, mut bytes) = (index.clone(), 0, 0);
@@ -122,7 +122,7 @@ impl Command for DeleteAcls {
                 .map(|acl| AclsImage::key(acl).len())
                 .sum::<usize>();
             if selected > MAX_PER_REQUEST || bytes > MAX_REQUEST_BYTES {
-                return Decision::refusal(Err(AclError::TooManyDeletions));
+                return Decision::rejection(Err(AclError::TooManyDeletions));
             }
             records.extend(acls.iter().filter(|acl| left.remove(acl)).map(AclsImage::deletion));
             answer.push(acls);

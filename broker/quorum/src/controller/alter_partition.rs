@@ -90,7 +90,7 @@ impl Command for AlterPartition {
         let known = controller.image.broker(self.broker_id).map(|broker| broker.epoch);
         if known != Some(self.broker_epoch) {
             let stale = StaleBrokerEpoch(self.broker_id, self.broker_epoch);
-            return Decision::refusal(Err(stale));
+            return Decision::rejection(Err(stale));
         }
         let mut draft = Draft::of(controller);
         let answer = self.partitions.iter().map(|change| {
@@ -131,7 +131,7 @@ fn decide(
     if change.leader_epoch < before.leader_epoch {
         return Err(IsrError::Fenced("a later leader epoch exists"));
     }
-    let withdraws = withdrawal::is_meant(before, leader, &isr);
+    let withdraws = withdrawal::is_requested(before, leader, &isr);
     if before.leader != leader && !withdraws {
         return Err(IsrError::Fenced("another broker leads the partition"));
     }
@@ -144,8 +144,8 @@ fn decide(
         return Ok(withdrawal::decide(controller, image, leader, change));
     }
     let twice = isr.iter().enumerate().any(|(i, id)| isr[..i].contains(id));
-    let stranger = isr.iter().any(|id| !before.replicas.contains(id));
-    if twice || stranger || !isr.contains(&leader) {
+    let has_non_replica = isr.iter().any(|id| !before.replicas.contains(id));
+    if twice || has_non_replica || !isr.contains(&leader) {
         return Err(IsrError::Invalid(isr));
     }
     for (id, epoch) in &change.isr {

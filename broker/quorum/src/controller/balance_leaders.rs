@@ -15,7 +15,7 @@ pub const MAX_ELECTIONS_PER_ROUND: usize = 1_000;
 const MAX_MISSING_PER_ROUND: usize = 10_000;
 
 /// A partition of a topic, and how its leader is elected.
-type Wanted = ((String, i32), Election);
+type PendingElection = ((String, i32), Election);
 
 /// Elects in-sync preferred replicas (`auto.leader.rebalance.enable`) and runs unclean elections
 /// for leaderless partitions that allow them (`unclean.leader.election.enable`).
@@ -29,8 +29,8 @@ impl Command for BalanceLeaders {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let preferred = imbalanced(&controller.image).into_values().flatten();
         let preferred = preferred.map(|of| (of, Election::Preferred));
-        let wanted = leaderless(controller).into_iter().chain(preferred);
-        elect_some(controller, wanted)
+        let desired = leaderless(controller).into_iter().chain(preferred);
+        elect_some(controller, desired)
     }
 }
 
@@ -44,17 +44,17 @@ impl Command for ElectMissingLeaders {
     type Answer = usize;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
-        let wanted = leaderless(controller);
-        elect_some(controller, wanted)
+        let desired = leaderless(controller);
+        elect_some(controller, desired)
     }
 }
 
 fn elect_some(
     controller: &Controller,
-    wanted: impl IntoIterator<Item = Wanted>,
+    desired: impl IntoIterator<Item = PendingElection>,
 ) -> Decision<usize> {
     let mut draft = Draft::of(controller);
-    for ((topic, partition), election) in wanted {
+    for ((topic, partition), election) in desired {
         let most = match election {
             Election::Preferred => MAX_ELECTIONS_PER_ROUND,
             _ => MAX_MISSING_PER_ROUND,
@@ -72,7 +72,7 @@ fn elect_some(
 
 /// Returns leaderless partitions that allow unclean election. Waits one round for an eligible
 /// replica that is starting.
-fn leaderless(controller: &mut Controller) -> Vec<Wanted> {
+fn leaderless(controller: &mut Controller) -> Vec<PendingElection> {
     let ids = controller.image.brokers().map(|broker| broker.id);
     let starting: BTreeSet<i32> = ids.filter(|id| controller.is_starting(*id)).collect();
     let before = std::mem::replace(&mut controller.starting, starting);

@@ -79,25 +79,25 @@ impl Command for RegisterBroker {
     /// registration.
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         if self.broker_id < 0 {
-            return Decision::refusal(Err(RegisterError::NegativeId(self.broker_id)));
+            return Decision::rejection(Err(RegisterError::NegativeId(self.broker_id)));
         }
         let image = controller.image.clone();
         if let Some(error) = self.lacks(image.features()) {
-            return Decision::refusal(Err(error));
+            return Decision::rejection(Err(error));
         }
         let before = image.broker(self.broker_id);
         if let Some(before) = before {
             if before.incarnation_id == self.incarnation_id && !self.incarnation_id.is_zero() {
-                return Decision::refusal(Ok(before.epoch));
+                return Decision::rejection(Ok(before.epoch));
             }
             // A directory cannot be opened twice, so its previous incarnation is dead even if the
             // session is alive.
             let alive = controller.sessions.is_alive(self.broker_id, self.now_ms);
             if !before.fenced && alive && before.directory_id != self.directory_id {
-                return Decision::refusal(Err(RegisterError::Duplicate(self.broker_id)));
+                return Decision::rejection(Err(RegisterError::Duplicate(self.broker_id)));
             }
         }
-        let loss = before.map_or(self.loss_of_a_stranger(), |before| self.loss_since(before));
+        let loss = before.map_or(self.loss_if_unregistered(), |before| self.loss_since(before));
         planted!(UnregisteredStaysEligible, loss => before.map_or(Loss::Nothing, |_| loss));
         planted!(EmptyDiskInSync, loss => if loss == Loss::Disk { Loss::Nothing } else { loss });
         planted!(StaleDiskInSync, loss => if loss == Loss::Tail { Loss::Nothing } else { loss });
@@ -146,7 +146,7 @@ impl RegisterBroker {
     /// Estimates data loss for an unregistered broker, whose expected epoch is unknown. A stored
     /// epoch implies that it has records, which may be the best copy if an earlier version
     /// unregistered the last replica.
-    fn loss_of_a_stranger(&self) -> Loss {
+    fn loss_if_unregistered(&self) -> Loss {
         if self.previous_broker_epoch < 0 { Loss::Disk } else { Loss::Tail }
     }
 

@@ -127,19 +127,23 @@ impl Command for CreatePartitions {
 
 fn add(
     image: &MetadataImage,
-    wish: &MorePartitions,
+    request: &MorePartitions,
     created_so_far: usize,
 ) -> Result<Vec<MetadataRecord>, PartitionsError> {
-    let topic = image.topic(&wish.topic).ok_or(PartitionsError::UnknownTopic)?;
+    let topic = image.topic(&request.topic).ok_or(PartitionsError::UnknownTopic)?;
     let have = topic.partitions.len();
-    let wanted = usize::try_from(wish.count).unwrap_or(0);
+    let wanted = usize::try_from(request.count).unwrap_or(0);
     if wanted == have {
         return Err(PartitionsError::Same(have));
     }
     if wanted < have {
-        return Err(PartitionsError::Fewer { topic: wish.topic.clone(), have, wanted: wish.count });
+        return Err(PartitionsError::Fewer {
+            topic: request.topic.clone(),
+            have,
+            wanted: request.count,
+        });
     }
-    if let Some((topic, why)) = HASHED.into_iter().find(|(topic, _)| *topic == wish.topic) {
+    if let Some((topic, why)) = HASHED.into_iter().find(|(topic, _)| *topic == request.topic) {
         return Err(PartitionsError::Hashed { topic, why });
     }
     let new = wanted - have;
@@ -147,7 +151,7 @@ fn add(
         return Err(PartitionsError::TooMany { wanted: new });
     }
     let factor = topic.partitions.first().map_or(1, |p| p.replicas.len());
-    let assignment = match &wish.assignments {
+    let assignment = match &request.assignments {
         None => place(image, have, new, i16::try_from(factor).unwrap_or(i16::MAX))?,
         Some(given) if given.len() != new => {
             return Err(PartitionsError::AssignmentCount { new, given: given.len() });

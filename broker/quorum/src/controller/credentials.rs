@@ -134,7 +134,7 @@ impl Command for AddInitialUsers {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<()> {
         let image = controller.image.credentials();
         if image.has_initial_users() {
-            return Decision::refusal(());
+            return Decision::rejection(());
         }
         let new = self.0.iter().filter(|(user, hash, _)| image.get(user, *hash).is_none());
         let rows = new.map(|(user, hash, of)| CredentialsImage::record(user, *hash, Some(of)));

@@ -46,19 +46,19 @@ impl Candidates<'_> {
     /// Elects the first available candidate in priority order.
     pub(super) fn elect(&self) -> Elected {
         let State { isr, elr, .. } = self.partition;
-        let among_these = |leader| Elected { leader, isr: isr.clone(), elr: elr.clone() };
+        let with_same_isr = |leader| Elected { leader, isr: isr.clone(), elr: elr.clone() };
         let alone = |leader| Elected { leader, isr: vec![leader], elr: Vec::new() };
         let in_sync = self
-            .chosen_one()
+            .chosen_leader()
             .or_else(|| self.preferred())
-            .or_else(|| self.leader_so_far())
+            .or_else(|| self.current_leader())
             .or_else(|| self.first_in_sync());
         in_sync
-            .map(among_these)
-            .or_else(|| self.first_eligible().map(|leader| self.instead_of_isr(leader)))
-            .or_else(|| self.reader().or_else(|| self.starting()).map(among_these))
-            .or_else(|| self.last_known().or_else(|| self.anybody()).map(alone))
-            .unwrap_or_else(|| among_these(-1))
+            .map(with_same_isr)
+            .or_else(|| self.first_eligible().map(|leader| self.elect_from_elr(leader)))
+            .or_else(|| self.reader().or_else(|| self.starting()).map(with_same_isr))
+            .or_else(|| self.last_known().or_else(|| self.unclean_candidate()).map(alone))
+            .unwrap_or_else(|| with_same_isr(-1))
     }
 
     fn may_lead(&self, id: i32) -> bool {
@@ -70,19 +70,19 @@ impl Candidates<'_> {
         self.partition.isr.contains(id) && self.may_lead(*id)
     }
 
-    fn chosen_one(&self) -> Option<i32> {
+    fn chosen_leader(&self) -> Option<i32> {
         self.chosen.filter(|id| self.leads_in_sync(id))
     }
 
     /// Returns the first replica that is not being removed.
     fn preferred(&self) -> Option<i32> {
         let State { replicas, removing, .. } = self.partition;
-        let wanted = self.election == Election::Preferred;
+        let is_requested = self.election == Election::Preferred;
         let first = replicas.iter().copied().find(|id| !removing.contains(id));
-        first.filter(|id| wanted && self.leads_in_sync(id))
+        first.filter(|id| is_requested && self.leads_in_sync(id))
     }
 
-    fn leader_so_far(&self) -> Option<i32> {
+    fn current_leader(&self) -> Option<i32> {
         Some(self.partition.leader).filter(|id| self.leads_in_sync(id))
     }
 
@@ -98,7 +98,7 @@ impl Candidates<'_> {
     /// Elects from outside the ISR. The remaining ISR members cannot lead but, like the ELR, have
     /// all committed records. If the minimum has been lowered to one, the new leader commits
     /// without them.
-    fn instead_of_isr(&self, leader: i32) -> Elected {
+    fn elect_from_elr(&self, leader: i32) -> Elected {
         let State { isr, elr, .. } = self.partition;
         let others = elr.iter().chain(isr).copied().filter(|id| *id != leader);
         let elr = if self.minimum > 1 { others.collect() } else { Vec::new() };
@@ -135,7 +135,7 @@ impl Candidates<'_> {
 
     /// Picks an unclean leader. Electing an empty replica would make the others truncate
     /// everything.
-    fn anybody(&self) -> Option<i32> {
+    fn unclean_candidate(&self) -> Option<i32> {
         let State { replicas, emptied, .. } = self.partition;
         let present = || replicas.iter().copied().filter(|id| self.may_lead(*id));
         let with_log = || present().find(|id| !emptied.contains(id));

@@ -27,7 +27,7 @@ pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, dra
 
 /// Reviews the ELR at the start of a term, because the previous controller's static config may have
 /// had another minimum. Handles one frame's worth of partitions and returns whether it is done.
-pub(super) fn at_begin_of_term(controller: &Controller, draft: &mut Draft) -> bool {
+pub(super) fn review_at_term_start(controller: &Controller, draft: &mut Draft) -> bool {
     let mut records = reviewed(controller, &draft.image, |_| true);
     let is_done = records.is_empty();
     records.truncate(MAX_CONCURRENT);

@@ -23,14 +23,16 @@ impl Command for FenceSilentBrokers {
         planted!(BrokersNeverFenced, expired => Vec::new());
         let mut draft = Draft::of(controller);
         if !controller.reviewed {
-            controller.reviewed = eligible::at_begin_of_term(controller, &mut draft);
+            controller.reviewed = eligible::review_at_term_start(controller, &mut draft);
         }
         let registrations = expired.iter().filter_map(|id| image.broker(*id));
         fence(controller, &mut draft, registrations.map(|broker| (broker.id, broker.epoch)));
-        let never_up = controller.sessions.never_up(&image, self.now_ms);
+        let never_unfenced = controller.sessions.never_unfenced(&image, self.now_ms);
         // Recheck brokers that led partitions next time, since this change may not commit.
-        if !never_up.is_empty() && !fencing::never_up(controller, &mut draft, &never_up) {
-            controller.sessions.lead_nothing(never_up);
+        if !never_unfenced.is_empty()
+            && !fencing::never_unfenced(controller, &mut draft, &never_unfenced)
+        {
+            controller.sessions.mark_without_leaderships(never_unfenced);
         }
         draft.decision(false, expired)
     }

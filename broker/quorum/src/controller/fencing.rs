@@ -90,7 +90,7 @@ pub(super) fn unfenced(controller: &Controller, draft: &mut Draft, broker: i32) 
 /// Moves leadership of replicated partitions off brokers that registered but stayed silent for a
 /// session. Elections are never unclean, because a broker is also silent while loading logs.
 /// Returns whether anything changed.
-pub(super) fn never_up(controller: &Controller, draft: &mut Draft, brokers: &[i32]) -> bool {
+pub(super) fn never_unfenced(controller: &Controller, draft: &mut Draft, brokers: &[i32]) -> bool {
     let before = draft.records.len();
     edit_all(controller, draft, |edit, partition| {
         let leader = partition.leader;

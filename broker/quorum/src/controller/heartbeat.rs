@@ -73,10 +73,10 @@ impl Command for BrokerHeartbeat {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let id = self.broker_id;
         let Some(broker) = controller.image.broker(id).cloned() else {
-            return Decision::refusal(Err(HeartbeatError::NotRegistered(id)));
+            return Decision::rejection(Err(HeartbeatError::NotRegistered(id)));
         };
         if broker.epoch != self.broker_epoch {
-            return Decision::refusal(Err(HeartbeatError::StaleEpoch(id, self.broker_epoch)));
+            return Decision::rejection(Err(HeartbeatError::StaleEpoch(id, self.broker_epoch)));
         }
         controller.sessions.touch(id, self.now_ms);
         let is_caught_up = i64::try_from(self.metadata_offset).is_ok_and(|at| at >= broker.epoch);
@@ -102,7 +102,7 @@ impl Command for BrokerHeartbeat {
         } else if broker.fenced && is_caught_up && !self.want_fence && !self.want_shut_down {
             // Feature levels can be raised while a broker is offline.
             if features::is_any_unknown(controller.image.features(), &broker.features) {
-                return Decision::refusal(Err(HeartbeatError::OldFeatures(id)));
+                return Decision::rejection(Err(HeartbeatError::OldFeatures(id)));
             }
             draft.change(id, broker.epoch, Some(false), None);
             fencing::unfenced(controller, &mut draft, id);

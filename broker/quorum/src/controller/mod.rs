@@ -102,7 +102,7 @@ pub struct Decision<A> {
 
 impl<A> Decision<A> {
     /// Creates a decision without records.
-    fn refusal(answer: A) -> Self {
+    fn rejection(answer: A) -> Self {
         Self { records: Vec::new(), answer }
     }
 }
@@ -200,7 +200,7 @@ impl Controller {
     /// restarting.
     fn is_starting(&self, broker: i32) -> bool {
         let is_fenced = self.image.broker(broker).is_some_and(|of| of.fenced);
-        is_fenced && self.sessions.is_heard_of(broker)
+        is_fenced && self.sessions.has_had_contact(broker)
     }
 
     /// Installs the image that results from the decided records.

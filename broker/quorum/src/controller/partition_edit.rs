@@ -146,7 +146,7 @@ impl<'a> PartitionEdit<'a> {
     /// Returns the record, or `None` if nothing changes.
     pub(super) fn build(mut self) -> Option<PartitionChange> {
         self.complete_reassignment();
-        self.keep_eligible();
+        self.update_elr();
         let Elected { leader, isr, elr } = self.elect();
         (self.after.isr, self.after.elr) = (isr, elr);
         if leader >= 0 {
@@ -205,7 +205,7 @@ impl<'a> PartitionEdit<'a> {
 
     /// Updates the ELR. Below the minimum ISR nothing is committed, so a replica that leaves still
     /// has all committed records. At or above the minimum, the ELR is empty.
-    fn keep_eligible(&mut self) {
+    fn update_elr(&mut self) {
         let minimum = self.minimum();
         let State { replicas, isr, elr, last_known_elr, emptied, .. } = &mut self.after;
         if isr.len() >= minimum {

@@ -68,29 +68,29 @@ pub(super) fn check_assignment(
     replicas: &[i32],
     replication_factor: Option<usize>,
 ) -> Result<(), PlacementError> {
-    let refuse = |why: String| Err(PlacementError::Assignment(why));
+    let reject = |why: String| Err(PlacementError::Assignment(why));
     if replicas.is_empty() {
-        return refuse(
+        return reject(
             "The manual partition assignment includes an empty replica list.".to_owned(),
         );
     }
     if replicas.iter().collect::<HashSet<_>>().len() != replicas.len() {
-        return refuse(format!(
+        return reject(format!(
             "The manual partition assignment includes a broker more than once: {replicas:?}."
         ));
     }
     if let Some(missing) = replicas.iter().find(|&&id| image.broker(id).is_none()) {
-        return refuse(format!(
+        return reject(format!(
             "The manual partition assignment includes broker {missing}, but no such broker is registered."
         ));
     }
     if !replicas.iter().any(|&id| image.is_active(id)) {
-        return refuse(format!(
+        return reject(format!(
             "All brokers of the manual partition assignment are fenced or about to stop: {replicas:?}."
         ));
     }
     match replication_factor {
-        Some(others) if others != replicas.len() => refuse(format!(
+        Some(others) if others != replicas.len() => reject(format!(
             "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with previous partitions, which have {others} replica(s).",
             replicas.len()
         )),

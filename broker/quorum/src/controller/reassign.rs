@@ -69,8 +69,8 @@ impl Command for AlterReassignments {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let mut draft = Draft::of(controller);
         let change_factor = self.allow_replication_factor_change;
-        let answer = self.partitions.iter().map(|wish| {
-            let record = reassign(controller, &draft.image, wish, change_factor)?;
+        let answer = self.partitions.iter().map(|request| {
+            let record = reassign(controller, &draft.image, request, change_factor)?;
             draft.add(record.into_iter().collect());
             Ok(())
         });
@@ -82,14 +82,14 @@ impl Command for AlterReassignments {
 fn reassign(
     controller: &Controller,
     image: &MetadataImage,
-    wish: &Reassignment,
+    request: &Reassignment,
     change_factor: bool,
 ) -> Result<Option<MetadataRecord>, ReassignError> {
-    let topic = image.topic(&wish.topic).ok_or(ReassignError::Unknown)?;
-    let before = topic.partition(wish.partition).ok_or(ReassignError::Unknown)?;
+    let topic = image.topic(&request.topic).ok_or(ReassignError::Unknown)?;
+    let before = topic.partition(request.partition).ok_or(ReassignError::Unknown)?;
     let rules = TopicRules::of(controller, image, topic);
-    let edit = PartitionEdit::new(image, rules, topic.id, wish.partition, before);
-    let edit = match &wish.replicas {
+    let edit = PartitionEdit::new(image, rules, topic.id, request.partition, before);
+    let edit = match &request.replicas {
         Some(target) => {
             let original = originals(before);
             if !change_factor && original.len() != target.len() {

@@ -12,7 +12,7 @@ pub(super) struct Sessions {
     /// When each session was started or renewed.
     last_contact_ms: BTreeMap<i32, u64>,
     /// Last actual contact with each broker, excluding sessions granted on failover.
-    heard_ms: BTreeMap<i32, u64>,
+    first_contact_ms: BTreeMap<i32, u64>,
     /// Fenced brokers that have no movable leaderships until their next contact.
     without_leaderships: BTreeSet<i32>,
 }
@@ -23,7 +23,7 @@ impl Sessions {
         Self {
             timeout_ms,
             last_contact_ms: BTreeMap::new(),
-            heard_ms: BTreeMap::new(),
+            first_contact_ms: BTreeMap::new(),
             without_leaderships: BTreeSet::new(),
         }
     }
@@ -31,20 +31,20 @@ impl Sessions {
     /// Discards all sessions after another controller has been active.
     pub(super) fn clear(&mut self) {
         self.last_contact_ms.clear();
-        self.heard_ms.clear();
+        self.first_contact_ms.clear();
         self.without_leaderships.clear();
     }
 
     pub(super) fn touch(&mut self, broker: i32, now_ms: u64) {
         let last = self.last_contact_ms.entry(broker).or_default();
         *last = now_ms.max(*last);
-        self.heard_ms.insert(broker, *last);
+        self.first_contact_ms.insert(broker, *last);
         self.without_leaderships.remove(&broker);
     }
 
     pub(super) fn forget(&mut self, broker: i32) {
         self.last_contact_ms.remove(&broker);
-        self.heard_ms.remove(&broker);
+        self.first_contact_ms.remove(&broker);
     }
 
     /// Returns whether the session is unexpired. A broker not yet seen counts as alive.
@@ -55,9 +55,9 @@ impl Sessions {
 
     /// Returns whether the broker was seen within one session of the latest contact with any
     /// broker.
-    pub(super) fn is_heard_of(&self, broker: i32) -> bool {
-        let latest = self.heard_ms.values().max().copied().unwrap_or_default();
-        let heard = self.heard_ms.get(&broker);
+    pub(super) fn has_had_contact(&self, broker: i32) -> bool {
+        let latest = self.first_contact_ms.values().max().copied().unwrap_or_default();
+        let heard = self.first_contact_ms.get(&broker);
         heard.is_some_and(|heard| latest.saturating_sub(*heard) < self.timeout_ms)
     }
 
@@ -77,14 +77,14 @@ impl Sessions {
     }
 
     /// Returns fenced brokers with expired sessions that may have movable leaderships.
-    pub(super) fn never_up(&mut self, image: &MetadataImage, now_ms: u64) -> Vec<i32> {
+    pub(super) fn never_unfenced(&mut self, image: &MetadataImage, now_ms: u64) -> Vec<i32> {
         let mut silent = self.silent(image, now_ms, true);
         silent.retain(|id| !self.without_leaderships.contains(id));
         silent
     }
 
     /// Records that these fenced brokers have no movable leaderships.
-    pub(super) fn lead_nothing(&mut self, brokers: Vec<i32>) {
+    pub(super) fn mark_without_leaderships(&mut self, brokers: Vec<i32>) {
         self.without_leaderships.extend(brokers);
     }
 

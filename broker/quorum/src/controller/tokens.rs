@@ -28,11 +28,11 @@ impl Command for CreateToken {
         let tokens = controller.image.tokens();
         let held = tokens.iter().filter(|(_, other)| other.requester == token.requester).count();
         if names.sum::<usize>() > MAX_BYTES_OF_NAMES || held >= MAX_TOKENS_PER_REQUESTER {
-            return Decision::refusal(Err(ErrorCode::POLICY_VIOLATION));
+            return Decision::rejection(Err(ErrorCode::POLICY_VIOLATION));
         }
         let id = entropy.uuid().to_string();
         if tokens.get(&id).is_some() {
-            return Decision::refusal(Err(ErrorCode::UNKNOWN_SERVER_ERROR));
+            return Decision::rejection(Err(ErrorCode::UNKNOWN_SERVER_ERROR));
         }
         Decision { records: vec![Table::Tokens.set(id.clone(), &token)], answer: Ok(id) }
     }
@@ -56,10 +56,10 @@ impl Command for ChangeToken {
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let Some(token) = controller.image.tokens().get(&self.id) else {
-            return Decision::refusal(Err(ErrorCode::DELEGATION_TOKEN_NOT_FOUND));
+            return Decision::rejection(Err(ErrorCode::DELEGATION_TOKEN_NOT_FOUND));
         };
         if !token.may_be_changed_by(&self.principal) {
-            return Decision::refusal(Err(ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH));
+            return Decision::rejection(Err(ErrorCode::DELEGATION_TOKEN_OWNER_MISMATCH));
         }
         if self.period_ms < 0 {
             return Decision {
@@ -68,7 +68,7 @@ impl Command for ChangeToken {
             };
         }
         if token.has_expired(self.now_ms) {
-            return Decision::refusal(Err(ErrorCode::DELEGATION_TOKEN_EXPIRED));
+            return Decision::rejection(Err(ErrorCode::DELEGATION_TOKEN_EXPIRED));
         }
         let token = token.clone().lasting(self.now_ms, self.period_ms);
         Decision { records: vec![Table::Tokens.set(self.id, &token)], answer: Ok(token.expires_ms) }

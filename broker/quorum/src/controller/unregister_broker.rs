@@ -51,12 +51,12 @@ impl Command for UnregisterBroker {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let broker_id = self.broker_id;
         if controller.image.broker(broker_id).is_none() {
-            return Decision::refusal(Err(UnregisterError::NotRegistered(broker_id)));
+            return Decision::rejection(Err(UnregisterError::NotRegistered(broker_id)));
         }
-        let (partitions, named) = only_on(&controller.image, broker_id);
+        let (partitions, named) = sole_replicas_on(&controller.image, broker_id);
         if partitions > 0 {
             let error = UnregisterError::LastReplica { broker_id, partitions, named };
-            return Decision::refusal(Err(error));
+            return Decision::rejection(Err(error));
         }
         let mut draft = Draft::of(controller);
         fencing::unregistered(controller, &mut draft, broker_id);
@@ -68,10 +68,12 @@ impl Command for UnregisterBroker {
 }
 
 /// Returns the count and first names of the partitions whose only complete replica is `broker`.
-fn only_on(image: &MetadataImage, broker: i32) -> (usize, Vec<String>) {
+fn sole_replicas_on(image: &MetadataImage, broker: i32) -> (usize, Vec<String>) {
     let (mut count, mut named) = (0, Vec::new());
     for topic in image.topics().iter() {
-        for (index, _) in topic.iter().filter(|(_, partition)| is_only_on(partition, broker)) {
+        for (index, _) in
+            topic.iter().filter(|(_, partition)| is_sole_replica_on(partition, broker))
+        {
             count += 1;
             if named.len() < MAX_NAMED {
                 named.push(format!("{}-{index}", topic.name));
@@ -81,7 +83,7 @@ fn only_on(image: &MetadataImage, broker: i32) -> (usize, Vec<String>) {
     (count, named)
 }
 
-fn is_only_on(partition: &PartitionImage, broker: i32) -> bool {
+fn is_sole_replica_on(partition: &PartitionImage, broker: i32) -> bool {
     let complete = || partition.isr.iter().chain(&*partition.elr);
     let mut holders = complete().chain(&*partition.last_known_elr);
     holders.any(|id| *id == broker) && !complete().any(|id| *id != broker)

@@ -25,8 +25,8 @@ impl UpdateFeatures {
     /// Returns whether this update disables transactions.
     pub fn turns_transactions_off(&self, now: &MetadataImage) -> bool {
         let ends = |of: &FeatureUpdate| of.name == TRANSACTIONS && of.level == 0;
-        let is_meant = self.updates.iter().any(|update| ends(update) && update.allow_downgrade);
-        is_meant && now.feature_level(TRANSACTIONS) > 0
+        let is_requested = self.updates.iter().any(|update| ends(update) && update.allow_downgrade);
+        is_requested && now.feature_level(TRANSACTIONS) > 0
     }
 }
 
@@ -102,7 +102,7 @@ impl Command for UpdateFeatures {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let image = &controller.image;
         if image.topic(TRANSACTIONS_TOPIC).is_some() && self.turns_transactions_off(image) {
-            return Decision::refusal(Err(FeatureError::TransactionsUsed));
+            return Decision::rejection(Err(FeatureError::TransactionsUsed));
         }
         update(&self, controller)
     }
@@ -126,7 +126,7 @@ fn update(command: &UpdateFeatures, controller: &Controller) -> Decision<Result<
             check(&draft.image, update).and_then(|()| check_brokers(controller, update))
         };
         if let Err(error) = checked {
-            return Decision::refusal(Err(error));
+            return Decision::rejection(Err(error));
         }
         let (name, level) = (update.name.clone(), update.level);
         draft.add(vec![MetadataRecord::FeatureLevel { name, level }]);

@@ -10,7 +10,7 @@ use crate::record::MetadataRecord;
 
 /// Returns whether the proposal is a withdrawal. Its partition epoch prevents a delayed proposal
 /// from affecting a replica that has since recovered.
-pub(super) fn is_meant(before: &PartitionImage, broker: i32, isr: &[i32]) -> bool {
+pub(super) fn is_requested(before: &PartitionImage, broker: i32, isr: &[i32]) -> bool {
     let others = before.isr.iter().filter(|id| **id != broker);
     before.replicas.contains(&broker) && !isr.contains(&broker) && others.eq(isr)
 }

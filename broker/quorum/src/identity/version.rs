@@ -27,15 +27,15 @@ const FOR_KAFKA_TOOLS: [&str; 2] =
 
 /// Keeps the file version in sync with the metadata.
 #[derive(Debug)]
-pub(crate) struct FolderVersion {
+pub(crate) struct DirectoryVersion {
     path: PathBuf,
     /// The version on disk, once read.
     written: Option<u8>,
 }
 
-impl FolderVersion {
+impl DirectoryVersion {
     /// Creates a tracker for the data directory that contains `metadata`.
-    pub(crate) fn beside(metadata: &Path) -> Self {
+    pub(crate) fn for_metadata_dir(metadata: &Path) -> Self {
         Self { path: metadata.with_file_name(FILE_NAME), written: None }
     }
 
@@ -45,7 +45,7 @@ impl FolderVersion {
         disk: &dyn Disk,
         records: &[MetadataRecord],
     ) -> Result<(), DiskError> {
-        if records.iter().any(turns_on) { self.write(disk, WITH_FEATURES) } else { Ok(()) }
+        if records.iter().any(enables_feature) { self.write(disk, WITH_FEATURES) } else { Ok(()) }
     }
 
     /// Must be called before a committed image is used. `tail` holds the uncommitted records.
@@ -55,10 +55,10 @@ impl FolderVersion {
         image: &MetadataImage,
         mut tail: impl Iterator<Item = &'a MetadataRecord>,
     ) -> Result<(), DiskError> {
-        let is_on = image.features().iter().any(|(name, level)| is_on(name, *level));
-        if is_on {
+        let is_enabled = image.features().iter().any(|(name, level)| is_enabled(name, *level));
+        if is_enabled {
             self.write(disk, WITH_FEATURES)
-        } else if self.written != Some(FIRST) && !tail.any(turns_on) {
+        } else if self.written != Some(FIRST) && !tail.any(enables_feature) {
             self.write(disk, FIRST)
         } else {
             Ok(())
@@ -81,11 +81,11 @@ impl FolderVersion {
     }
 }
 
-fn turns_on(record: &MetadataRecord) -> bool {
-    matches!(record, MetadataRecord::FeatureLevel { name, level } if is_on(name, *level))
+fn enables_feature(record: &MetadataRecord) -> bool {
+    matches!(record, MetadataRecord::FeatureLevel { name, level } if is_enabled(name, *level))
 }
 
-fn is_on(feature: &str, level: i16) -> bool {
+fn is_enabled(feature: &str, level: i16) -> bool {
     level > 0 && features::supported(feature).is_some_and(|known| known.may_be_off)
 }
 

@@ -37,7 +37,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_belongs_to_a_topic_by_its_id() {
+    fn matches_replica_to_topic_by_id() {
         let (old, new) = (Uuid([1; 16]), Uuid([2; 16]));
         let (before, after) = (image(old), image(new));
         assert!(before.hosts(1, &old, 0) && !after.hosts(1, &old, 0) && after.hosts(2, &new, 0));

@@ -69,7 +69,7 @@ fn snapshot_records_rebuild_image() {
 }
 
 #[test]
-fn an_older_image_does_not_change() {
+fn older_image_is_immutable() {
     let before = sample();
     let after = before.with(&[MetadataRecord::RemoveTopic { topic_id: id(1) }]).unwrap();
     assert!(after.topic("a").is_none() && after.topic_by_id(&id(1)).is_none());

@@ -10,8 +10,8 @@ use super::{
 use crate::image::MetadataImage;
 use crate::raft::VoterSet;
 
-/// A failed compaction is retried after the log grows by `1 / GROWS_BY`.
-const GROWS_BY: u64 = 8;
+/// A failed compaction is retried after the log grows by `1 / RETRY_GROWTH_DIVISOR`.
+const RETRY_GROWTH_DIVISOR: u64 = 8;
 
 impl MetadataLog {
     /// Writes a snapshot and starts a new log file if the log is large. `image` must match the log.
@@ -103,7 +103,7 @@ impl MetadataLog {
             }
             Err(error) if error.is_transient() && !self.replaces_present(name) => {
                 tracing::warn!("the metadata log is not compacted yet: {error}");
-                self.no_space_until = self.end + self.end / GROWS_BY;
+                self.no_space_until = self.end + self.end / RETRY_GROWTH_DIVISOR;
                 self.disk.remove(&self.dir.join(format!("{name}.tmp")))?;
                 Ok(false)
             }
@@ -129,33 +129,33 @@ impl MetadataLog {
     /// [`LogError::Apply`]), nothing changes. A disk error poisons the log.
     pub fn install(
         &mut self,
-        wanted: SnapshotId,
+        target: SnapshotId,
         bytes: &[u8],
     ) -> Result<(MetadataImage, Option<VoterSet>), LogError> {
-        let path = self.dir.join(snapshot::name(wanted.offset));
+        let path = self.dir.join(snapshot::name(target.offset));
         let read = snapshot::decode(&path, bytes)?;
-        if (read.image.offset(), read.epoch) != (wanted.offset, wanted.epoch) {
+        if (read.image.offset(), read.epoch) != (target.offset, target.epoch) {
             let why = "the snapshot is not the one that was asked for".to_owned();
             return Err(LogError::Corrupt { path, at: 0, why });
         }
         self.poisoned = true;
         self.disk.write_file_atomically(&path, bytes)?;
-        let file = create_log(&*self.disk, &self.dir, wanted.offset)?;
-        let old_snapshot = std::mem::replace(&mut self.snapshot, wanted);
-        let old_base = std::mem::replace(&mut self.base_offset, wanted.offset);
+        let file = create_log(&*self.disk, &self.dir, target.offset)?;
+        let old_snapshot = std::mem::replace(&mut self.snapshot, target);
+        let old_base = std::mem::replace(&mut self.base_offset, target.offset);
         self.file = file;
         self.end = 0;
         self.buffer.clear();
         self.marks.clear();
         self.recent = Recent::default();
-        self.durable_offset = wanted.offset;
-        self.next_offset = wanted.offset;
+        self.durable_offset = target.offset;
+        self.next_offset = target.offset;
         self.snapshot_bytes = bytes.len() as u64;
         self.poisoned = false;
-        if old_base != wanted.offset {
+        if old_base != target.offset {
             self.disk.remove(&self.dir.join(log_name(old_base)))?;
         }
-        if old_snapshot.offset != wanted.offset {
+        if old_snapshot.offset != target.offset {
             self.disk.remove(&self.dir.join(snapshot::name(old_snapshot.offset)))?;
         }
         Ok((read.image, read.voters))

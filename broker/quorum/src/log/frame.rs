@@ -135,8 +135,8 @@ pub(super) fn decode(bytes: &[u8]) -> Found<'_> {
 }
 
 fn parts(bytes: &[u8]) -> Result<(u64, i32, &[u8], usize), &'static str> {
-    const EARLY: &str = "the file ends within a frame's header";
-    let (head, rest) = bytes.split_at_checked(HEAD_BYTES).ok_or(EARLY)?;
+    const TRUNCATED_HEADER: &str = "the file ends within a frame's header";
+    let (head, rest) = bytes.split_at_checked(HEAD_BYTES).ok_or(TRUNCATED_HEADER)?;
     let fields = match &head[..4] {
         magic if magic == MAGIC => 12,
         magic if magic == MAGIC_1 => 8,
@@ -147,12 +147,12 @@ fn parts(bytes: &[u8]) -> Result<(u64, i32, &[u8], usize), &'static str> {
     if len > MAX_PAYLOAD_BYTES {
         return Err("a frame's length is out of range");
     }
-    let (fields, rest) = rest.split_at_checked(fields).ok_or(EARLY)?;
+    let (fields, rest) = rest.split_at_checked(fields).ok_or(TRUNCATED_HEADER)?;
     let payload = rest.get(..len).ok_or("the file ends within a frame")?;
     if checksum(&[fields, payload]) != crc {
         return Err("a frame's checksum is wrong");
     }
-    let (offset, epoch) = fields.split_first_chunk::<8>().ok_or(EARLY)?;
+    let (offset, epoch) = fields.split_first_chunk::<8>().ok_or(TRUNCATED_HEADER)?;
     let epoch = epoch.first_chunk::<4>().map_or(0, |epoch| i32::from_be_bytes(*epoch));
     if epoch < 0 {
         return Err("a frame's epoch is negative");
@@ -167,7 +167,7 @@ pub(super) enum Tail {
     /// An interrupted write.
     Torn,
     /// Either torn or corrupt: an older version wrote it without a [`Place`].
-    Unclear,
+    Ambiguous,
     /// Corruption of synced data.
     Damaged,
 }
@@ -183,7 +183,7 @@ pub(super) fn tail(rest: &[u8]) -> Tail {
                 match place(payload) {
                     Some(Place::Begins) => return Tail::Damaged,
                     Some(Place::Continues) => {}
-                    None => tail = Tail::Unclear,
+                    None => tail = Tail::Ambiguous,
                 }
                 damaged.get_or_insert(&rest[..at]);
                 at += len;
@@ -192,7 +192,7 @@ pub(super) fn tail(rest: &[u8]) -> Tail {
         }
     }
     // Without a later frame, there is no evidence that the last one was synced.
-    if damaged.is_none_or(misses_a_sector) { tail } else { Tail::Damaged }
+    if damaged.is_none_or(lacks_sector) { tail } else { Tail::Damaged }
 }
 
 fn next_magic(bytes: &[u8]) -> Option<usize> {
@@ -201,7 +201,7 @@ fn next_magic(bytes: &[u8]) -> Option<usize> {
 
 /// Detects an unwritten sector. Frames never start with a zero or contain long runs of them. The
 /// write's first sector may be only partly missing, but that part starts a frame.
-fn misses_a_sector(damaged: &[u8]) -> bool {
+fn lacks_sector(damaged: &[u8]) -> bool {
     let runs = damaged.chunk_by(|a, b| a == b);
     damaged.first() == Some(&0)
         || runs.into_iter().any(|run| run.first() == Some(&0) && run.len() >= SECTOR_BYTES)
@@ -239,7 +239,7 @@ mod tests {
     }
 
     /// A broken frame, then a whole one.
-    fn broken_then(place: Option<Place>, broken: &[u8]) -> Vec<u8> {
+    fn broken_then_intact(place: Option<Place>, broken: &[u8]) -> Vec<u8> {
         let mut bytes = broken.to_vec();
         match place {
             Some(place) => encode_at(&mut bytes, place, 1, 0, b"[]").unwrap(),
@@ -249,22 +249,22 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_is_torn_when_a_sector_of_its_write_is_missing() {
+    fn tail_is_torn_if_its_write_lacks_a_sector() {
         let written = b"VMF1 is no frame";
         assert_eq!(tail(written), Tail::Torn, "nothing is behind it");
         let mut late_zeros = written.to_vec();
         late_zeros.resize(written.len() + SECTOR_BYTES, 0);
         for (broken, missing) in [(&[0; 40][..], true), (&late_zeros, true), (written, false)] {
             let or_damaged = |of: Tail| if missing { of } else { Tail::Damaged };
-            let of = |place| tail(&broken_then(place, broken));
+            let of = |place| tail(&broken_then_intact(place, broken));
             assert_eq!(of(Some(Place::Continues)), or_damaged(Tail::Torn));
             assert_eq!(of(Some(Place::Begins)), Tail::Damaged, "it had been synced");
-            assert_eq!(of(None), or_damaged(Tail::Unclear), "an older version does not say");
+            assert_eq!(of(None), or_damaged(Tail::Ambiguous), "an older version does not say");
         }
     }
 
     #[test]
-    fn older_versions_read_a_frame_with_its_place() {
+    fn older_versions_ignore_write_position_marker() {
         for place in [Place::Begins, Place::Continues] {
             let mut bytes = Vec::new();
             encode_at(&mut bytes, place, 7, 3, b"[1]").unwrap();
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_version_is_read_as_epoch_0() {
+    fn reads_v1_frame_as_epoch_0() {
         let mut fields = 7_u64.to_be_bytes().to_vec();
         fields.extend(b"[]");
         let mut bytes = b"VMF1".to_vec();

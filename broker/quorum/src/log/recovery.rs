@@ -72,7 +72,7 @@ pub(super) fn open(
     let base = names.iter().filter_map(|name| offset_of(name, ".log")).filter(before).max();
     let content = match base {
         None => None,
-        Some(base) => read_log(&*disk, dir, base, &mut recovery)?.of_history(snapshot_id),
+        Some(base) => read_log(&*disk, dir, base, &mut recovery)?.matching_snapshot(snapshot_id),
     };
     let base_offset = base.filter(|_| content.is_some()).unwrap_or(snapshot_id.offset);
     remove_leftovers(&*disk, dir, &names, base_offset, snapshot_id.offset)?;
@@ -132,7 +132,7 @@ struct Content {
     file: Arc<dyn DiskFile>,
     end: u64,
     marks: VecDeque<Mark>,
-    /// The frames. [`Content::of_history`] keeps only those after the snapshot.
+    /// The frames. [`Content::matching_snapshot`] keeps only those after the snapshot.
     tail: Vec<Frame>,
     next_offset: u64,
 }
@@ -144,7 +144,7 @@ impl Content {
 
     /// Keeps the log only if a frame ends at the snapshot's offset and epoch. Otherwise it is left
     /// over from a crash while installing a leader's snapshot.
-    fn of_history(mut self, snapshot: SnapshotId) -> Option<Self> {
+    fn matching_snapshot(mut self, snapshot: SnapshotId) -> Option<Self> {
         let reaches = self.next_offset >= snapshot.offset;
         let ends_there = self.tail.iter().find(|frame| frame.end_offset() >= snapshot.offset);
         let same = match ends_there {
@@ -182,16 +182,16 @@ fn read_log(
                     content.file.truncate(at as u64)?;
                     break;
                 }
-                Tail::Unclear => {
+                Tail::Ambiguous => {
                     return Err(corrupt(at, format!("{why}; {}", unfinished(&path, at))));
                 }
                 Tail::Damaged => return Err(corrupt(at, why.to_owned())),
             },
             frame::Found::Frame { first_offset, epoch: of, payload, len } => {
                 if first_offset != content.next_offset || of < epoch {
-                    let wanted = content.next_offset;
+                    let expected = content.next_offset;
                     let why =
-                        format!("found record {first_offset} of epoch {of}, expected {wanted}");
+                        format!("found record {first_offset} of epoch {of}, expected {expected}");
                     return Err(corrupt(at, why));
                 }
                 epoch = of;

@@ -119,7 +119,7 @@ fn open_fails_on_mid_log_corruption() {
 }
 
 #[test]
-fn a_large_log_becomes_a_snapshot() {
+fn compacts_large_log_into_snapshot() {
     let dir = TempDir::new().unwrap();
     let (mut log, mut image, _) = open(&dir, 2000);
     let mut compacted = 0;
@@ -138,7 +138,7 @@ fn a_large_log_becomes_a_snapshot() {
 
 /// A crash after the snapshot's rename leaves the old log; one before it an unfinished snapshot.
 #[test]
-fn a_crash_during_compaction_loses_nothing() {
+fn crash_during_compaction_loses_nothing() {
     let dir = TempDir::new().unwrap();
     let image = written(&dir, 5);
     let before = fs::read(dir.path().join(log_name(0))).unwrap();

@@ -7,7 +7,7 @@ use super::proposal::{Done, Proposal, ProposeError, Waiter};
 use crate::controller::Controller;
 
 /// Maximum proposals queued before a new leader's first commit. More are rejected.
-const MAX_EARLY: usize = 1000;
+const MAX_QUEUED: usize = 1000;
 /// Maximum proposals awaiting commit. A leader detects loss of quorum within seconds.
 const MAX_WAITING: usize = 100_000;
 
@@ -29,14 +29,14 @@ pub(super) struct Active {
 impl Active {
     /// Queues a proposal until the leader is active, or returns it if the queue is full.
     pub(super) fn keep(&mut self, proposal: Proposal) -> Option<Proposal> {
-        if self.early.len() >= MAX_EARLY {
+        if self.early.len() >= MAX_QUEUED {
             return Some(proposal);
         }
         self.early.push(proposal);
         None
     }
 
-    pub(super) fn take_early(&mut self) -> Vec<Proposal> {
+    pub(super) fn take_queued(&mut self) -> Vec<Proposal> {
         std::mem::take(&mut self.early)
     }
 
@@ -89,7 +89,7 @@ impl Active {
         self.controller = None;
         let mut done = Vec::new();
         for proposal in self.early.drain(..) {
-            done.push(proposal.refuse(ProposeError::NotLeader { leader }));
+            done.push(proposal.reject(ProposeError::NotLeader { leader }));
         }
         for (_, waiter) in self.waiting.drain(..) {
             done.push(waiter.done(result.clone()));

@@ -22,7 +22,7 @@ pub(super) struct LeaderCheck {
     /// The verified leader's node id and epoch.
     same: Option<(i32, i32)>,
     /// The id, destination and request of the fetch deferred by the check.
-    held_back: Option<(u64, i32, Request)>,
+    deferred_fetch: Option<(u64, i32, Request)>,
 }
 
 impl LeaderCheck {
@@ -41,9 +41,9 @@ impl LeaderCheck {
         let Some((offset, last_epoch)) = beginning(log) else { return request };
         // Ask for an immediate response.
         let call = Call::Fetch { offset, last_epoch, max_bytes, max_wait_ms: 0, high_watermark: 0 };
-        let question = Request { call, ..request.clone() };
-        self.held_back = Some((id, to, request));
-        question
+        let probe = Request { call, ..request.clone() };
+        self.deferred_fetch = Some((id, to, request));
+        probe
     }
 
     /// Resets the check, since an unreachable leader may return with another log in the same epoch.
@@ -63,7 +63,8 @@ impl LeaderCheck {
         response: &Response,
         log: &MetadataLog,
     ) -> Result<Option<Request>, NodeError> {
-        let Some((_, _, request)) = self.held_back.take_if(|(of, to, _)| (*of, *to) == (id, from))
+        let Some((_, _, request)) =
+            self.deferred_fetch.take_if(|(of, to, _)| (*of, *to) == (id, from))
         else {
             return Ok(None);
         };
@@ -103,10 +104,13 @@ fn compare(theirs: &[Frame], leader: i32, log: &MetadataLog) -> Result<(), NodeE
 /// impossible if this replica has been the only voter.
 pub(super) fn is_contradicted(request: &Request, own_epoch: i32, log: &MetadataLog) -> bool {
     match request.call {
-        Call::Vote { end_offset, .. } if is_mistaken(request) => end_offset > log.next_offset(),
+        Call::Vote { end_offset, .. } if is_accidental_bootstrap(request) => {
+            end_offset > log.next_offset()
+        }
         Call::Vote { end_offset, last_epoch, .. }
         | Call::Fetch { offset: end_offset, last_epoch, .. } => {
-            knows_newer_epoch(request, own_epoch) || has_records_beside(log, end_offset, last_epoch)
+            knows_newer_epoch(request, own_epoch)
+                || has_foreign_records(log, end_offset, last_epoch)
         }
         _ => knows_newer_epoch(request, own_epoch),
     }
@@ -114,7 +118,7 @@ pub(super) fn is_contradicted(request: &Request, own_epoch: i32, log: &MetadataL
 
 /// Detects a candidate that does not know this replica as a voter and may have bootstrapped by
 /// mistake. It must not stop the real cluster, so the shorter log yields.
-fn is_mistaken(candidate: &Request) -> bool {
+fn is_accidental_bootstrap(candidate: &Request) -> bool {
     candidate.to_directory.is_zero()
 }
 
@@ -123,6 +127,6 @@ fn knows_newer_epoch(request: &Request, own_epoch: i32) -> bool {
 }
 
 /// Returns whether a log ending at this offset and epoch has records that ours lacks.
-fn has_records_beside(log: &MetadataLog, end_offset: u64, last_epoch: i32) -> bool {
+fn has_foreign_records(log: &MetadataLog, end_offset: u64, last_epoch: i32) -> bool {
     end_offset > 0 && log.epoch_before(end_offset) != Some(last_epoch)
 }

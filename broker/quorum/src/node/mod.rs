@@ -15,7 +15,7 @@
 mod active;
 mod append;
 mod config;
-pub(crate) mod folder;
+pub(crate) mod directory;
 mod history;
 mod images;
 mod io;
@@ -47,7 +47,7 @@ use images::Images;
 use state_file::SavedState;
 
 use crate::controller::{ConfigSchema, Controller, ControllerSettings, Entropy};
-use crate::identity::FolderVersion;
+use crate::identity::DirectoryVersion;
 use crate::image::{CredentialsImage, MetadataImage};
 use crate::log::{LogError, MetadataLog};
 use crate::raft::{Answer, Effect, Fetched, HardState, Raft, Request, Response, VoterSet};
@@ -111,7 +111,7 @@ pub struct QuorumNode {
     schema: Arc<dyn ConfigSchema>,
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    dir_version: FolderVersion,
+    dir_version: DirectoryVersion,
     saved: SavedState,
     keep_bytes: u64,
     /// Outputs deferred to the end of the batch.
@@ -167,8 +167,8 @@ impl QuorumNode {
     ) -> Result<Vec<Output>, NodeError> {
         let result = self.run(now_ms, inputs, entropy);
         if let Err(e) = &result {
-            let told = Err(ProposeError::Log(e.to_string()));
-            self.done.append(&mut self.active.end(&told, None));
+            let outcome = Err(ProposeError::Log(e.to_string()));
+            self.done.append(&mut self.active.end(&outcome, None));
             self.outputs.clear();
             self.done.clear();
         }
@@ -184,21 +184,21 @@ impl QuorumNode {
         if self.raft.leader().is_none() {
             // A sole voter becomes leader before it handles any input.
             self.raft.tick(now_ms);
-            self.do_effects(now_ms, entropy)?;
+            self.execute_effects(now_ms, entropy)?;
         }
         for input in inputs {
             self.feed(now_ms, input, entropy)?;
-            self.do_effects(now_ms, entropy)?;
+            self.execute_effects(now_ms, entropy)?;
         }
         // Check timeouts last, so that messages delayed by a slow disk count as timely. Ticking
         // always is cheap, and callers cannot forget it.
         self.raft.tick(now_ms);
-        self.do_effects(now_ms, entropy)?;
+        self.execute_effects(now_ms, entropy)?;
         // Persisting may commit, and a commit may append more frames (a voter's directory id).
         while self.make_durable()? || !self.raft.is_durable() {
             self.raft.persisted(now_ms);
             planted!(AckBeforeMajority, self.done.extend(self.active.done_up_to(u64::MAX)));
-            self.do_effects(now_ms, entropy)?;
+            self.execute_effects(now_ms, entropy)?;
         }
         if self.published {
             let (image, tail) = (self.images.committed(), self.images.tail());
@@ -247,8 +247,8 @@ impl QuorumNode {
     fn check_history(&self, request: &Request) -> Result<(), NodeError> {
         let ours = request.cluster_id == self.cluster_id && request.from.id != self.raft.me().id;
         if ours
-            && self.has_whole_log()
-            && self.raft.voters().has_always_been(self.raft.me())
+            && self.has_complete_log()
+            && self.raft.voters().has_sole_voter_history(self.raft.me())
             && history::is_contradicted(request, self.raft.epoch(), &self.log)
         {
             return Err(NodeError::SecondLog { node: request.from.id });
@@ -260,13 +260,13 @@ impl QuorumNode {
     /// of the logs would be a fork, and its first fetch would stop the leader.
     fn check_leader(&self, leader: i32) -> Result<(), NodeError> {
         let me = self.raft.me();
-        if leader != me.id && self.has_whole_log() && self.raft.voters().names_only(me) {
+        if leader != me.id && self.has_complete_log() && self.raft.voters().names_only(me) {
             return Err(NodeError::SecondLog { node: leader });
         }
         Ok(())
     }
 
-    fn has_whole_log(&self) -> bool {
+    fn has_complete_log(&self) -> bool {
         self.log.start_offset() == 0
             && self.log.next_offset() > 0
             && self.log.snapshot().offset == 0
@@ -276,18 +276,18 @@ impl QuorumNode {
     fn propose(&mut self, proposal: Proposal, entropy: &mut dyn Entropy) {
         if self.active.is_full() {
             let error = "too many uncommitted changes".to_owned();
-            return self.done.push(proposal.refuse(ProposeError::Log(error)));
+            return self.done.push(proposal.reject(ProposeError::Log(error)));
         }
         let leader = self.raft.leader();
         let leads = leader == Some(self.raft.me().id);
         let Some(controller) = self.active.controller.as_mut().filter(|_| self.raft.is_active())
         else {
-            let refused = if leads { self.active.keep(proposal) } else { Some(proposal) };
+            let rejected = if leads { self.active.keep(proposal) } else { Some(proposal) };
             // Do not redirect to this node while it is not yet active or is transferring
             // leadership.
             let leader = leader.filter(|_| !leads);
             let error = ProposeError::NotLeader { leader };
-            self.done.extend(refused.map(|proposal| proposal.refuse(error)));
+            self.done.extend(rejected.map(|proposal| proposal.reject(error)));
             return;
         };
         let (records, waiter) = proposal.decide(controller, entropy);
@@ -309,18 +309,18 @@ impl QuorumNode {
         }
     }
 
-    fn do_effects(&mut self, now_ms: u64, entropy: &mut dyn Entropy) -> Result<(), NodeError> {
+    fn execute_effects(&mut self, now_ms: u64, entropy: &mut dyn Entropy) -> Result<(), NodeError> {
         loop {
             let effects = self.raft.take_effects();
             if !effects.is_empty() {
                 for effect in effects {
-                    self.do_effect(now_ms, effect)?;
+                    self.execute_effect(now_ms, effect)?;
                 }
                 continue;
             }
             // Only now has the controller seen every frame that is in the log.
             let serves = self.active.controller.is_some() && self.raft.is_active();
-            let early = if serves { self.active.take_early() } else { Vec::new() };
+            let early = if serves { self.active.take_queued() } else { Vec::new() };
             if early.is_empty() {
                 return Ok(());
             }
@@ -330,7 +330,7 @@ impl QuorumNode {
         }
     }
 
-    fn do_effect(&mut self, now_ms: u64, effect: Effect) -> Result<(), NodeError> {
+    fn execute_effect(&mut self, now_ms: u64, effect: Effect) -> Result<(), NodeError> {
         match effect {
             Effect::Append(frame) => {
                 self.dir_version.before(&*self.disk, frame.records())?;
@@ -339,13 +339,13 @@ impl QuorumNode {
                 self.log.push(frame)?;
             }
             Effect::Truncate(offset) => {
-                self.check_cut(offset)?;
+                self.check_truncation(offset)?;
                 self.make_durable()?;
                 self.log.truncate(offset)?;
                 self.images.truncate(offset);
             }
             Effect::Install { id, bytes } => {
-                self.check_cut(id.offset)?;
+                self.check_truncation(id.offset)?;
                 self.save_state()?;
                 self.install(now_ms, id, &bytes)?;
             }
@@ -395,7 +395,7 @@ impl QuorumNode {
     }
 
     /// Checks a truncation against the persisted committed offset, which may exceed the engine's.
-    fn check_cut(&self, offset: u64) -> Result<(), NodeError> {
+    fn check_truncation(&self, offset: u64) -> Result<(), NodeError> {
         let committed = self.saved.committed;
         if offset < committed {
             return Err(NodeError::Diverged { end_offset: offset, committed });

@@ -11,9 +11,9 @@ use super::config::{Founding, Limits, NodeConfig};
 use super::history::LeaderCheck;
 use super::images::Images;
 use super::state_file::{self, SavedState};
-use super::{QuorumNode, folder};
+use super::{QuorumNode, directory};
 use crate::controller::ConfigSchema;
-use crate::identity::{FolderVersion, REJOIN};
+use crate::identity::{DirectoryVersion, REJOIN};
 use crate::log::{Frame, LogError, MetadataLog, Opened};
 use crate::raft::{LogView, Raft, RaftConfig, Voter, VoterHistory, VoterSet};
 use crate::record::MetadataRecord;
@@ -39,7 +39,7 @@ impl QuorumNode {
     /// # Errors
     /// If a disk operation fails.
     pub fn was_opened(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
-        folder::has_log(disk, dir)
+        directory::has_log(disk, dir)
     }
 
     /// Opens or creates the replica in its `__cluster_metadata` directory. Nothing is sent before
@@ -62,7 +62,7 @@ impl QuorumNode {
     /// # Errors
     /// As [`QuorumNode::open`].
     pub fn open_as(
-        founding: Founding,
+        bootstrap: Founding,
         config: NodeConfig,
         schema: Arc<dyn ConfigSchema>,
         disk: Arc<dyn Disk>,
@@ -70,14 +70,14 @@ impl QuorumNode {
         now_ms: u64,
         limits: Limits,
     ) -> Result<QuorumNode, OpenError> {
-        let had_log = folder::has_log(&*disk, dir)?;
+        let had_log = directory::has_log(&*disk, dir)?;
         let mut found = state_file::read(&*disk, dir)?;
         if !had_log && found.is_some_and(|state| state.hard.epoch > 0) {
             // The log is always created before an epoch is persisted.
             let missing = "the metadata log is missing".to_owned();
             return Err(OpenError::NotWhole { dir: dir.to_owned(), missing });
         }
-        if !had_log && founding == Founding::Forbidden {
+        if !had_log && bootstrap == Founding::Forbidden {
             // Persist this first, because an existing log means that the choice is final.
             let joins = SavedState { join_only: true, ..found.unwrap_or_default() };
             disk.create_dir(dir)?;
@@ -88,7 +88,7 @@ impl QuorumNode {
         if let Some(missing) = missing(found.as_ref(), &opened.log) {
             return Err(OpenError::NotWhole { dir: dir.to_owned(), missing });
         }
-        let saved = remember(&*disk, dir, found, founding, &opened)?;
+        let saved = remember(&*disk, dir, found, bootstrap, &opened)?;
         let first_voters = config.initial_voters.iter().copied().filter(|_| !saved.join_only);
         let mut voters = VoterHistory::new(opened.voters, VoterSet::new(first_voters));
         for frame in &opened.tail {
@@ -117,7 +117,7 @@ impl QuorumNode {
             schema,
             disk,
             dir: dir.to_owned(),
-            dir_version: FolderVersion::beside(dir),
+            dir_version: DirectoryVersion::for_metadata_dir(dir),
             saved,
             keep_bytes: limits.keep_bytes,
             outputs: Vec::new(),
@@ -155,13 +155,13 @@ fn remember(
     disk: &dyn Disk,
     dir: &Path,
     found: Option<SavedState>,
-    founding: Founding,
+    bootstrap: Founding,
     opened: &Opened,
 ) -> Result<SavedState, DiskError> {
     let state = found.unwrap_or_default();
     // A log without a state predates the quorum, so this node has the only copy.
     let before_quorum = found.is_none() && opened.log.next_offset() > 0;
-    let joins = founding == Founding::Forbidden && !before_quorum && !names_voters(opened);
+    let joins = bootstrap == Founding::Forbidden && !before_quorum && !names_voters(opened);
     let state = SavedState { join_only: state.join_only || joins, ..state };
     if found != Some(state) {
         state_file::write(disk, dir, &state)?;

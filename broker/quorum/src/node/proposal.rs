@@ -46,7 +46,7 @@ impl Proposal {
         self.0.decide(controller, entropy)
     }
 
-    pub(super) fn refuse(self, error: ProposeError) -> Done {
+    pub(super) fn reject(self, error: ProposeError) -> Done {
         self.0.waiter().done(Err(error))
     }
 }

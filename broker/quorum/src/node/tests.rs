@@ -1,4 +1,4 @@
-mod founding;
+mod bootstrap;
 mod full;
 mod large;
 mod reopened;
@@ -98,7 +98,7 @@ fn sole_voter_leads_and_commits_immediately() {
 }
 
 #[test]
-fn a_batch_costs_one_sync() {
+fn syncs_once_per_batch() {
     let disk = disk();
     let mut node = open(&disk, config(0, &[0]));
     node.handle(0, Input::Tick, &mut Count(0)).unwrap();
@@ -234,7 +234,7 @@ fn replaces_dead_leader_before_timeout() {
     let timing = Timing::default();
     now += timing.fetch_max_wait_ms;
     let last = nodes[dead].handle(now, Input::Tick, &mut Count(0)).unwrap();
-    let answers: Vec<(usize, Input)> = last
+    let responses: Vec<(usize, Input)> = last
         .into_iter()
         .filter_map(|output| match output {
             Output::Response { to, id, response } => {
@@ -243,8 +243,8 @@ fn replaces_dead_leader_before_timeout() {
             _ => None,
         })
         .collect();
-    assert_eq!(answers.len(), 3);
-    settle_without(&mut nodes, now, answers, Some(dead));
+    assert_eq!(responses.len(), 3);
+    settle_without(&mut nodes, now, responses, Some(dead));
     let ended = now;
     while !nodes[(dead + 1) % 3].is_active() && !nodes[(dead + 2) % 3].is_active() {
         now += 10;
@@ -267,9 +267,9 @@ fn rejects_other_cluster() {
     };
     let outputs =
         nodes[0].handle(now, Input::Request { from: 9, id: 1, request }, &mut Count(0)).unwrap();
-    let refused = Answer::Refused(crate::raft::Refusal::OtherCluster);
+    let rejected = Answer::Refused(crate::raft::Refusal::OtherCluster);
     assert!(
-        matches!(&outputs[..], [Output::Response { response, .. }] if response.answer == refused),
+        matches!(&outputs[..], [Output::Response { response, .. }] if response.answer == rejected),
         "{outputs:?}"
     );
     assert!(nodes[0].epoch() < 99);

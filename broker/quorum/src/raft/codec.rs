@@ -153,7 +153,7 @@ impl Response {
                 out.extend(total_bytes.to_be_bytes());
                 put_bytes(&mut out, bytes);
             }
-            Answer::Refused(refusal) => out.extend([4, refusal.code()]),
+            Answer::Refused(rejection) => out.extend([4, rejection.code()]),
         }
         out.into()
     }
@@ -368,7 +368,7 @@ mod tests {
         let frame = |offset| Frame::new(offset, 2, vec![record.clone()]).unwrap();
         let fetch =
             |fetched| Answer::Fetch { offset: 5, last_epoch: 1, high_watermark: 4, fetched };
-        let answers = [
+        let responses = [
             Answer::Vote { pre_vote: false, granted: true },
             Answer::Noted,
             fetch(Fetched::Frames(vec![frame(5), frame(6)])),
@@ -385,7 +385,7 @@ mod tests {
             Answer::Refused(Refusal::UnknownSnapshot),
         ];
         let response = |answer| Response { from: voter(2), epoch: 4, leader: Some(2), answer };
-        answers.into_iter().map(response).collect()
+        responses.into_iter().map(response).collect()
     }
 
     #[test]

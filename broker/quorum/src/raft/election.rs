@@ -26,10 +26,10 @@ impl Raft {
         if !pre_vote {
             self.hard.voted_for = Some(self.me);
         }
-        let mut asked = self.peers();
-        asked.extend(self.any_contact_beside_voters().filter(|_| pre_vote));
-        for id in asked {
-            self.ask(id, epoch, self.vote_call(pre_vote));
+        let mut recipients = self.peers();
+        recipients.extend(self.any_non_voter_contact().filter(|_| pre_vote));
+        for id in recipients {
+            self.send_request(id, epoch, self.vote_call(pre_vote));
         }
         self.count_votes();
     }
@@ -38,15 +38,15 @@ impl Raft {
     pub(super) fn on_vote(&mut self, id: u64, request: &Request, pre_vote: bool, log: (i32, u64)) {
         let candidate = request.from;
         if !self.may_vote() {
-            return self.refuse(candidate.id, id, Refusal::OtherReplica);
+            return self.reject(candidate.id, id, Refusal::OtherReplica);
         }
-        let worthy = request.epoch == self.hard.epoch
+        let is_eligible = request.epoch == self.hard.epoch
             && log >= (self.log.last_epoch(), self.log.end())
             && self.may_vote_for(request, log);
         let granted = if pre_vote {
-            worthy && self.leader().is_none()
+            is_eligible && self.leader().is_none()
         } else {
-            worthy && self.give_vote(candidate)
+            is_eligible && self.grant_vote(candidate)
         };
         self.answer(candidate.id, id, Answer::Vote { pre_vote, granted });
     }
@@ -56,13 +56,13 @@ impl Raft {
     /// replica only for an empty log.
     fn may_vote_for(&self, request: &Request, log: (i32, u64)) -> bool {
         planted!(DirectoryIdIgnored, return true);
-        let begins = self.is_founding() && self.is_counted(self.me);
+        let begins = self.is_bootstrapping() && self.is_counted(self.me);
         request.to_directory == self.me.directory_id
             || (begins && (self.log.end() > 0 || log.1 == 0))
     }
 
     /// Grants this epoch's single vote.
-    fn give_vote(&mut self, candidate: Voter) -> bool {
+    fn grant_vote(&mut self, candidate: Voter) -> bool {
         match self.hard.voted_for {
             Some(voted) => voted == candidate,
             None if self.leader().is_some() => false,
@@ -75,7 +75,7 @@ impl Raft {
         }
     }
 
-    pub(super) fn on_vote_answer(&mut self, from: Voter, of_pre_vote: bool, yes: bool) {
+    pub(super) fn on_vote_response(&mut self, from: Voter, of_pre_vote: bool, yes: bool) {
         if !self.is_counted(from) {
             return;
         }
@@ -142,7 +142,7 @@ impl Raft {
     pub(super) fn end_leadership(&mut self, preferred: &[i32]) {
         let epoch = self.hard.epoch;
         for peer in self.peers() {
-            self.ask(peer, epoch, Call::EndEpoch { preferred: preferred.to_vec() });
+            self.send_request(peer, epoch, Call::EndEpoch { preferred: preferred.to_vec() });
         }
         self.become_unattached(epoch);
         if let Role::Unattached { election_at } = &mut self.role {

@@ -25,7 +25,7 @@ pub(super) struct Fetcher {
     pub(super) download: Option<Download>,
     pub(super) leader_high_watermark: u64,
     /// Consecutive "connection refused" errors.
-    pub(super) refused: u32,
+    pub(super) connect_failures: u32,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,10 +45,10 @@ pub enum NoAnswer {
 }
 
 /// Consecutive "connection refused" errors that indicate a dead process. One may be transient.
-const REFUSALS: u32 = 2;
+const MAX_CONNECT_FAILURES: u32 = 2;
 /// All followers detect a dead leader together, so each waits a random time up to the election
 /// timeout divided by this.
-const HASTE: u64 = 4;
+const FAST_ELECTION_DIVISOR: u64 = 4;
 
 #[derive(Debug, Clone)]
 pub(super) struct Download {
@@ -65,9 +65,9 @@ impl Fetcher {
         if self.outstanding.is_some_and(|of| (of.to, of.id) == (to, id)) {
             self.outstanding = None;
             self.next_at = next_at;
-            self.refused = match why {
+            self.connect_failures = match why {
                 NoAnswer::Silence => 0,
-                NoAnswer::Refused => self.refused.saturating_add(1),
+                NoAnswer::Refused => self.connect_failures.saturating_add(1),
             };
         }
     }
@@ -97,7 +97,7 @@ impl Raft {
             return;
         };
         let call = self.next_fetch();
-        let id = self.ask(to, self.hard.epoch, call);
+        let id = self.send_request(to, self.hard.epoch, call);
         let wait = self.timing.request_timeout_ms + self.timing.fetch_max_wait_ms;
         self.fetcher.outstanding = Some(Outstanding { to, id, until: self.now + wait.max(1) });
     }
@@ -106,17 +106,17 @@ impl Raft {
     pub fn request_failed(&mut self, now: u64, to: i32, id: u64, why: NoAnswer) {
         self.at(now);
         self.fetcher.failed(to, id, self.now + self.timing.retry_backoff_ms, why);
-        if self.fetcher.refused >= REFUSALS && self.leader() == Some(to) {
-            self.bury_leader();
+        if self.fetcher.connect_failures >= MAX_CONNECT_FAILURES && self.leader() == Some(to) {
+            self.on_leader_dead();
         }
         self.poll_fetch();
     }
 
     /// Stops waiting for a dead leader. If it is in fact alive, the other voters reject the
     /// pre-vote.
-    fn bury_leader(&mut self) {
+    fn on_leader_dead(&mut self) {
         self.lost_epoch = Some(self.hard.epoch);
-        let wait = self.random.below(self.timing.election_timeout_ms / HASTE + 1);
+        let wait = self.random.below(self.timing.election_timeout_ms / FAST_ELECTION_DIVISOR + 1);
         self.become_unattached(self.hard.epoch);
         if let Role::Unattached { election_at } = &mut self.role {
             *election_at = self.now + wait;
@@ -142,12 +142,12 @@ impl Raft {
     }
 
     /// Handles a fetch response or rejection.
-    pub(super) fn on_fetch_answer(&mut self, from: i32, id: u64, epoch: i32, answer: Answer) {
+    pub(super) fn on_fetch_response(&mut self, from: i32, id: u64, epoch: i32, answer: Answer) {
         if self.fetcher.outstanding.is_none_or(|of| (of.to, of.id) != (from, id)) {
             return;
         }
         self.fetcher.outstanding = None;
-        self.fetcher.refused = 0;
+        self.fetcher.connect_failures = 0;
         let (now, backoff) = (self.now, self.timing.retry_backoff_ms.max(1));
         // Back off unless the response makes progress.
         self.fetcher.next_at = now + backoff;
@@ -169,7 +169,9 @@ impl Raft {
                 self.fetcher.next_at = now;
                 match fetched {
                     Fetched::Frames(frames) => self.take_frames(frames, high_watermark),
-                    Fetched::Diverging { epoch, end_offset } => self.part(epoch, end_offset),
+                    Fetched::Diverging { epoch, end_offset } => {
+                        self.truncate_divergent(epoch, end_offset);
+                    }
                     Fetched::Snapshot { offset, epoch } => {
                         self.begin_download(SnapshotId { offset, epoch });
                     }
@@ -213,7 +215,7 @@ impl Raft {
     }
 
     /// Truncates the log where it diverges from the leader's.
-    fn part(&mut self, epoch: i32, end_offset: u64) {
+    fn truncate_divergent(&mut self, epoch: i32, end_offset: u64) {
         let to = self.log.common_end(epoch, end_offset);
         if to < self.high_watermark {
             let committed = self.high_watermark;
@@ -288,14 +290,18 @@ impl Raft {
     }
 
     /// Sends a request and returns its id. Only vote requests target a specific directory.
-    pub(super) fn ask(&mut self, to: i32, epoch: i32, call: Call) -> u64 {
+    pub(super) fn send_request(&mut self, to: i32, epoch: i32, call: Call) -> u64 {
         let votes = matches!(call, Call::Vote { .. });
         let directory = self.voters.current().directory(to).filter(|_| votes);
-        self.ask_replica(Voter { id: to, directory_id: directory.unwrap_or_default() }, epoch, call)
+        self.send_to_replica(
+            Voter { id: to, directory_id: directory.unwrap_or_default() },
+            epoch,
+            call,
+        )
     }
 
-    /// Like [`Raft::ask`], but targets a specific directory unless its id is zero.
-    pub(super) fn ask_replica(&mut self, to: Voter, epoch: i32, call: Call) -> u64 {
+    /// Like [`Raft::send_request`], but targets a specific directory unless its id is zero.
+    pub(super) fn send_to_replica(&mut self, to: Voter, epoch: i32, call: Call) -> u64 {
         let id = self.next_id;
         self.next_id = self.next_id.wrapping_add(1);
         let request = Request {
@@ -323,7 +329,7 @@ impl Raft {
 
     /// Picks a non-voter contact, in case all known voters were replaced while this replica was
     /// offline.
-    pub(super) fn any_contact_beside_voters(&mut self) -> Option<i32> {
+    pub(super) fn any_non_voter_contact(&mut self) -> Option<i32> {
         let voters = self.voters.current();
         let others = self.contacts.iter().copied().filter(|id| voters.directory(*id).is_none());
         let others: BTreeSet<i32> = others.filter(|id| *id != self.me.id).collect();
@@ -351,7 +357,7 @@ impl Raft {
                 if !lost || leader == from {
                     self.become_follower(epoch, leader);
                 } else {
-                    self.ask_lost_leader(leader);
+                    self.probe_lost_leader(leader);
                 }
             }
             None if epoch > self.hard.epoch => self.become_unattached(epoch),
@@ -361,11 +367,11 @@ impl Raft {
 
     /// Contacts a lost leader that peers still follow. A campaign reaches only known voters, and a
     /// replica removed while offline may not know the leader as one.
-    fn ask_lost_leader(&mut self, leader: i32) {
-        let asks = matches!(self.role, Role::Campaign { pre_vote: true, .. });
-        if asks && self.voters.current().directory(leader).is_none() {
+    fn probe_lost_leader(&mut self, leader: i32) {
+        let is_pre_voting = matches!(self.role, Role::Campaign { pre_vote: true, .. });
+        if is_pre_voting && self.voters.current().directory(leader).is_none() {
             let to = Voter { id: leader, directory_id: Uuid::ZERO };
-            self.ask_replica(to, self.hard.epoch, self.vote_call(true));
+            self.send_to_replica(to, self.hard.epoch, self.vote_call(true));
         }
     }
 

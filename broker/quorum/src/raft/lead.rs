@@ -8,7 +8,7 @@ use planted_bugs::planted;
 
 use super::effect::Effect;
 use super::message::{Answer, Call, Fetched, Refusal, Request};
-use super::reconfigure::{Ability, AskedChange};
+use super::reconfigure::{PendingChange, VoterCapability};
 use super::state::Role;
 use super::voters::{Voter, VoterSet};
 use super::{
@@ -30,7 +30,7 @@ pub struct Progress {
     /// The leader's end at the last fetch.
     pub(super) end_at_last_fetch: u64,
     /// Whether it would vote, when it is an observer.
-    pub(super) ability: Ability,
+    pub(super) capability: VoterCapability,
 }
 
 /// A fetch that is waiting for new data.
@@ -60,7 +60,7 @@ pub(super) struct Leadership {
     /// The target and deadline of a leadership transfer.
     pub(super) transfer: Option<(i32, u64)>,
     /// A change of the voters that waits for a majority of the new set.
-    pub(super) change: Option<AskedChange>,
+    pub(super) change: Option<PendingChange>,
 }
 
 impl Leadership {
@@ -125,7 +125,7 @@ impl Raft {
     }
 
     /// Records a fetch from a replica whose log matches up to `offset`.
-    pub(super) fn note_progress(&mut self, replica: Voter, offset: u64) {
+    pub(super) fn record_progress(&mut self, replica: Voter, offset: u64) {
         let (now, end) = (self.now, self.log.end());
         let Some(leadership) = self.leadership_mut() else { return };
         let progress = leadership.replicas.entry(replica).or_insert(Progress {
@@ -133,7 +133,7 @@ impl Raft {
             last_fetch_ms: now,
             last_caught_up_ms: None,
             end_at_last_fetch: end,
-            ability: Ability::Unknown,
+            capability: VoterCapability::Unknown,
         });
         // Fetches may arrive out of order, but acknowledged progress never regresses.
         progress.offset = progress.offset.max(offset);
@@ -147,13 +147,13 @@ impl Raft {
         self.advance_high_watermark();
         self.try_transfer();
         self.fill_directories();
-        self.ask_ability(replica);
-        self.note_presence(replica);
+        self.probe_capability(replica);
+        self.record_presence(replica);
         self.forget_observers();
     }
 
     /// Records contact with a voter for check-quorum, regardless of its lag.
-    pub(super) fn note_contact(&mut self, replica: Voter) {
+    pub(super) fn record_contact(&mut self, replica: Voter) {
         let now = self.now;
         if !self.is_counted(replica) {
             return;
@@ -220,8 +220,8 @@ impl Raft {
                 return u64::MAX;
             }
             let same = |of: &Voter| VoterSet::new([voter]).contains(*of);
-            let asked = leadership.contacts.iter().filter(|(of, _)| same(of)).map(|(_, at)| *at);
-            asked.max().unwrap_or_default().max(leadership.began)
+            let contacts = leadership.contacts.iter().filter(|(of, _)| same(of)).map(|(_, at)| *at);
+            contacts.max().unwrap_or_default().max(leadership.began)
         };
         let mut heard: Vec<u64> = voters.iter().map(heard).collect();
         heard.sort_unstable_by(|a, b| b.cmp(a));
@@ -272,7 +272,7 @@ impl Raft {
         let others = self.voters.current().iter().filter(|voter| voter.id != self.me.id);
         let silent: Vec<i32> = others.filter(|v| !fetches(v)).map(|v| v.id).collect();
         for id in silent {
-            self.ask(id, self.hard.epoch, Call::BeginEpoch);
+            self.send_request(id, self.hard.epoch, Call::BeginEpoch);
         }
     }
 
@@ -336,14 +336,14 @@ impl Raft {
         };
         let from = request.from;
         if self.leadership().is_none() {
-            return self.refuse(from.id, id, Refusal::NotLeader);
+            return self.reject(from.id, id, Refusal::NotLeader);
         }
-        self.note_contact(from);
-        if let Some(fetched) = self.not_of_this_log(offset, last_epoch) {
-            let answer = self.fetch_answer(offset, last_epoch, fetched);
+        self.record_contact(from);
+        if let Some(fetched) = self.check_divergence(offset, last_epoch) {
+            let answer = self.fetch_response(offset, last_epoch, fetched);
             return self.answer(from.id, id, answer);
         }
-        self.note_progress(from, offset);
+        self.record_progress(from, offset);
         // A new fetch replaces the sender's parked one.
         let wait = u64::from(max_wait_ms).min(self.timing.fetch_max_wait_ms);
         let until = self.now + wait;
@@ -355,12 +355,12 @@ impl Raft {
                 self.wake_parked();
             }
             // The fetch itself ended the leadership: a transfer.
-            None => self.refuse(from.id, id, Refusal::NotLeader),
+            None => self.reject(from.id, id, Refusal::NotLeader),
         }
     }
 
     /// Returns the response for a fetcher whose log does not end within this one.
-    fn not_of_this_log(&mut self, offset: u64, last_epoch: i32) -> Option<Fetched> {
+    fn check_divergence(&mut self, offset: u64, last_epoch: i32) -> Option<Fetched> {
         let snapshot = self.log.snapshot();
         let whole = Fetched::Snapshot { offset: snapshot.offset, epoch: snapshot.epoch };
         if !self.log.reaches_back_to(offset) {
@@ -376,7 +376,7 @@ impl Raft {
         })
     }
 
-    fn fetch_answer(&self, offset: u64, last_epoch: i32, fetched: Fetched) -> Answer {
+    fn fetch_response(&self, offset: u64, last_epoch: i32, fetched: Fetched) -> Answer {
         Answer::Fetch { offset, last_epoch, high_watermark: self.high_watermark, fetched }
     }
 
@@ -390,7 +390,7 @@ impl Raft {
         let due: Vec<_> = leadership.parked.extract_if(.., due).collect();
         for (replica, parked) in due {
             let Parked { id, offset, last_epoch, max_bytes, .. } = parked;
-            let answer = self.fetch_answer(offset, last_epoch, Fetched::Frames(Vec::new()));
+            let answer = self.fetch_response(offset, last_epoch, Fetched::Frames(Vec::new()));
             let response = self.response_with(answer);
             let to = replica.id;
             self.push(if offset < end {
@@ -402,7 +402,7 @@ impl Raft {
     }
 
     /// Completes the parked fetches of `voters` immediately, so that live ones fetch again.
-    pub(super) fn answer_parked(&mut self, voters: &VoterSet) {
+    pub(super) fn complete_parked(&mut self, voters: &VoterSet) {
         let now = self.now;
         if let Some(leadership) = self.leadership_mut() {
             let parked = leadership.parked.iter_mut();
@@ -418,12 +418,12 @@ impl Raft {
         };
         let to = request.from.id;
         if self.leadership().is_none() {
-            return self.refuse(to, id, Refusal::NotLeader);
+            return self.reject(to, id, Refusal::NotLeader);
         }
-        self.note_contact(request.from);
+        self.record_contact(request.from);
         let snapshot = SnapshotId { offset, epoch: snapshot_epoch };
         if snapshot != self.log.snapshot() {
-            return self.refuse(to, id, Refusal::UnknownSnapshot);
+            return self.reject(to, id, Refusal::UnknownSnapshot);
         }
         let response = self.response_with(Answer::Snapshot {
             offset,

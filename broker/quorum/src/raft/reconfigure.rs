@@ -28,7 +28,7 @@ use crate::record::MetadataRecord;
 
 /// A change that waits for a majority of the new set.
 #[derive(Debug, Clone)]
-pub(super) struct AskedChange {
+pub(super) struct PendingChange {
     pub(super) change: VoterChange,
     /// Voters of the new set that have fetched since, or need not.
     pub(super) present: BTreeSet<Voter>,
@@ -37,11 +37,11 @@ pub(super) struct AskedChange {
 
 /// Whether an observer is known to be able to vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Ability {
+pub(super) enum VoterCapability {
     #[default]
     Unknown,
     /// A probe is in flight and is retried after the deadline.
-    Asked {
+    Probing {
         id: u64,
         until: u64,
     },
@@ -70,7 +70,7 @@ impl Raft {
             // It may have restarted as a controller, so probe it again.
             Err(ChangeVotersError::NeverVotes(id)) => {
                 if let VoterChange::Add(voter) = change {
-                    self.forget_ability(voter);
+                    self.reset_capability(voter);
                 }
                 return Err(ChangeVotersError::NeverVotes(id));
             }
@@ -80,10 +80,10 @@ impl Raft {
         let until = self.now + self.timing.fetch_timeout_ms;
         if let Some(leadership) = self.leadership_mut() {
             let present = own.into_iter().collect();
-            leadership.change = Some(AskedChange { change, present, until });
+            leadership.change = Some(PendingChange { change, present, until });
         }
         self.try_change();
-        self.answer_parked(&next);
+        self.complete_parked(&next);
         Ok(())
     }
 
@@ -123,32 +123,33 @@ impl Raft {
         leadership: &Leadership,
         voter: Voter,
     ) -> Result<(), ChangeVotersError> {
-        let progress = leadership.replicas.get(&voter).filter(|progress| self.is_near(progress));
-        match progress.map(|progress| progress.ability) {
-            Some(Ability::Votes) if !voter.directory_id.is_zero() => Ok(()),
-            Some(Ability::NeverVotes) => Err(ChangeVotersError::NeverVotes(voter.id)),
+        let progress =
+            leadership.replicas.get(&voter).filter(|progress| self.is_caught_up(progress));
+        match progress.map(|progress| progress.capability) {
+            Some(VoterCapability::Votes) if !voter.directory_id.is_zero() => Ok(()),
+            Some(VoterCapability::NeverVotes) => Err(ChangeVotersError::NeverVotes(voter.id)),
             _ => Err(ChangeVotersError::NotCaughtUp(voter.id)),
         }
     }
 
-    pub(super) fn is_near(&self, progress: &Progress) -> bool {
+    pub(super) fn is_caught_up(&self, progress: &Progress) -> bool {
         progress.offset.saturating_add(MAX_NEW_VOTER_LAG) >= self.log.end()
             && self.now.saturating_sub(progress.last_fetch_ms) <= self.timing.fetch_timeout_ms
     }
 
     /// Records a fetch for the pending voter change.
-    pub(super) fn note_presence(&mut self, replica: Voter) {
-        let near = self.progress_of(replica).is_some_and(|progress| self.is_near(progress));
+    pub(super) fn record_presence(&mut self, replica: Voter) {
+        let near = self.progress_of(replica).is_some_and(|progress| self.is_caught_up(progress));
         let leadership = self.leadership_mut().filter(|_| near);
-        if let Some(asked) = leadership.and_then(|leadership| leadership.change.as_mut()) {
-            asked.present.insert(replica);
+        if let Some(is_probed) = leadership.and_then(|leadership| leadership.change.as_mut()) {
+            is_probed.present.insert(replica);
             self.try_change();
         }
     }
 
     /// Applies the pending change once enough voters are online, or fails it on timeout.
     pub(super) fn try_change(&mut self) {
-        let Some(AskedChange { change, present, until }) =
+        let Some(PendingChange { change, present, until }) =
             self.leadership_mut().and_then(|leadership| leadership.change.take())
         else {
             return;
@@ -163,14 +164,14 @@ impl Raft {
             let offset = self.append_voters(&next).ok_or(ChangeVotersError::Size)?;
             if let VoterChange::Add(voter) = change {
                 // Check-quorum ignored its fetches as an observer, and would fail immediately.
-                self.note_contact(voter);
+                self.record_contact(voter);
             }
             Ok(offset)
         });
         match (result, self.now < until) {
             (Err(ChangeVotersError::NoMajority { .. }), true) => {
                 if let Some(leadership) = self.leadership_mut() {
-                    leadership.change = Some(AskedChange { change, present, until });
+                    leadership.change = Some(PendingChange { change, present, until });
                 }
             }
             (result, _) => self.push(Effect::VotersChanged(result)),
@@ -215,49 +216,52 @@ impl Raft {
     }
 
     /// Probes an observer that could become a voter.
-    pub(super) fn ask_ability(&mut self, replica: Voter) {
+    pub(super) fn probe_capability(&mut self, replica: Voter) {
         if self.voters.current().directory(replica.id).is_some() {
             return;
         }
         let Some(progress) = self.progress_of(replica).copied() else { return };
-        let due = match progress.ability {
-            Ability::Unknown => true,
-            Ability::Asked { until, .. } => self.now >= until,
-            Ability::Votes | Ability::NeverVotes => false,
+        let due = match progress.capability {
+            VoterCapability::Unknown => true,
+            VoterCapability::Probing { until, .. } => self.now >= until,
+            VoterCapability::Votes | VoterCapability::NeverVotes => false,
         };
-        if due && self.is_near(&progress) {
-            let id = self.ask_replica(replica, self.hard.epoch, self.vote_call(true));
+        if due && self.is_caught_up(&progress) {
+            let id = self.send_to_replica(replica, self.hard.epoch, self.vote_call(true));
             let until = self.now + self.timing.request_timeout_ms;
-            self.set_ability(replica, Ability::Asked { id, until });
+            self.set_capability(replica, VoterCapability::Probing { id, until });
         }
     }
 
     /// Handles the probe's response.
-    pub(super) fn learn_ability(&mut self, from: Voter, id: u64, answer: &Answer) {
-        let ability = match answer {
-            Answer::Vote { .. } => Ability::Votes,
-            Answer::Refused(Refusal::OtherReplica) => Ability::NeverVotes,
+    pub(super) fn on_probe_response(&mut self, from: Voter, id: u64, answer: &Answer) {
+        let capability = match answer {
+            Answer::Vote { .. } => VoterCapability::Votes,
+            Answer::Refused(Refusal::OtherReplica) => VoterCapability::NeverVotes,
             _ => return,
         };
-        let asked = |of: &Progress| matches!(of.ability, Ability::Asked { id: of, .. } if of == id);
-        if self.progress_of(from).is_some_and(asked) {
-            self.set_ability(from, ability);
+        let is_probed = |progress: &Progress| match progress.capability {
+            VoterCapability::Probing { id: probe, .. } => probe == id,
+            _ => false,
+        };
+        if self.progress_of(from).is_some_and(is_probed) {
+            self.set_capability(from, capability);
         }
     }
 
     /// Discards the result, since the node may have restarted as a controller.
-    pub(super) fn forget_ability(&mut self, replica: Voter) {
-        self.set_ability(replica, Ability::Unknown);
+    pub(super) fn reset_capability(&mut self, replica: Voter) {
+        self.set_capability(replica, VoterCapability::Unknown);
     }
 
     pub(super) fn progress_of(&self, replica: Voter) -> Option<&Progress> {
         self.leadership().and_then(|leadership| leadership.replicas.get(&replica))
     }
 
-    fn set_ability(&mut self, replica: Voter, ability: Ability) {
+    fn set_capability(&mut self, replica: Voter, capability: VoterCapability) {
         let leadership = self.leadership_mut();
         if let Some(progress) = leadership.and_then(|of| of.replicas.get_mut(&replica)) {
-            progress.ability = ability;
+            progress.capability = capability;
         }
     }
 }

@@ -230,15 +230,16 @@ impl Raft {
     pub fn request(&mut self, now: u64, from: i32, id: u64, request: &Request) {
         self.at(now);
         if request.cluster_id != self.cluster_id {
-            return self.refuse(from, id, Refusal::OtherCluster);
+            return self.reject(from, id, Refusal::OtherCluster);
         }
         if request.from.id != from || request.epoch < 0 || from == self.me.id {
-            return self.refuse(from, id, Refusal::Invalid);
+            return self.reject(from, id, Refusal::Invalid);
         }
-        let meant = request.to_directory.is_zero() || request.to_directory == self.me.directory_id;
-        planted!(DirectoryIdIgnored, meant => true);
-        if !meant {
-            return self.refuse(from, id, Refusal::OtherReplica);
+        let is_addressed =
+            request.to_directory.is_zero() || request.to_directory == self.me.directory_id;
+        planted!(DirectoryIdIgnored, is_addressed => true);
+        if !is_addressed {
+            return self.reject(from, id, Refusal::OtherReplica);
         }
         if request.epoch > self.hard.epoch {
             self.become_unattached(request.epoch);
@@ -247,7 +248,7 @@ impl Raft {
             Call::Vote { pre_vote, last_epoch, end_offset } => {
                 self.on_vote(id, request, *pre_vote, (*last_epoch, *end_offset));
             }
-            _ if request.epoch < self.hard.epoch => self.refuse(from, id, Refusal::StaleEpoch),
+            _ if request.epoch < self.hard.epoch => self.reject(from, id, Refusal::StaleEpoch),
             Call::BeginEpoch => {
                 if self.leader().is_none() {
                     self.become_follower(request.epoch, from);
@@ -271,14 +272,14 @@ impl Raft {
         let other = other || response.from.id != from || response.epoch < 0;
         if !other {
             self.learn_leader(from, response.epoch, response.leader);
-            self.learn_ability(response.from, id, &response.answer);
+            self.on_probe_response(response.from, id, &response.answer);
         }
         match response.answer {
             Answer::Vote { pre_vote, granted } if !other && response.epoch == self.hard.epoch => {
-                self.on_vote_answer(response.from, pre_vote, granted);
+                self.on_vote_response(response.from, pre_vote, granted);
             }
             Answer::Vote { .. } | Answer::Noted => {}
-            answer => self.on_fetch_answer(from, id, response.epoch, answer),
+            answer => self.on_fetch_response(from, id, response.epoch, answer),
         }
         self.poll_fetch();
     }
@@ -328,12 +329,12 @@ impl Raft {
     pub(super) fn is_counted(&self, replica: Voter) -> bool {
         self.voters.current().directory(replica.id).is_some_and(|named| {
             planted!(DirectoryIdIgnored, return true);
-            named == replica.directory_id || (named.is_zero() && self.is_founding())
+            named == replica.directory_id || (named.is_zero() && self.is_bootstrapping())
         })
     }
 
     /// Returns whether the log names no voters yet, so the configured ones apply.
-    pub(super) fn is_founding(&self) -> bool {
+    pub(super) fn is_bootstrapping(&self) -> bool {
         !self.voters.in_log()
     }
 
@@ -354,8 +355,8 @@ impl Raft {
         Response { from: self.me, epoch: self.hard.epoch, leader: self.leader(), answer }
     }
 
-    pub(super) fn refuse(&mut self, to: i32, id: u64, refusal: Refusal) {
-        self.answer(to, id, Answer::Refused(refusal));
+    pub(super) fn reject(&mut self, to: i32, id: u64, rejection: Refusal) {
+        self.answer(to, id, Answer::Refused(rejection));
     }
 
     /// Enters a newer epoch and clears the vote.
@@ -390,14 +391,14 @@ impl Raft {
         let leadership = Leadership::new(self.now, self.log.end(), &self.timing);
         self.change_role(self.hard.epoch, Role::Leader(Box::new(leadership)));
         let mut records = vec![lead::first_record(self.me.id, self.hard.epoch)];
-        if self.is_founding() {
+        if self.is_bootstrapping() {
             records.push(self.first_voters(votes));
         }
         // A few numbers and ids always fit into a frame.
         let appended = self.append_records(records);
         debug_assert!(appended.is_ok());
         for peer in self.peers() {
-            self.ask(peer, self.hard.epoch, Call::BeginEpoch);
+            self.send_request(peer, self.hard.epoch, Call::BeginEpoch);
         }
     }
 
@@ -409,7 +410,7 @@ impl Raft {
         if let Role::Leader(leadership) = old {
             self.push(Effect::Deposed);
             for (replica, parked) in leadership.parked {
-                self.refuse(replica.id, parked.id, Refusal::NotLeader);
+                self.reject(replica.id, parked.id, Refusal::NotLeader);
             }
         }
         let after = (self.leader(), self.hard.epoch);

@@ -145,7 +145,7 @@ impl VoterHistory {
     }
 
     /// Returns whether `only` has always been the sole voter.
-    pub(crate) fn has_always_been(&self, only: Voter) -> bool {
+    pub(crate) fn has_sole_voter_history(&self, only: Voter) -> bool {
         let mut sets = std::iter::once(&self.base).chain(self.changes.iter().map(|(_, set)| set));
         sets.all(|set| set.len() == 1 && set.contains(only))
     }

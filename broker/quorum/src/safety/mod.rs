@@ -77,22 +77,22 @@ pub fn may_stop(
     brokers: &[i32],
     min_isr: impl Fn(&TopicImage, &PartitionImage) -> usize,
 ) -> Verdict {
-    let mut verdict = Verdict::default();
+    let mut assessment = Verdict::default();
     let unknown = brokers.iter().filter(|id| image.broker(**id).is_none());
-    verdict.reasons.extend(unknown.map(|id| Reason::UnknownBroker(*id)));
-    verdict.reasons.extend(quorum_says_no(quorum, brokers));
+    assessment.reasons.extend(unknown.map(|id| Reason::UnknownBroker(*id)));
+    assessment.reasons.extend(check_quorum(quorum, brokers));
     for topic in image.topics().iter() {
         for (index, partition) in topic.iter() {
-            look_at(&mut verdict, image, brokers, (topic, index, partition), &min_isr);
+            check_partition(&mut assessment, image, brokers, (topic, index, partition), &min_isr);
         }
     }
-    verdict.reasons.truncate(MAX_REASONS);
-    verdict.unavoidable.truncate(MAX_REASONS);
-    verdict
+    assessment.reasons.truncate(MAX_REASONS);
+    assessment.unavoidable.truncate(MAX_REASONS);
+    assessment
 }
 
-fn look_at(
-    verdict: &mut Verdict,
+fn check_partition(
+    assessment: &mut Verdict,
     image: &MetadataImage,
     brokers: &[i32],
     (topic, index, partition): (&TopicImage, i32, &PartitionImage),
@@ -100,7 +100,7 @@ fn look_at(
 ) {
     let goes = |id: &i32| brokers.contains(id);
     if brokers.contains(&partition.leader) {
-        *verdict.leaders.entry(partition.leader).or_default() += 1;
+        *assessment.leaders.entry(partition.leader).or_default() += 1;
     }
     let going = partition.replicas.iter().filter(|id| goes(id)).count();
     if going == 0 {
@@ -116,16 +116,16 @@ fn look_at(
     // Stopping a single broker is the least disruptive option.
     let possible = partition.replicas.len() - if brokers.len() == 1 { 1 } else { going };
     // Wait for a lagging replica, since it can catch up.
-    let helpless = brokers.len() == 1 && possible < min && left >= possible;
-    let of = if helpless || partition.is_unelectable() {
-        &mut verdict.unavoidable
+    let is_unavoidable = brokers.len() == 1 && possible < min && left >= possible;
+    let of = if is_unavoidable || partition.is_unelectable() {
+        &mut assessment.unavoidable
     } else {
-        &mut verdict.reasons
+        &mut assessment.reasons
     };
     of.push(reason);
 }
 
-fn quorum_says_no(quorum: &QuorumStatus, brokers: &[i32]) -> Option<Reason> {
+fn check_quorum(quorum: &QuorumStatus, brokers: &[i32]) -> Option<Reason> {
     let voters = &quorum.voters;
     let touched = voters.iter().any(|voter| brokers.contains(&voter.id));
     // A quorum of one or two has no spare voter, so the outage is unavoidable.
@@ -134,16 +134,17 @@ fn quorum_says_no(quorum: &QuorumStatus, brokers: &[i32]) -> Option<Reason> {
     }
     let needed = voters.len() / 2 + 1;
     let stays = voters.iter().filter(|voter| !brokers.contains(&voter.id));
-    let left = stays.filter(|voter| keeps_up(quorum, voter)).count();
+    let left = stays.filter(|voter| is_caught_up(quorum, voter)).count();
     (left < needed).then_some(Reason::Quorum { left, needed })
 }
 
-fn keeps_up(quorum: &QuorumStatus, voter: &ReplicaStatus) -> bool {
+fn is_caught_up(quorum: &QuorumStatus, voter: &ReplicaStatus) -> bool {
     let leader = quorum.voters.iter().find(|of| Some(of.id) == quorum.leader);
     let now_ms = leader.and_then(|leader| leader.last_fetch_ms);
     let silence = now_ms.zip(voter.last_fetch_ms).map(|(now, last)| now.saturating_sub(last));
-    let is_near = voter.log_end_offset.is_some_and(|end| end + MAX_LAG >= quorum.high_watermark);
-    is_near && silence.is_none_or(|silence| silence <= MAX_SILENCE_MS)
+    let is_caught_up =
+        voter.log_end_offset.is_some_and(|end| end + MAX_LAG >= quorum.high_watermark);
+    is_caught_up && silence.is_none_or(|silence| silence <= MAX_SILENCE_MS)
 }
 
 #[cfg(test)]

@@ -51,11 +51,11 @@ const ALL: [(i32, Option<u64>); 3] = [(0, Some(5_000)), (1, Some(5_000)), (2, So
 #[test]
 fn one_of_three_may_stop_while_all_are_in_sync() {
     let image = image(&[0, 1, 2], &[(&[0, 1, 2], &[0, 1, 2]), (&[1, 2, 0], &[1, 2, 0])]);
-    let verdict = may_stop(&image, &quorum(&ALL), &[0], |_, _| 2);
-    assert_eq!(verdict.reasons, []);
-    assert_eq!(verdict.leaders, BTreeMap::from([(0, 1)]));
-    let verdict = may_stop(&image, &quorum(&ALL), &[0, 1], |_, _| 2);
-    assert_eq!(verdict.reasons.len(), 3, "both partitions and the quorum: {verdict:?}");
+    let assessment = may_stop(&image, &quorum(&ALL), &[0], |_, _| 2);
+    assert_eq!(assessment.reasons, []);
+    assert_eq!(assessment.leaders, BTreeMap::from([(0, 1)]));
+    let assessment = may_stop(&image, &quorum(&ALL), &[0, 1], |_, _| 2);
+    assert_eq!(assessment.reasons.len(), 3, "both partitions and the quorum: {assessment:?}");
 }
 
 #[test]
@@ -68,19 +68,19 @@ fn does_not_interrupt_recovery() {
 #[test]
 fn unavoidable_outage_does_not_block() {
     let image = image(&[0, 1], &[(&[0], &[0]), (&[0, 1], &[0, 1])]);
-    let verdict = may_stop(&image, &quorum(&ALL[..2]), &[0], |_, p| p.replicas.len());
-    assert_eq!((verdict.reasons.len(), verdict.unavoidable.len()), (0, 2));
+    let assessment = may_stop(&image, &quorum(&ALL[..2]), &[0], |_, p| p.replicas.len());
+    assert_eq!((assessment.reasons.len(), assessment.unavoidable.len()), (0, 2));
 }
 
 #[test]
-fn a_replica_that_can_catch_up_is_waited_for() {
+fn waits_for_replica_that_can_catch_up() {
     let min = |_: &TopicImage, partition: &PartitionImage| partition.replicas.len();
     let catching_up = image(&[0, 1], &[(&[0, 1], &[0])]);
-    let verdict = may_stop(&catching_up, &quorum(&[]), &[0], min);
-    assert_eq!((verdict.reasons.len(), verdict.unavoidable.len()), (1, 0));
+    let assessment = may_stop(&catching_up, &quorum(&[]), &[0], min);
+    assert_eq!((assessment.reasons.len(), assessment.unavoidable.len()), (1, 0));
     let in_sync = image(&[0, 1], &[(&[0, 1], &[0, 1])]);
-    let verdict = may_stop(&in_sync, &quorum(&[]), &[0], min);
-    assert_eq!((verdict.reasons.len(), verdict.unavoidable.len()), (0, 1));
+    let assessment = may_stop(&in_sync, &quorum(&[]), &[0], min);
+    assert_eq!((assessment.reasons.len(), assessment.unavoidable.len()), (0, 1));
 }
 
 /// The ISR is empty, and waiting would not change that.
@@ -88,13 +88,13 @@ fn a_replica_that_can_catch_up_is_waited_for() {
 fn unelectable_partition_does_not_block_restart() {
     let lost = image(&[0, 1, 2], &[(&[0, 1, 2], &[])]);
     for brokers in [&[0][..], &[0, 1]] {
-        let verdict = may_stop(&lost, &quorum(&[]), brokers, |_, _| 2);
-        assert_eq!((verdict.reasons.len(), verdict.unavoidable.len()), (0, 1), "{brokers:?}");
+        let assessment = may_stop(&lost, &quorum(&[]), brokers, |_, _| 2);
+        assert_eq!((assessment.reasons.len(), assessment.unavoidable.len()), (0, 1), "{brokers:?}");
     }
 }
 
 #[test]
-fn voters_that_lag_do_not_count() {
+fn lagging_voters_do_not_count() {
     let image = image(&[0, 1, 2], &[]);
     let lagging = quorum(&[(0, Some(5_000)), (1, Some(10)), (2, Some(5_000))]);
     assert_eq!(
@@ -108,14 +108,14 @@ fn voters_that_lag_do_not_count() {
 
 /// A dead voter shows no lag while the log is idle.
 #[test]
-fn a_voter_that_has_died_does_not_count() {
+fn dead_voter_does_not_count() {
     let image = image(&[0, 1, 2], &[]);
     let mut status = quorum(&ALL);
     for (voter, last_fetch_ms) in status.voters.iter_mut().zip([60_000, 59_500, 50_000]) {
         voter.last_fetch_ms = Some(last_fetch_ms);
     }
-    let refused = [Reason::Quorum { left: 1, needed: 2 }];
-    assert_eq!(may_stop(&image, &status, &[1], |_, _| 1).reasons, refused);
+    let rejected = [Reason::Quorum { left: 1, needed: 2 }];
+    assert_eq!(may_stop(&image, &status, &[1], |_, _| 1).reasons, rejected);
     assert_eq!(may_stop(&image, &status, &[2], |_, _| 1).reasons, []);
 }
 
@@ -128,7 +128,7 @@ fn stopping_several_brokers_preserves_quorum() {
         assert!(reasons.iter().all(|r| matches!(r, Reason::Quorum { .. })), "{reasons:?}");
         reasons.len()
     };
-    for (voters, set, refused) in [
+    for (voters, set, rejected) in [
         (5, &[0, 1, 5, 6][..], 0),
         (5, &[0, 1, 2], 1),
         (3, &[0, 5, 6], 0),
@@ -138,7 +138,7 @@ fn stopping_several_brokers_preserves_quorum() {
         (1, &[0, 5], 1),
         (2, &[1, 5], 1),
     ] {
-        assert_eq!(needs(voters, set), refused, "{set:?} of {voters} voters");
+        assert_eq!(needs(voters, set), rejected, "{set:?} of {voters} voters");
     }
 }
 

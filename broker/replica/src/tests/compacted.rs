@@ -108,13 +108,13 @@ fn follow(follower: &mut Replica, leader: &Replica, wall_ms: i64) {
             } else if position.offset == end {
                 return;
             } else {
-                let answer = FromLeader {
+                let response = FromLeader {
                     position,
                     high_watermark: leader.high_watermark().offset,
                     log_start_offset: start,
                     records: read(leader, position.offset),
                 };
-                match follower.take(&answer, wall_ms) {
+                match follower.take(&response, wall_ms) {
                     Ok(_) => None,
                     Err(TakeError::MissedDeletions { start }) => {
                         follower.out_of_range(&position, start)
@@ -161,7 +161,7 @@ fn truncation_into_compacted_range_refetches_older_records() {
 }
 
 /// Restarts a replica after a tombstone and a marker that it missed were compacted away.
-fn come_back(wall_ms: i64) -> (Replica, Replica) {
+fn restart_after(wall_ms: i64) -> (Replica, Replica) {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut leader = open_in(one.path(), assignment(1, 5, 0, &[1]));
     let mut in_transaction = keyed("b", Some("aborted"));
@@ -186,14 +186,14 @@ fn come_back(wall_ms: i64) -> (Replica, Replica) {
 
 #[test]
 fn long_downtime_leaves_no_deleted_records_or_open_transactions() {
-    let (leader, follower) = come_back(i64::MAX);
+    let (leader, follower) = restart_after(i64::MAX);
     assert_eq!(newest(&follower), newest(&leader));
     assert_eq!(follower.last_stable().offset, leader.last_stable().offset);
 }
 
 #[test]
 fn resumes_after_short_downtime() {
-    let (_, follower) = come_back(0);
+    let (_, follower) = restart_after(0);
     assert_eq!(&newest(&follower)[&b"a"[..]], "1");
 }
 
@@ -207,8 +207,8 @@ fn long_catch_up_pause_leaves_no_deleted_records() {
     let mut follower = open_in(other.path(), assignment(2, 5, 0, &[2]));
     let NextFetch::From(position) = follower.next_fetch() else { panic!("it fetches") };
     let high_watermark = leader.high_watermark().offset;
-    let answer = FromLeader { position, high_watermark, log_start_offset: 0, records };
-    let _ = follower.take(&answer, 0).unwrap();
+    let response = FromLeader { position, high_watermark, log_start_offset: 0, records };
+    let _ = follower.take(&response, 0).unwrap();
 
     write(&mut leader, [built(keyed("a", None))]);
     for day in 0..4 {
@@ -218,7 +218,7 @@ fn long_catch_up_pause_leaves_no_deleted_records() {
     flush(&mut follower);
     for half_day in 1..10 {
         let NextFetch::From(position) = follower.next_fetch() else { panic!("it fetches") };
-        let empty = FromLeader { position, records: Bytes::new(), ..answer };
+        let empty = FromLeader { position, records: Bytes::new(), ..response };
         let _ = follower.take(&empty, half_day * DAY_MS / 2).unwrap();
     }
     follow(&mut follower, &leader, 5 * DAY_MS);

@@ -40,8 +40,8 @@ impl Fixture {
             Some(protocol::Segment::Bytes(bytes)) => bytes,
             _ => bytes::Bytes::new(),
         };
-        let answer = FromLeader { position, high_watermark, log_start_offset: 0, records };
-        let _ = self.replica.take(&answer, 0).unwrap();
+        let response = FromLeader { position, high_watermark, log_start_offset: 0, records };
+        let _ = self.replica.take(&response, 0).unwrap();
         let _ = self.flush();
     }
 
@@ -62,15 +62,15 @@ impl Fixture {
 
 /// Applying a marker on append would expose records whose outcome the next leader may not know.
 #[test]
-fn a_transaction_runs_until_its_marker_is_committed() {
+fn transaction_is_unstable_until_marker_is_committed() {
     let mut f = leader(rules(), &[1, 2]);
     f.write(&batch(1));
     f.write(&transactional(7, 0));
     f.write(&marker(7));
     let _ = f.fetch(2, 2, 1).unwrap();
-    assert_eq!((f.mark(), f.stable(), f.read_stable()), (2, 1, 1));
+    assert_eq!((f.high_watermark(), f.stable(), f.read_stable()), (2, 1, 1));
     assert!(f.fetch(2, 3, 2).unwrap().changed.committed);
-    assert_eq!((f.mark(), f.stable(), f.read_stable()), (3, 3, 3));
+    assert_eq!((f.high_watermark(), f.stable(), f.read_stable()), (3, 3, 3));
 }
 
 #[test]
@@ -82,9 +82,13 @@ fn follower_tracks_last_stable_offset_across_truncation() {
     leader.write(&marker(7));
     let mut follower = open(rules(), assignment(2, 5, 0, &[1, 2]));
     follower.copy(&leader, 3);
-    assert_eq!((follower.mark(), follower.stable()), (3, 1), "the marker is not committed");
+    assert_eq!(
+        (follower.high_watermark(), follower.stable()),
+        (3, 1),
+        "the marker is not committed"
+    );
     follower.copy(&leader, 4);
-    assert_eq!((follower.mark(), follower.stable()), (4, 2));
+    assert_eq!((follower.high_watermark(), follower.stable()), (4, 2));
 
     // The new leader lacks the marker, so the transaction is open again.
     let NextFetch::From(position) = follower.replica.next_fetch() else { panic!("it fetches") };
@@ -92,7 +96,7 @@ fn follower_tracks_last_stable_offset_across_truncation() {
     let cut = follower.replica.diverged(&position, told).unwrap();
     assert!(follower.replica.prepare(&cut));
     assert!(follower.replica.truncate(&cut, 0).unwrap());
-    assert_eq!((follower.mark(), follower.stable()), (3, 1));
+    assert_eq!((follower.high_watermark(), follower.stable()), (3, 1));
     let aborted = follower.replica.log().aborted_between(0, 4).run(false).unwrap().unwrap();
     assert_eq!(aborted, []);
 
@@ -101,7 +105,7 @@ fn follower_tracks_last_stable_offset_across_truncation() {
     follower.write(&marker(8));
     assert_eq!(follower.stable(), 1);
     follower.write(&marker(7));
-    assert_eq!((follower.mark(), follower.stable()), (5, 5));
+    assert_eq!((follower.high_watermark(), follower.stable()), (5, 5));
     let aborted = follower.replica.log().aborted_between(0, 5).run(false).unwrap().unwrap();
     let aborted: Vec<_> = aborted.iter().map(|a| (a.producer_id, a.first_offset)).collect();
     assert_eq!(aborted, [(8, 2), (7, 1)]);
@@ -109,7 +113,7 @@ fn follower_tracks_last_stable_offset_across_truncation() {
 
 /// Undecided records before the log start no longer exist.
 #[test]
-fn the_last_stable_offset_is_not_before_the_start() {
+fn last_stable_offset_is_at_least_log_start() {
     let mut f = leader(rules(), &[1]);
     f.write(&transactional(7, 0));
     f.write(&batch(1));

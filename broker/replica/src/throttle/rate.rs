@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_debt_does_not_outlive_a_change_of_the_rate() {
+    fn rate_change_clears_debt() {
         let mut rate = ByteRate::new(1, 0);
         rate.took(10_000_000, 0);
         rate.set_rate(1_000, 0);

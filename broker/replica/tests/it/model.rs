@@ -2,12 +2,8 @@
 
 use crate::world::{Setup, World};
 
-const FLUSHING: Setup = Setup {
-    flush_before_ack: true,
-    power_loss: true,
-    min_insync_replicas: 1,
-    learns_of_eligible: true,
-};
+const FLUSHING: Setup =
+    Setup { flush_before_ack: true, power_loss: true, min_insync_replicas: 1, sees_elr: true };
 
 #[derive(Debug, Default)]
 struct Report {
@@ -69,7 +65,7 @@ fn detects_loss_on_power_failure_without_flushes() {
 
 #[test]
 fn detects_loss_when_elr_is_ignored() {
-    assert!(is_lost(Setup { learns_of_eligible: false, ..FLUSHING }));
+    assert!(is_lost(Setup { sees_elr: false, ..FLUSHING }));
 }
 
 /// Whether some run fails.

@@ -21,7 +21,7 @@ pub(crate) struct Setup {
     /// The nodes' minimum. The controller uses a different, changing one.
     pub(crate) min_insync_replicas: usize,
     /// Whether nodes receive the ELR.
-    pub(crate) learns_of_eligible: bool,
+    pub(crate) sees_elr: bool,
 }
 
 /// A leader's response.
@@ -31,7 +31,7 @@ enum Body {
     OutOfRange { start: i64 },
 }
 
-struct Answer {
+struct Response {
     to: usize,
     position: FetchPosition,
     body: Body,
@@ -43,7 +43,7 @@ pub(crate) struct World {
     nodes: Vec<Node>,
     now_ms: i64,
     /// The controller's authoritative state.
-    truth: Assignment,
+    committed_records: Assignment,
     /// The eligible leader replicas (KIP-966).
     eligible: Vec<i32>,
     /// The controller's `min.insync.replicas`.
@@ -51,13 +51,13 @@ pub(crate) struct World {
     /// Each node's broker epoch and liveness, as seen by the controller.
     registered: Vec<(i64, bool)>,
     next_broker_epoch: i64,
-    answers: Vec<Answer>,
+    responses: Vec<Response>,
     proposals: Vec<(usize, IsrProposal)>,
     produced: u64,
     /// Everything that some leader has ever called committed.
     committed: BTreeMap<i64, Bytes>,
     /// The highest high watermark per leader epoch.
-    marks: BTreeMap<(i32, i32), i64>,
+    high_watermarks: BTreeMap<(i32, i32), i64>,
     pub(crate) elections: u32,
     pub(crate) eligible_leaders: u32,
     pub(crate) truncations: u32,
@@ -67,7 +67,7 @@ pub(crate) struct World {
 impl World {
     pub(crate) fn new(seed: u64, setup: Setup) -> Self {
         let all: Arc<[i32]> = (0..NODES as i32).collect();
-        let truth = Assignment {
+        let committed_records = Assignment {
             leader: 0,
             leader_epoch: 0,
             partition_epoch: 0,
@@ -79,16 +79,16 @@ impl World {
             setup,
             nodes: (0..NODES).map(|id| Node::new(id as i32, seed)).collect(),
             now_ms: 0,
-            truth,
+            committed_records,
             eligible: Vec::new(),
             minimum: 1,
             registered: vec![(0, true); NODES],
             next_broker_epoch: 1,
-            answers: Vec::new(),
+            responses: Vec::new(),
             proposals: Vec::new(),
             produced: 0,
             committed: BTreeMap::new(),
-            marks: BTreeMap::new(),
+            high_watermarks: BTreeMap::new(),
             elections: 0,
             eligible_leaders: 0,
             truncations: 0,
@@ -96,7 +96,7 @@ impl World {
         };
         for node in 0..NODES {
             let rules = world.rules();
-            world.nodes[node].start(rules, (world.truth.clone(), &[]), 0);
+            world.nodes[node].start(rules, (world.committed_records.clone(), &[]), 0);
         }
         world
     }
@@ -118,7 +118,7 @@ impl World {
             0..20 => self.produce(node),
             20..35 => self.flush(node),
             35..60 => self.fetch(node),
-            60..78 => self.answer(),
+            60..78 => self.response(),
             78..84 => self.learn(node),
             84..89 => self.propose(node),
             89..93 => self.decide(),
@@ -134,8 +134,8 @@ impl World {
 
     fn produce(&mut self, node: usize) {
         let Some(running) = &mut self.nodes[node].running else { return };
-        let wanted = if self.random.bool() { -1 } else { 1 };
-        if running.replica.admit(wanted).is_err() {
+        let is_follower = if self.random.bool() { -1 } else { 1 };
+        if running.replica.admit(is_follower).is_err() {
             return;
         }
         let mut builder = BatchBuilder::new(Compression::None);
@@ -197,24 +197,24 @@ impl World {
         };
         // Some answers are lost.
         if self.random.u32(0..10) > 0 {
-            self.answers.push(Answer { to: node, position, body });
+            self.responses.push(Response { to: node, position, body });
         }
     }
 
-    fn answer(&mut self) {
-        if self.answers.is_empty() {
+    fn response(&mut self) {
+        if self.responses.is_empty() {
             return;
         }
-        let Answer { to, position, body } =
-            self.answers.swap_remove(self.random.usize(0..self.answers.len()));
+        let Response { to, position, body } =
+            self.responses.swap_remove(self.random.usize(0..self.responses.len()));
         let now_ms = self.now_ms;
         let Some(running) = &mut self.nodes[to].running else { return };
         let truncation = match body {
             Body::Records { high_watermark, start, records } => {
-                let answer =
+                let response =
                     FromLeader { position, high_watermark, log_start_offset: start, records };
                 let before = running.replica.log().start_offset();
-                let taken = running.replica.take(&answer, now_ms);
+                let taken = running.replica.take(&response, now_ms);
                 if running.replica.log().start_offset() > before {
                     running.checkpoint();
                 }
@@ -245,9 +245,10 @@ impl World {
 
     /// The metadata reaches a node.
     fn learn(&mut self, node: usize) {
-        let (truth, eligible, now_ms) = (self.truth.clone(), self.eligible_as_known(), self.now_ms);
+        let (committed_records, eligible, now_ms) =
+            (self.committed_records.clone(), self.visible_elr(), self.now_ms);
         if let Some(running) = &mut self.nodes[node].running {
-            let _ = running.replica.assign_with_eligible(truth, &eligible, now_ms);
+            let _ = running.replica.assign_with_eligible(committed_records, &eligible, now_ms);
         }
     }
 
@@ -283,26 +284,27 @@ impl World {
     }
 
     fn alter(&mut self, proposal: &IsrProposal) -> IsrOutcome {
-        if proposal.leader_epoch != self.truth.leader_epoch
-            || proposal.partition_epoch != self.truth.partition_epoch
+        if proposal.leader_epoch != self.committed_records.leader_epoch
+            || proposal.partition_epoch != self.committed_records.partition_epoch
         {
             return IsrOutcome::Unknown;
         }
-        let leader = self.truth.leader;
+        let leader = self.committed_records.leader;
         let fits = |(id, epoch): &(i32, i64)| {
             let (registered, alive) = self.registered[*id as usize];
             alive && (*id == leader || *epoch == registered || *epoch < 0)
         };
-        let known = |(id, epoch): &(i32, i64)| *epoch >= 0 || self.truth.isr.contains(id);
+        let known =
+            |(id, epoch): &(i32, i64)| *epoch >= 0 || self.committed_records.isr.contains(id);
         if !proposal.isr.iter().all(|member| fits(member) && known(member)) {
             return IsrOutcome::Refused;
         }
         self.set_isr(proposal.isr.iter().map(|(id, _)| *id).collect());
         IsrOutcome::Decided {
             leader,
-            leader_epoch: self.truth.leader_epoch,
-            partition_epoch: self.truth.partition_epoch,
-            isr: self.truth.isr.to_vec(),
+            leader_epoch: self.committed_records.leader_epoch,
+            partition_epoch: self.committed_records.partition_epoch,
+            isr: self.committed_records.isr.to_vec(),
         }
     }
 
@@ -354,52 +356,53 @@ impl World {
         self.next_broker_epoch += 1;
         self.elect(node as i32);
         self.registered[node].1 = true;
-        if self.truth.leader < 0 {
+        if self.committed_records.leader < 0 {
             self.elect(-1);
         }
-        let (rules, eligible) = (self.rules(), self.eligible_as_known());
-        self.nodes[node].start(rules, (self.truth.clone(), &eligible), self.now_ms);
+        let (rules, eligible) = (self.rules(), self.visible_elr());
+        self.nodes[node].start(rules, (self.committed_records.clone(), &eligible), self.now_ms);
     }
 
-    fn eligible_as_known(&self) -> Vec<i32> {
-        if self.setup.learns_of_eligible { self.eligible.clone() } else { Vec::new() }
+    fn visible_elr(&self) -> Vec<i32> {
+        if self.setup.sees_elr { self.eligible.clone() } else { Vec::new() }
     }
 
     /// Sets the ISR. Replicas that leave below the controller's minimum stay eligible.
     fn set_isr(&mut self, isr: Arc<[i32]>) {
-        let before = std::mem::replace(&mut self.truth.isr, isr);
-        let isr = &self.truth.isr;
+        let before = std::mem::replace(&mut self.committed_records.isr, isr);
+        let isr = &self.committed_records.isr;
         self.eligible.extend(before.iter().filter(|id| !isr.contains(id)));
         self.eligible.retain(|id| !isr.contains(id) && isr.len() < self.minimum);
-        self.truth.partition_epoch += 1;
+        self.committed_records.partition_epoch += 1;
     }
 
     /// Changes the controller's minimum without notifying the nodes.
     fn change_minimum(&mut self) {
         self.minimum = self.random.usize(1..=NODES);
-        self.set_isr(Arc::clone(&self.truth.isr));
+        self.set_isr(Arc::clone(&self.committed_records.isr));
     }
 
     /// Takes `gone` out of the in-sync replicas unless it is the last, and gives the leadership to
     /// one that is alive.
     fn elect(&mut self, gone: i32) {
-        if self.truth.isr.len() > 1 && self.truth.isr.contains(&gone) {
+        if self.committed_records.isr.len() > 1 && self.committed_records.isr.contains(&gone) {
             let next: Arc<[i32]> =
-                self.truth.isr.iter().copied().filter(|id| *id != gone).collect();
+                self.committed_records.isr.iter().copied().filter(|id| *id != gone).collect();
             self.set_isr(next);
         }
-        if self.truth.leader == gone || self.truth.leader < 0 {
+        if self.committed_records.leader == gone || self.committed_records.leader < 0 {
             let alive = |id: i32| self.registered[id as usize].1;
-            let able: Vec<i32> = self.truth.isr.iter().copied().filter(|id| alive(*id)).collect();
+            let able: Vec<i32> =
+                self.committed_records.isr.iter().copied().filter(|id| alive(*id)).collect();
             let able = able.first().copied();
             let eligible = self.eligible.iter().copied().find(|id| able.is_none() && alive(*id));
             if let Some(id) = eligible {
                 self.set_isr([id].into());
                 self.eligible_leaders += 1;
             }
-            self.truth.leader = able.or(eligible).unwrap_or(-1);
-            self.truth.leader_epoch += 1;
-            self.truth.partition_epoch += 1;
+            self.committed_records.leader = able.or(eligible).unwrap_or(-1);
+            self.committed_records.leader_epoch += 1;
+            self.committed_records.partition_epoch += 1;
             self.elections += 1;
         }
     }
@@ -410,7 +413,7 @@ impl World {
             let replica = &running.replica;
             let mark = replica.high_watermark().offset;
             let epoch = replica.assignment().leader_epoch;
-            let known = self.marks.entry((id, epoch)).or_insert(mark);
+            let known = self.high_watermarks.entry((id, epoch)).or_insert(mark);
             if mark < *known {
                 return Err(format!("node {id}, epoch {epoch}: {known} was committed, now {mark}"));
             }
@@ -439,7 +442,8 @@ impl World {
         for node in &self.nodes {
             let Some(running) = &node.running else { continue };
             let replica = &running.replica;
-            let is_newest = replica.assignment().leader_epoch == self.truth.leader_epoch;
+            let is_newest =
+                replica.assignment().leader_epoch == self.committed_records.leader_epoch;
             let upper = if replica.is_leader() && is_newest {
                 self.committed.last_key_value().map_or(0, |(last, _)| last + 1)
             } else {
@@ -460,7 +464,7 @@ impl World {
 
     /// Clears all faults and checks that the logs converge.
     pub(crate) fn heal(&mut self) -> Result<(), String> {
-        self.answers.clear();
+        self.responses.clear();
         let now_ms = self.now_ms;
         for (node, proposal) in std::mem::take(&mut self.proposals) {
             if let Some(running) = &mut self.nodes[node].running {
@@ -478,8 +482,8 @@ impl World {
                 self.flush(node);
                 self.fetch(node);
                 self.check()?;
-                self.answers.retain(|answer| answer.to == node);
-                self.answer();
+                self.responses.retain(|response| response.to == node);
+                self.response();
                 self.propose(node);
                 while let Some((node, proposal)) = self.proposals.pop() {
                     let outcome = self.alter(&proposal);
@@ -490,7 +494,7 @@ impl World {
                 }
                 self.check()?;
             }
-            if round > 5 && self.is_whole() {
+            if round > 5 && self.is_complete() {
                 return self.check_leader().and_then(|()| self.check_same());
             }
         }
@@ -499,20 +503,24 @@ impl World {
             let log = replica.log();
             (log.start_offset(), log.end_offset(), replica.high_watermark().offset)
         });
-        Err(format!("not whole again: {:?}, {:?}", self.truth, state.collect::<Vec<_>>()))
+        Err(format!(
+            "not whole again: {:?}, {:?}",
+            self.committed_records,
+            state.collect::<Vec<_>>()
+        ))
     }
 
-    fn is_whole(&self) -> bool {
-        let mut marks = self.nodes.iter().map(|node| {
+    fn is_complete(&self) -> bool {
+        let mut high_watermarks = self.nodes.iter().map(|node| {
             node.running.as_ref().map(|running| {
                 let (log, mark) = (running.replica.log(), running.replica.high_watermark());
                 (log.end_offset(), mark.offset)
             })
         });
-        let first = marks.next().flatten();
-        self.truth.isr.len() == NODES
+        let first = high_watermarks.next().flatten();
+        self.committed_records.isr.len() == NODES
             && first.is_some_and(|(end, mark)| end == mark)
-            && marks.all(|mark| mark == first)
+            && high_watermarks.all(|mark| mark == first)
     }
 
     fn check_same(&self) -> Result<(), String> {

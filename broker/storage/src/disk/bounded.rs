@@ -15,11 +15,11 @@ use super::{Disk, DiskError, DiskFailure, DiskFile, FileIdentity, OpenMode};
 
 /// Maximum eviction candidates scanned per open. Dirty files are skipped, so they can exceed the
 /// bound.
-const LOOKS: usize = 64;
+const MAX_EVICTION_SCANS: usize = 64;
 /// Recently used files are also closed once the bound is exceeded by `1 / SLACK`.
 const SLACK: usize = 8;
 /// Number of files to close when descriptors run out.
-const CLOSED_IN_NEED: usize = 64;
+const EMERGENCY_EVICTIONS: usize = 64;
 
 /// A disk that closes idle long-lived files ([`Disk::open_kept`]) and reopens them on demand.
 /// Clones share the bound.
@@ -104,7 +104,7 @@ impl Shared {
         match call() {
             Err(error)
                 if error.failure == DiskFailure::Descriptors
-                    && self.close(CLOSED_IN_NEED, true) =>
+                    && self.close(EMERGENCY_EVICTIONS, true) =>
             {
                 call()
             }
@@ -152,13 +152,13 @@ impl Shared {
         }
     }
 
-    /// Closes up to `count` files, including recently used ones if `in_need`. Returns whether any
-    /// was closed.
-    fn close(&self, count: usize, in_need: bool) -> bool {
+    /// Closes up to `count` files, including recently used ones if `is_emergency`. Returns whether
+    /// any was closed.
+    fn close(&self, count: usize, is_emergency: bool) -> bool {
         // Drop references after unlocking, because dropping the last one takes the lock.
         let (mut held, mut closed, mut left) = (Vec::new(), Vec::new(), count);
         let files = &mut *self.files.lock();
-        for _ in 0..LOOKS.max(count).min(files.open.len().saturating_mul(2)) {
+        for _ in 0..MAX_EVICTION_SCANS.max(count).min(files.open.len().saturating_mul(2)) {
             if left == 0 {
                 break;
             }
@@ -167,7 +167,7 @@ impl Shared {
                 left -= 1;
                 continue;
             };
-            match file.try_close(in_need) {
+            match file.try_close(is_emergency) {
                 Some(Some(open)) => {
                     closed.push(open);
                     left -= 1;
@@ -225,14 +225,14 @@ impl KeptFile {
     }
 
     /// Returns `None` if the file stays tracked. Otherwise returns the handle, if it was closed.
-    fn try_close(&self, in_need: bool) -> Option<Option<Arc<dyn DiskFile>>> {
+    fn try_close(&self, is_emergency: bool) -> Option<Option<Arc<dyn DiskFile>>> {
         let mut slot = self.slot.try_lock()?;
         if slot.retired || slot.file.is_none() {
             // It cannot be reopened, so it stays open until dropped.
             return Some(None);
         }
         let used = self.used.swap(false, Ordering::Relaxed);
-        if (used && !in_need) || slot.dirty || slot.users > 0 {
+        if (used && !is_emergency) || slot.dirty || slot.users > 0 {
             return None;
         }
         Some(slot.file.take())

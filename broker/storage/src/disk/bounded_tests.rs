@@ -57,7 +57,7 @@ fn read(file: &dyn DiskFile) -> Result<String, DiskError> {
 }
 
 #[test]
-fn many_files_are_held_with_few_open() {
+fn limits_open_descriptors_for_many_files() {
     let on = fixture(4, usize::MAX);
     let files: Vec<_> = (0..100).map(|i| on.file(&format!("f{i}"))).collect();
     for round in 0..3 {

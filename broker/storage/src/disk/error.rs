@@ -83,8 +83,8 @@ impl DiskError {
     /// Returns whether earlier writes may be lost. A failed read or create affects one path, but a
     /// failed write, sync or rename implicates the whole device.
     pub fn leaves_in_doubt(&self) -> bool {
-        let concerns_one =
+        let affects_one_path =
             matches!(self.op, "open" | "read" | "list" | "look up" | "create directory");
-        !concerns_one && !self.is_transient() && self.failure != DiskFailure::NotFound
+        !affects_one_path && !self.is_transient() && self.failure != DiskFailure::NotFound
     }
 }

@@ -27,7 +27,7 @@ pub use os::OsDisk;
 pub use reserved::{OnRelease, Reserve, ReservedDisk, probe_room};
 
 /// Write size on file systems without preallocation.
-const ALLOCATED_AT_ONCE: usize = 64 * 1024;
+const ALLOCATION_CHUNK_BYTES: usize = 64 * 1024;
 
 /// How to open a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -113,7 +113,7 @@ pub trait Disk: Send + Sync + Debug {
 
 /// Fallback for file systems without preallocation.
 fn allocate_by_writing<F: DiskFile + ?Sized>(file: &F, bytes: u64) -> Result<(), DiskError> {
-    let (zeros, mut at) = (vec![0; ALLOCATED_AT_ONCE], 0);
+    let (zeros, mut at) = (vec![0; ALLOCATION_CHUNK_BYTES], 0);
     while at < bytes {
         let len = zeros.len().min(usize::try_from(bytes - at).unwrap_or(usize::MAX));
         file.write_at(&mut [IoSlice::new(&zeros[..len])], at)?;

@@ -36,7 +36,7 @@ impl Disk for OsDisk {
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        missing_is_fine(fs::remove_file(path)).map_err(|e| DiskError::new("remove", path, e))
+        ignore_not_found(fs::remove_file(path)).map_err(|e| DiskError::new("remove", path, e))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
@@ -65,13 +65,13 @@ impl Disk for OsDisk {
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        missing_is_fine(fs::remove_dir_all(dir))
+        ignore_not_found(fs::remove_dir_all(dir))
             .map_err(|e| DiskError::new("remove directory", dir, e))
     }
 
     fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        let folder = File::open(dir).map_err(|e| DiskError::new("open", dir, e))?;
-        folder.sync_all().map_err(|e| DiskError::new(super::error::SYNC_DIR, dir, e))
+        let directory = File::open(dir).map_err(|e| DiskError::new("open", dir, e))?;
+        directory.sync_all().map_err(|e| DiskError::new(super::error::SYNC_DIR, dir, e))
     }
 
     fn identity(&self, path: &Path) -> Result<Option<FileIdentity>, DiskError> {
@@ -79,7 +79,7 @@ impl Disk for OsDisk {
     }
 }
 
-fn missing_is_fine(result: io::Result<()>) -> io::Result<()> {
+fn ignore_not_found(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(()),
         other => other,

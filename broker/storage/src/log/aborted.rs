@@ -21,12 +21,13 @@ use crate::{Disk, DiskError, OpenMode};
 
 const VERSION: i16 = 0;
 /// Prefix of an empty file whose name holds the base offset of the first indexed segment.
-const LISTS_FROM: &str = "aborted-listed-from-";
+const FIRST_INDEXED_PREFIX: &str = "aborted-listed-from-";
 
 /// Returns the base offset of the first indexed segment, from the log's file names.
-pub(super) fn lists_from(names: &[String]) -> i64 {
-    let noted = names.iter().filter_map(|name| name.strip_prefix(LISTS_FROM)?.parse().ok());
-    noted.min().unwrap_or(i64::MAX)
+pub(super) fn first_txn_index_base(names: &[String]) -> i64 {
+    let recorded =
+        names.iter().filter_map(|name| name.strip_prefix(FIRST_INDEXED_PREFIX)?.parse().ok());
+    recorded.min().unwrap_or(i64::MAX)
 }
 
 /// A transaction that was aborted in this partition.
@@ -145,7 +146,7 @@ impl AbortedIndex {
     }
 
     /// Requires a file, because the log has transactions.
-    pub(super) fn want_file(&mut self) {
+    pub(super) fn require_file(&mut self) {
         self.has_file = true;
     }
 
@@ -212,7 +213,7 @@ impl Log {
         header: &BatchHeader,
         marker: TransactionMarker,
     ) -> Option<AbortedTransaction> {
-        self.active().aborted(AbortedIndex::want_file);
+        self.active().aborted(AbortedIndex::require_file);
         AbortedTransaction::ended_by(&self.producers, header, marker)
     }
 }
@@ -270,7 +271,7 @@ impl AbortedSearch {
     pub fn run(&self, cached: bool) -> Result<Option<Vec<AbortedTransaction>>, ReadError> {
         let mut found = Vec::new();
         for segment in &self.segments {
-            let mut indexes = segment.own_indexes()?;
+            let mut indexes = segment.lock_indexes()?;
             if !indexes.aborted.find((self.from, self.to), cached, &mut found)? {
                 return Ok(None);
             }
@@ -282,7 +283,7 @@ impl AbortedSearch {
 impl Log {
     /// Rebuilds transaction indexes that are missing, torn or possibly stale after a crash.
     pub(super) fn complete_aborted(&mut self, now_ms: i64) -> Result<(), OpenError> {
-        self.look_for_missing_lists()?;
+        self.find_missing_txn_indexes()?;
         let is_stale = |s: &Arc<Segment>| s.aborted(|list| list.state()) == AbortedState::Stale;
         let first = self.segments.iter().position(is_stale);
         let last = self.segments.iter().rposition(is_stale);
@@ -309,21 +310,21 @@ impl Log {
                 walk.skip(&header);
             }
         }
-        self.keep_completed_lists()
+        self.persist_rebuilt_txn_indexes()
     }
 
     /// Detects required indexes that are missing.
-    fn look_for_missing_lists(&self) -> Result<(), DiskError> {
+    fn find_missing_txn_indexes(&self) -> Result<(), DiskError> {
         let has_file = |s: &&Arc<Segment>| s.aborted(|list| list.has_file());
         let first = self.segments.iter().find(has_file).map_or(i64::MAX, |s| s.base_offset());
-        let first = first.min(self.lists_from);
+        let first = first.min(self.first_txn_index_base);
         for segment in &self.segments {
             let is_listed = segment.base_offset() >= first;
             let is_closed = !Arc::ptr_eq(segment, self.active());
             segment.aborted(|list| {
                 let is_new = is_listed && !list.has_file();
                 if is_listed {
-                    list.want_file();
+                    list.require_file();
                 }
                 match list.state() {
                     AbortedState::Missing if is_listed => list.set_state(AbortedState::Stale),
@@ -338,25 +339,30 @@ impl Log {
         Ok(())
     }
 
-    /// Calls [`Log::note_list`] for the active segment before it rolls.
-    pub(super) fn note_active_list(&self) -> Result<i64, DiskError> {
+    /// Calls [`Log::record_txn_index`] for the active segment before it rolls.
+    pub(super) fn record_active_txn_index(&self) -> Result<i64, DiskError> {
         let active = self.active();
-        self.note_list(active.base_offset(), active.aborted(|list| list.has_file()))
+        self.record_txn_index(active.base_offset(), active.aborted(|list| list.has_file()))
     }
 
     /// Records the first indexed segment before any index is written, and returns its base offset.
     /// Every later segment has an index, even if empty, so losses are detectable.
-    pub(super) fn note_list(&self, first: i64, has_list: bool) -> Result<i64, DiskError> {
-        if first >= self.lists_from || !has_list {
-            return Ok(self.lists_from);
+    pub(super) fn record_txn_index(
+        &self,
+        first: i64,
+        has_txn_index: bool,
+    ) -> Result<i64, DiskError> {
+        if first >= self.first_txn_index_base || !has_txn_index {
+            return Ok(self.first_txn_index_base);
         }
         // Only the name matters. It becomes durable with the segments' names.
-        self.disk.open(&self.dir.join(format!("{LISTS_FROM}{first:020}")), OpenMode::Create)?;
+        self.disk
+            .open(&self.dir.join(format!("{FIRST_INDEXED_PREFIX}{first:020}")), OpenMode::Create)?;
         self.shared.names().add();
         Ok(first)
     }
 
-    fn keep_completed_lists(&self) -> Result<(), OpenError> {
+    fn persist_rebuilt_txn_indexes(&self) -> Result<(), OpenError> {
         let active = self.active();
         for segment in &self.segments {
             segment.aborted(|list| {

@@ -7,24 +7,24 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use planted_bugs::planted;
 
 use super::shared::Files;
+use crate::dir_entries::DirEntries;
 use crate::log_dir::METADATA_FILE;
-use crate::names::Names;
 use crate::{Disk, DiskError, DiskFailure, OpenMode};
 
 /// A log's claim to its existing directory.
 #[derive(Debug)]
 pub(crate) struct Claim {
     /// The entries of the log directory.
-    folders: Arc<Names>,
+    parent_entries: Arc<DirEntries>,
     /// This entry's sequence number.
     number: u64,
     is_durable: AtomicBool,
 }
 
 impl Claim {
-    pub(crate) fn new(folders: Arc<Names>) -> Self {
-        let number = folders.add();
-        Self { folders, number, is_durable: AtomicBool::new(false) }
+    pub(crate) fn new(parent_entries: Arc<DirEntries>) -> Self {
+        let number = parent_entries.add();
+        Self { parent_entries, number, is_durable: AtomicBool::new(false) }
     }
 
     pub(super) fn is_durable(&self) -> bool {
@@ -32,7 +32,7 @@ impl Claim {
     }
 
     /// Marks the claim as durable after a clean shutdown.
-    pub(super) fn was_left_by_a_clean_stop(&self) {
+    pub(super) fn mark_durable(&self) {
         self.is_durable.store(true, Ordering::Release);
     }
 
@@ -45,7 +45,7 @@ impl Claim {
     ) -> Result<(), DiskError> {
         let Some(log_dir) = dir.parent().filter(|_| !self.is_durable()) else { return Ok(()) };
         sync_metadata(disk, dir)?;
-        self.folders.sync_up_to(self.number, || sync_dirs(disk, log_dir))?;
+        self.parent_entries.sync_up_to(self.number, || sync_dirs(disk, log_dir))?;
         self.is_durable.store(true, Ordering::Release);
         Ok(())
     }

@@ -64,8 +64,8 @@ impl FlushPlan {
     }
 
     fn sync_active(&self, active: &Segment) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
-        let _files = folder.files_to_sync();
+        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
+        let _files = dir_guard.files_to_sync();
         let failure = self.shared.failure();
         failure.check(&self.dir)?;
         self.shared.sync_active(&*self.disk, active)?;
@@ -73,8 +73,8 @@ impl FlushPlan {
     }
 
     fn sync_all(&self) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
-        let files = folder.files();
+        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
+        let files = dir_guard.files();
         let failure = self.shared.failure();
         failure.check(&self.dir)?;
         if let Err(error) = self.sync(&files) {
@@ -183,19 +183,19 @@ impl Log {
         // The next start need not read all batches.
         self.has_epochs_file = true;
         self.flush()?;
-        let written = self.write_for_a_clean_start();
+        let written = self.write_clean_shutdown_state();
         written.map_err(|error| self.disk_failed(error))
     }
 
-    fn write_for_a_clean_start(&self) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
-        let _files = folder.files();
+    fn write_clean_shutdown_state(&self) -> Result<(), DiskError> {
+        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
+        let _files = dir_guard.files();
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         if !self.producers.is_empty() {
             // The new snapshot may have overwritten the only existing one.
             Producers::sync_snapshots(&*self.disk, &self.dir, self.end_offset)?;
         }
-        self.note_active_list()?;
+        self.record_active_txn_index()?;
         self.active().seal()?;
         self.disk.sync_dir(&self.dir)
     }

@@ -1,6 +1,7 @@
 //! The in-memory tail of a partition, which serves recent small batches without system calls.
 //!
-//! Batches are copied, because a slice would keep its whole request frame alive, outside the budget.
+//! Batches are copied, because a slice would keep its whole request frame alive, outside the
+//! budget.
 
 use std::collections::VecDeque;
 
@@ -59,19 +60,19 @@ impl HotTail {
     fn evict(&mut self) -> bool {
         let Some(old) = self.batches.pop_front() else { return false };
         self.bytes -= old.bytes.len();
-        self.budget.give_back(old.bytes.len());
+        self.budget.release(old.bytes.len());
         true
     }
 
     /// Evicts batches before `offset`, which have been rewritten on disk.
-    pub(super) fn forget_before(&mut self, offset: i64) {
+    pub(super) fn evict_before(&mut self, offset: i64) {
         while self.batches.front().is_some_and(|batch| batch.base_offset < offset) {
             self.evict();
         }
     }
 
     pub(super) fn clear(&mut self) {
-        self.budget.give_back(self.bytes);
+        self.budget.release(self.bytes);
         self.bytes = 0;
         self.batches = VecDeque::new();
     }
@@ -116,6 +117,6 @@ impl HotTail {
 
 impl Drop for HotTail {
     fn drop(&mut self) {
-        self.budget.give_back(self.bytes);
+        self.budget.release(self.bytes);
     }
 }

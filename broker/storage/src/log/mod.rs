@@ -38,7 +38,7 @@ use crate::producers::Producers;
 use aborted::AbortedIndex;
 use hot::HotTail;
 use segment::Segment;
-use shared::InFolder;
+use shared::DirGuard;
 
 pub use aborted::{AbortedSearch, AbortedTransaction};
 pub(crate) use claim::Claim;
@@ -104,7 +104,7 @@ pub struct Log {
     hot: HotTail,
     producers: Producers,
     /// Base offset of the first segment with a transaction index, or `i64::MAX`.
-    lists_from: i64,
+    first_txn_index_base: i64,
     epochs: LeaderEpochs,
     /// The truncation count, used to invalidate flushes planned earlier.
     truncations: u64,
@@ -134,7 +134,7 @@ impl Log {
 
     /// Starts leader epoch `epoch` at the log end (KIP-101).
     pub fn begin_epoch(&mut self, epoch: i32) {
-        self.shared.clear_cut();
+        self.shared.clear_truncation();
         self.epochs.begin(epoch, self.end_offset);
     }
 
@@ -281,7 +281,7 @@ impl Log {
         marker: Option<TransactionMarker>,
         now_ms: i64,
     ) -> Result<Appended, AppendError> {
-        if self.failed || self.shared.has_left() || !self.check_offsets() {
+        if self.failed || self.shared.is_released() || !self.check_offsets() {
             return Err(AppendError::Failed);
         }
         if self.must_roll(header, now_ms) {
@@ -300,7 +300,7 @@ impl Log {
             self.shared.names().add();
         }
         self.end_offset = header.next_offset();
-        self.shared.clear_cut();
+        self.shared.clear_truncation();
         self.producers.update(header, marker, now_ms);
         Ok(Appended {
             base_offset: header.base_offset,
@@ -326,13 +326,13 @@ impl Log {
     /// Rejects all further writes, after the replica is removed or the log is closed.
     pub fn fail(&mut self) {
         self.failed = true;
-        self.shared.clear_cut();
+        self.shared.clear_truncation();
     }
 
     /// Returns a guard for modifying files, if the log is writable and owns its directory.
-    fn writable_dir<'a>(&self, shared: &'a LogShared) -> Option<InFolder<'a>> {
-        planted!(ReleasedDirModified, return shared.in_dir());
-        shared.in_dir().filter(|_| !self.failed)
+    fn writable_dir<'a>(&self, shared: &'a LogShared) -> Option<DirGuard<'a>> {
+        planted!(ReleasedDirModified, return shared.lock_dir());
+        shared.lock_dir().filter(|_| !self.failed)
     }
 
     fn must_roll(&self, header: &BatchHeader, now_ms: i64) -> bool {
@@ -359,12 +359,12 @@ impl Log {
     /// If files cannot be created. The old segment stays active.
     pub fn roll(&mut self, now_ms: i64) -> Result<(), DiskError> {
         let shared = Arc::clone(&self.shared);
-        let Some(folder) = self.writable_dir(&shared) else { return Ok(()) };
+        let Some(dir_guard) = self.writable_dir(&shared) else { return Ok(()) };
         if self.active().len() == 0 {
             return Ok(());
         }
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
-        self.begin_segment(&folder, now_ms)
+        self.begin_segment(&dir_guard, now_ms)
     }
 
     /// Closes the active segment if its first record is older than this.
@@ -377,11 +377,11 @@ impl Log {
         if is_old { self.roll(now_ms) } else { Ok(()) }
     }
 
-    fn begin_segment(&mut self, _folder: &InFolder<'_>, now_ms: i64) -> Result<(), DiskError> {
-        self.lists_from = self.note_active_list()?;
+    fn begin_segment(&mut self, _guard: &DirGuard<'_>, now_ms: i64) -> Result<(), DiskError> {
+        self.first_txn_index_base = self.record_active_txn_index()?;
         let new = Segment::create(&self.disk, &self.dir, self.end_offset)?;
         if self.active().aborted(|aborted| aborted.has_file()) {
-            new.aborted(AbortedIndex::want_file);
+            new.aborted(AbortedIndex::require_file);
         }
         self.unsynced.push(self.active().clone());
         self.segments.push(Arc::new(new));

@@ -9,7 +9,7 @@ use super::error::OpenError;
 use super::hot::HotTail;
 use super::read::{find, read_error};
 use super::segment::{LOG_SUFFIX, Segment, file_name};
-use super::segments::{Opener, tidy};
+use super::segments::{Opener, clean_up_dir};
 use super::walk::Walk;
 use super::{Log, LogShared, ReadError};
 use crate::epochs::LeaderEpochs;
@@ -74,13 +74,13 @@ impl Log {
     ) -> Result<(Self, RecoveryReport), OpenError> {
         let mut report = RecoveryReport::default();
         // Skip listing a new directory, since a topic may have thousands.
-        let (bases, lists_from) =
-            if state.is_new { (Vec::new(), i64::MAX) } else { tidy(&*disk, dir)? };
+        let (bases, first_txn_index_base) =
+            if state.is_new { (Vec::new(), i64::MAX) } else { clean_up_dir(&*disk, dir)? };
         // Before anything is repaired.
         let written_before_ms = written_before(&*disk, dir, &bases)?;
         // After a writeback error, the kernel may have marked unwritten pages clean.
-        let in_doubt = !state.clean && shared.failure().is_marked()?;
-        let opener = Opener { disk: &disk, dir, config: &config, state, in_doubt };
+        let is_cache_suspect = !state.clean && shared.failure().is_marked()?;
+        let opener = Opener { disk: &disk, dir, config: &config, state, is_cache_suspect };
         let (mut segments, mut end_offset) = opener.segments(&bases, &mut report)?;
         if segments.is_empty() || state.start_offset > end_offset {
             // The log is new, or DeleteRecords moved its start to the end.
@@ -110,7 +110,7 @@ impl Log {
         shared.names().add();
         // A clean shutdown skips logs that never had a record.
         if state.clean && !state.is_new && end_offset != 0 {
-            shared.claim().was_left_by_a_clean_stop();
+            shared.claim().mark_durable();
         }
         let mut log = Self {
             disk: disk.clone(),
@@ -125,7 +125,7 @@ impl Log {
             written_before_ms,
             hot: HotTail::new(budget),
             producers: Producers::default(),
-            lists_from,
+            first_txn_index_base,
             epochs: LeaderEpochs::default(),
             truncations: 0,
             failed: false,
@@ -204,14 +204,14 @@ impl Log {
     /// which must have the same end offset.
     pub fn take_state_of(&mut self, other: &Log) {
         self.producers = other.producers.clone();
-        self.epochs.take_over(&other.epochs);
+        self.epochs.copy_from(&other.epochs);
         self.has_epochs_file = true;
         self.advance_start(other.start_offset());
         self.shared.set_compacted(other.shared.compacted());
     }
 
     /// Persists the compaction progress.
-    pub(crate) fn note_compacted(&self) -> Result<(), DiskError> {
+    pub(crate) fn write_compaction_progress(&self) -> Result<(), DiskError> {
         match self.shared.compacted() {
             nothing if nothing == Default::default() => Ok(()),
             reached => progress::write(&*self.disk, &self.dir, reached),

@@ -16,7 +16,7 @@ use crate::{Disk, DiskError, DiskFailure, DiskFile, OpenMode};
 
 /// No record yet: Kafka's value for "no timestamp".
 const NO_TIMESTAMP: i64 = -1;
-/// Buffer size of [`Segment::write_again`].
+/// Buffer size of [`Segment::rewrite_from`].
 const REWRITE_CHUNK_BYTES: usize = 1024 * 1024;
 
 pub(crate) const LOG_SUFFIX: &str = ".log";
@@ -243,14 +243,14 @@ impl Segment {
             // Positions fit: a segment is closed before 2^31 bytes, and one batch cannot exceed
             // that.
             indexes.offsets.push(OffsetEntry { relative_offset, position: position as u32 })?;
-            self.note_time(indexes)?;
+            self.update_time_index(indexes)?;
             indexes.since_last = 0;
         }
         indexes.since_last += header.size() as u64;
         Ok(())
     }
 
-    fn note_time(&self, indexes: &mut Indexes) -> Result<(), DiskError> {
+    fn update_time_index(&self, indexes: &mut Indexes) -> Result<(), DiskError> {
         let timestamp = self.max_timestamp();
         if timestamp > indexes.times.last().map_or(NO_TIMESTAMP, |t| t.timestamp) {
             let offset = self.max_timestamp_offset.load(Ordering::Relaxed);
@@ -287,7 +287,7 @@ impl Segment {
     }
 
     /// Marks the transaction index as possibly incomplete.
-    pub(super) fn doubt_aborted(&self, disk: &Arc<dyn Disk>) {
+    pub(super) fn mark_txn_index_stale(&self, disk: &Arc<dyn Disk>) {
         if self.aborted(|list| list.has_file()) {
             self.set_aborted(AbortedIndex::stale(
                 disk.clone(),
@@ -313,7 +313,7 @@ impl Segment {
     }
 
     /// Rewrites the file from `start`, so that the next sync really writes it to disk.
-    pub(super) fn write_again(&self, start: u64) -> Result<(), DiskError> {
+    pub(super) fn rewrite_from(&self, start: u64) -> Result<(), DiskError> {
         let (mut at, end) = (start, self.len());
         let mut chunk = vec![0; REWRITE_CHUNK_BYTES];
         while at < end {
@@ -338,7 +338,7 @@ impl Segment {
             // Removed by retention or truncation during a flush.
             return Ok(());
         }
-        self.note_time(indexes)?;
+        self.update_time_index(indexes)?;
         indexes.offsets.seal()?;
         indexes.times.seal()?;
         indexes.aborted.seal()
@@ -448,7 +448,7 @@ impl Segment {
         offset: i64,
         cached: bool,
     ) -> Result<Option<u64>, DiskError> {
-        let found = self.own_indexes()?.offsets.floor(offset - self.base_offset, cached)?;
+        let found = self.lock_indexes()?.offsets.floor(offset - self.base_offset, cached)?;
         Ok(found.map(|entry| entry.map_or(0, |e| u64::from(e.position))))
     }
 
@@ -460,7 +460,7 @@ impl Segment {
         cached: bool,
     ) -> Result<Option<u64>, DiskError> {
         let within = |entry: &OffsetEntry| u64::from(entry.position) <= position;
-        let found = self.own_indexes()?.offsets.last_of(within, cached)?;
+        let found = self.lock_indexes()?.offsets.last_of(within, cached)?;
         Ok(found.map(|entry| entry.map_or(0, |e| u64::from(e.position))))
     }
 
@@ -472,20 +472,20 @@ impl Segment {
         cached: bool,
     ) -> Result<Option<Option<i64>>, DiskError> {
         let before = |entry: &OffsetEntry| u64::from(entry.position) < position;
-        let found = self.own_indexes()?.offsets.first_after(before, cached)?;
+        let found = self.lock_indexes()?.offsets.first_after(before, cached)?;
         let offset = |entry: OffsetEntry| self.base_offset + i64::from(entry.relative_offset) + 1;
         Ok(found.map(|entry| entry.map(offset)))
     }
 
     /// Returns the offset at which to start a search for `timestamp`.
     pub(super) fn offset_before_time(&self, timestamp: i64) -> Result<i64, DiskError> {
-        let found = self.own_indexes()?.times.floor(timestamp - 1, false)?.flatten();
+        let found = self.lock_indexes()?.times.floor(timestamp - 1, false)?.flatten();
         Ok(found.map_or(self.base_offset, |e| self.base_offset + i64::from(e.relative_offset)))
     }
 
     /// Locks the indexes. Fails if compaction replaced the segment, so the caller must query the
     /// log again.
-    pub(super) fn own_indexes(&self) -> Result<MutexGuard<'_, Indexes>, DiskError> {
+    pub(super) fn lock_indexes(&self) -> Result<MutexGuard<'_, Indexes>, DiskError> {
         let indexes = self.indexes.lock();
         if indexes.replaced {
             return Err(DiskError::new("open", &self.path, io::ErrorKind::NotFound.into()));
@@ -495,7 +495,7 @@ impl Segment {
 
     /// Deletes the index files before a compaction swap, so a crash cannot pair them with the new
     /// log file.
-    pub(super) fn leave_indexes(&self, disk: &dyn Disk) -> Result<(), DiskError> {
+    pub(super) fn detach_indexes(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         (indexes.removed, indexes.replaced) = (true, true);
         self.remove_indexes(disk)

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use planted_bugs::planted;
 use protocol::records::BatchHeader;
 
-use super::aborted::{AbortedState, lists_from};
+use super::aborted::{AbortedState, first_txn_index_base};
 use super::compaction::swap;
 use super::config::LogConfig;
 use super::error::OpenError;
@@ -17,7 +17,7 @@ use crate::{Disk, DiskError};
 
 /// Cleans up interrupted operations. Returns the sorted base offsets and that of the first segment
 /// with a transaction index.
-pub(super) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64), DiskError> {
+pub(super) fn clean_up_dir(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64), DiskError> {
     let mut names = disk.list(dir)?;
     if swap::finish(disk, dir, &names)? {
         names = disk.list(dir)?;
@@ -33,7 +33,7 @@ pub(super) fn tidy(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64), DiskE
             disk.remove(&dir.join(name))?;
         }
     }
-    Ok((bases, lists_from(&names)))
+    Ok((bases, first_txn_index_base(&names)))
 }
 
 /// Opens and recovers a log's segments.
@@ -43,7 +43,7 @@ pub(super) struct Opener<'a> {
     pub(super) config: &'a LogConfig,
     pub(super) state: OpenState,
     /// Whether unflushed data must be rewritten.
-    pub(super) in_doubt: bool,
+    pub(super) is_cache_suspect: bool,
 }
 
 /// The segments that are open, and where the last one ends.
@@ -94,17 +94,17 @@ impl Opener<'_> {
     ) -> Result<(), OpenError> {
         for (i, base) in bases.iter().enumerate().take(count) {
             let (segment, scan) = self.segment(*base, false, report)?;
-            let is_whole = match bases.get(i + 1) {
+            let is_complete = match bases.get(i + 1) {
                 Some(next) => scan.next_offset == *next,
                 // After a clean shutdown, a missing end means deletion or a restored older copy.
                 None => scan.next_offset >= self.state.recovery_point,
             };
-            if scan.bad.is_some() || !is_whole {
+            if scan.bad.is_some() || !is_complete {
                 return Err(missing(&segment, scan));
             }
             if !self.state.clean && bases.get(i + 1) == Some(&self.state.recovery_point) {
                 // The last flush may predate the roll, so the transaction index may be stale.
-                segment.doubt_aborted(self.disk);
+                segment.mark_txn_index_stale(self.disk);
             }
             opened.add(segment, scan.next_offset);
         }
@@ -132,7 +132,7 @@ impl Opener<'_> {
                 report.truncated_bytes += segment.len() - scan.valid;
                 segment.truncate(scan.valid)?;
             }
-            self.bring_to_disk(&segment, is_last)?;
+            self.sync_recovered_segment(&segment, is_last)?;
             opened.add(segment, end_offset);
             if is_torn {
                 return self.drop_from(&bases[i + 1..], end_offset, report);
@@ -160,12 +160,12 @@ impl Opener<'_> {
 
     /// Syncs a segment before the next one is opened, so that few are held open. The active one is
     /// left to the log's first flush.
-    fn bring_to_disk(&self, segment: &Segment, is_active: bool) -> Result<(), OpenError> {
-        if self.in_doubt {
+    fn sync_recovered_segment(&self, segment: &Segment, is_active: bool) -> Result<(), OpenError> {
+        if self.is_cache_suspect {
             let from = self.state.recovery_point;
             let found = find(segment, from, segment.len(), false).map_err(open_error)?.flatten();
             if let Some((position, _)) = found {
-                segment.write_again(position)?;
+                segment.rewrite_from(position)?;
             }
         }
         if !is_active {
@@ -204,11 +204,11 @@ impl Opener<'_> {
         report: &mut RecoveryReport,
     ) -> Result<(Segment, Scan), OpenError> {
         let interval = self.config.index_interval_bytes;
-        let nobody = &mut |_: &_| {};
+        let ignore = &mut |_: &_| {};
         if !unflushed {
             let (segment, indexed) = Segment::open(self.disk, self.dir, base, true)?;
             if let Some(start) = segment.last_indexed_position().filter(|_| indexed) {
-                let scan = segment.scan(start, i64::MAX, interval, nobody)?;
+                let scan = segment.scan(start, i64::MAX, interval, ignore)?;
                 if scan.bad.is_none() {
                     if start > 0 {
                         let first = segment.load_first_timestamp();
@@ -228,12 +228,12 @@ impl Opener<'_> {
         // The indexed markers may have been lost in the crash.
         segment.aborted(|list| list.remove())?;
         let mut has_markers = false;
-        let look = &mut |header: &BatchHeader| has_markers |= header.is_control();
-        let scan = segment.scan(0, verify_from, interval, look)?;
+        let visit = &mut |header: &BatchHeader| has_markers |= header.is_control();
+        let scan = segment.scan(0, verify_from, interval, visit)?;
         planted!(TailAbortsLost, has_markers = false);
         if has_markers {
             segment.aborted(|list| {
-                list.want_file();
+                list.require_file();
                 list.set_state(AbortedState::Stale);
             });
         }

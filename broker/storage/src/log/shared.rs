@@ -10,15 +10,15 @@ use planted_bugs::planted;
 use super::claim::Claim;
 use super::compaction::progress::Progress;
 use super::syncing::Syncs;
+use crate::dir_entries::DirEntries;
 use crate::epochs::EpochsFile;
 use crate::failure::LogDirFailure;
-use crate::names::Names;
 use crate::{Disk, DiskError};
 
 /// No high watermark has been noted.
 const UNKNOWN: i64 = i64::MIN;
 /// No truncation is prepared.
-const NO_CUT: i64 = i64::MAX;
+const NO_TRUNCATION: i64 = i64::MAX;
 
 /// The shared state of one open log. Checkpoints are written from it, so they never describe an
 /// earlier log of the same name.
@@ -28,17 +28,17 @@ pub(crate) struct LogShared {
     start_offset: AtomicI64,
     high_watermark: AtomicI64,
     /// The log end after the prepared truncation.
-    cut: AtomicI64,
+    truncation_limit: AtomicI64,
     compacted: Mutex<Progress>,
     /// The version of the leader epochs on disk.
     epochs_written: AtomicU64,
     /// Held shared to modify the directory's files, and exclusively to remove it.
-    folder: RwLock<()>,
+    dir_lock: RwLock<()>,
     /// Whether the directory is being removed, after which another log may reuse its name.
-    left: AtomicBool,
+    released: AtomicBool,
     files: RwLock<Files>,
     /// The directory's entries.
-    names: Names,
+    names: DirEntries,
     claim: Claim,
     syncs: Syncs,
     failure: Arc<LogDirFailure>,
@@ -46,16 +46,16 @@ pub(crate) struct LogShared {
 
 /// A guard for accessing the log's files by path. The log owns its directory while one is held.
 #[derive(Debug)]
-pub(super) struct InFolder<'a> {
+pub(super) struct DirGuard<'a> {
     shared: &'a LogShared,
-    _stays: RwLockReadGuard<'a, ()>,
+    _lock: RwLockReadGuard<'a, ()>,
 }
 
 /// A token for exclusive flushing or truncation. Syncs of only the active segment share it.
 #[derive(Debug, Default)]
 pub(super) struct Files(());
 
-impl InFolder<'_> {
+impl DirGuard<'_> {
     /// Waits for the flushes that are under way, if any.
     pub(super) fn files(&self) -> RwLockWriteGuard<'_, Files> {
         self.shared.files.write()
@@ -73,13 +73,13 @@ impl LogShared {
             recovery_point: AtomicI64::new(0),
             start_offset: AtomicI64::new(0),
             high_watermark: AtomicI64::new(UNKNOWN),
-            cut: AtomicI64::new(NO_CUT),
+            truncation_limit: AtomicI64::new(NO_TRUNCATION),
             compacted: Mutex::default(),
             epochs_written: AtomicU64::new(0),
-            folder: RwLock::default(),
-            left: AtomicBool::new(false),
+            dir_lock: RwLock::default(),
+            released: AtomicBool::new(false),
             files: RwLock::default(),
-            names: Names::default(),
+            names: DirEntries::default(),
             claim,
             syncs: Syncs::default(),
             failure,
@@ -88,7 +88,7 @@ impl LogShared {
 
     /// Returns the recovery point, capped by any prepared truncation.
     pub(crate) fn recovery_point(&self) -> i64 {
-        self.limited(&self.recovery_point)
+        self.capped(&self.recovery_point)
     }
 
     pub(super) fn set_recovery_point(&self, offset: i64) {
@@ -106,7 +106,7 @@ impl LogShared {
 
     /// Returns the log start offset, capped by any prepared truncation.
     pub(crate) fn start_to_checkpoint(&self) -> i64 {
-        self.limited(&self.start_offset)
+        self.capped(&self.start_offset)
     }
 
     pub(super) fn set_start_offset(&self, offset: i64) {
@@ -118,28 +118,28 @@ impl LogShared {
     }
 
     /// Reads the cap first: once it is cleared, the truncated offset is visible.
-    fn limited(&self, offset: &AtomicI64) -> i64 {
-        let cut = self.cut.load(Ordering::Acquire);
-        offset.load(Ordering::Acquire).min(cut)
+    fn capped(&self, offset: &AtomicI64) -> i64 {
+        let truncation_limit = self.truncation_limit.load(Ordering::Acquire);
+        offset.load(Ordering::Acquire).min(truncation_limit)
     }
 
     /// Caps checkpoints at `end` until the truncation completes or is abandoned.
-    pub(super) fn prepare_cut(&self, end: i64) {
-        self.cut.fetch_min(end, Ordering::AcqRel);
+    pub(super) fn begin_truncation(&self, end: i64) {
+        self.truncation_limit.fetch_min(end, Ordering::AcqRel);
     }
 
     /// Records a completed truncation to `end`.
-    pub(super) fn cut_made(&self, end: i64) {
+    pub(super) fn finish_truncation(&self, end: i64) {
         self.recovery_point.fetch_min(end, Ordering::AcqRel);
         // As in Kafka. A start past the end would mark missing records as durable.
         self.start_offset.fetch_min(end, Ordering::AcqRel);
-        self.clear_cut();
+        self.clear_truncation();
     }
 
     /// Clears the cap after a truncation completes or is abandoned.
-    pub(super) fn clear_cut(&self) {
-        if self.cut.load(Ordering::Relaxed) != NO_CUT {
-            self.cut.store(NO_CUT, Ordering::Release);
+    pub(super) fn clear_truncation(&self) {
+        if self.truncation_limit.load(Ordering::Relaxed) != NO_TRUNCATION {
+            self.truncation_limit.store(NO_TRUNCATION, Ordering::Release);
         }
     }
 
@@ -182,18 +182,18 @@ impl LogShared {
     }
 
     /// Returns a guard for modifying files, or `None` if the log has released its directory.
-    pub(super) fn in_dir(&self) -> Option<InFolder<'_>> {
-        let _stays = self.folder.read();
-        planted!(ReleasedDirModified, return Some(InFolder { shared: self, _stays }));
-        (!self.has_left()).then_some(InFolder { shared: self, _stays })
+    pub(super) fn lock_dir(&self) -> Option<DirGuard<'_>> {
+        let _lock = self.dir_lock.read();
+        planted!(ReleasedDirModified, return Some(DirGuard { shared: self, _lock }));
+        (!self.is_released()).then_some(DirGuard { shared: self, _lock })
     }
 
     /// Returns whether the log has released its directory.
-    pub(super) fn has_left(&self) -> bool {
-        self.left.load(Ordering::Acquire)
+    pub(super) fn is_released(&self) -> bool {
+        self.released.load(Ordering::Acquire)
     }
 
-    pub(super) fn names(&self) -> &Names {
+    pub(super) fn names(&self) -> &DirEntries {
         &self.names
     }
 
@@ -210,9 +210,9 @@ impl LogShared {
     }
 
     /// Releases the directory before it is removed or renamed, waiting for in-flight operations.
-    pub(crate) fn leave(&self) {
+    pub(crate) fn release_dir(&self) {
         // Set this first, so that a running compaction stops early.
-        self.left.store(true, Ordering::Release);
-        drop(self.folder.write());
+        self.released.store(true, Ordering::Release);
+        drop(self.dir_lock.write());
     }
 }

@@ -26,7 +26,7 @@ struct State {
 }
 
 /// A sync that is running, until it is dropped.
-struct Turn<'a> {
+struct SyncGuard<'a> {
     syncs: &'a Syncs,
     number: u64,
     uses_own: bool,
@@ -35,24 +35,24 @@ struct Turn<'a> {
 }
 
 impl State {
-    fn begin<'a>(&mut self, syncs: &'a Syncs, uses_own: bool) -> Turn<'a> {
+    fn begin<'a>(&mut self, syncs: &'a Syncs, uses_own: bool) -> SyncGuard<'a> {
         let (number, before) = (self.next, self.running.clone());
         self.next += 1;
         self.running.push(number);
         self.own_in_use |= uses_own;
-        Turn { syncs, number, uses_own, before }
+        SyncGuard { syncs, number, uses_own, before }
     }
 }
 
 impl Syncs {
     /// Claims the segment's primary handle if it is free.
-    fn try_own(&self) -> Option<Turn<'_>> {
+    fn try_own(&self) -> Option<SyncGuard<'_>> {
         let state = &mut *self.state.lock();
         (!state.own_in_use).then(|| state.begin(self, true))
     }
 
     /// Waits for and claims the segment's primary handle.
-    fn own(&self) -> Turn<'_> {
+    fn own(&self) -> SyncGuard<'_> {
         let mut state = self.state.lock();
         while state.own_in_use {
             self.ended.wait(&mut state);
@@ -60,13 +60,13 @@ impl Syncs {
         state.begin(self, true)
     }
 
-    fn other(&self) -> Turn<'_> {
+    fn other(&self) -> SyncGuard<'_> {
         self.state.lock().begin(self, false)
     }
 }
 
-impl Turn<'_> {
-    fn wait_for_those_before(&self) {
+impl SyncGuard<'_> {
+    fn wait_for_earlier_syncs(&self) {
         let mut state = self.syncs.state.lock();
         while state.running.iter().any(|running| self.before.contains(running)) {
             self.syncs.ended.wait(&mut state);
@@ -74,7 +74,7 @@ impl Turn<'_> {
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for SyncGuard<'_> {
     fn drop(&mut self) {
         let state = &mut *self.syncs.state.lock();
         state.running.retain(|running| *running != self.number);
@@ -87,13 +87,13 @@ impl LogShared {
     /// Syncs the active segment, while other threads may be doing the same. A failure is recorded.
     pub(super) fn sync_active(&self, disk: &dyn Disk, active: &Segment) -> Result<(), DiskError> {
         let syncs = self.syncs();
-        if let Some(_turn) = syncs.try_own() {
+        if let Some(_guard) = syncs.try_own() {
             return self.recorded(active.sync());
         }
         let file = match disk.open(active.path(), OpenMode::Write) {
             Ok(file) => file,
             Err(error) if error.is_transient() => {
-                let _turn = syncs.own();
+                let _guard = syncs.own();
                 return self.recorded(active.sync());
             }
             // The segment was rolled and deleted by retention.
@@ -106,7 +106,7 @@ impl LogShared {
         // waited for.
         let turn = syncs.other();
         self.recorded(active.file().sync_through(&*file))?;
-        turn.wait_for_those_before();
+        turn.wait_for_earlier_syncs();
         Ok(())
     }
 

@@ -42,8 +42,8 @@ impl TimeSearch {
     pub fn first_at(&self, timestamp: i64) -> Result<Option<TimestampedOffset>, ReadError> {
         for segment in self.segments.iter().filter(|s| s.max_timestamp() >= timestamp) {
             let from = segment.offset_before_time(timestamp)?.max(self.start_offset);
-            let wanted = |at: i64| at >= timestamp;
-            if let Some(found) = self.search(segment, from, &wanted)? {
+            let is_match = |at: i64| at >= timestamp;
+            if let Some(found) = self.search(segment, from, &is_match)? {
                 return Ok(Some(found));
             }
         }
@@ -63,14 +63,14 @@ impl TimeSearch {
             return Ok(Some(found));
         }
         // The record was compacted away.
-        match self.newest_left()? {
+        match self.max_retained_timestamp()? {
             newest @ 0.. => self.first_at(newest),
             _ => Ok(None),
         }
     }
 
     /// Returns the max timestamp of non-empty batches, since emptied ones keep their old timestamp.
-    fn newest_left(&self) -> Result<i64, ReadError> {
+    fn max_retained_timestamp(&self) -> Result<i64, ReadError> {
         let mut segments: Vec<_> = self.segments.iter().collect();
         segments.sort_unstable_by_key(|segment| Reverse(segment.max_timestamp()));
         let mut newest = -1;
@@ -95,7 +95,7 @@ impl TimeSearch {
         &self,
         segment: &Segment,
         from: i64,
-        wanted: &dyn Fn(i64) -> bool,
+        is_match: &dyn Fn(i64) -> bool,
     ) -> Result<Option<TimestampedOffset>, ReadError> {
         let end = segment.len();
         let Some(Some((start, _))) = find(segment, from, end, false)? else { return Ok(None) };
@@ -103,8 +103,8 @@ impl TimeSearch {
         loop {
             let header = walk.peek().map_err(|e| read_error(segment, walk.position(), e))?;
             let Some(header) = header else { return Ok(None) };
-            if wanted(header.max_timestamp) {
-                let found = self.in_batch(segment, walk.position(), &header, wanted);
+            if is_match(header.max_timestamp) {
+                let found = self.in_batch(segment, walk.position(), &header, is_match);
                 let found = found.map_err(|e| read_error(segment, walk.position(), e))?;
                 if found.is_some() {
                     return Ok(found);
@@ -119,7 +119,7 @@ impl TimeSearch {
         segment: &Segment,
         position: u64,
         header: &BatchHeader,
-        wanted: &dyn Fn(i64) -> bool,
+        is_match: &dyn Fn(i64) -> bool,
     ) -> Result<Option<TimestampedOffset>, WalkError> {
         let bytes = copy(segment, position, header.size()).map_err(|e| match e {
             ReadError::Disk(e) => WalkError::Disk(e),
@@ -128,7 +128,7 @@ impl TimeSearch {
         let records = Batch::parse(&bytes).and_then(|b| b.records()).map_err(WalkError::Bad)?;
         for record in records {
             let record = record.map_err(WalkError::Bad)?;
-            if record.offset >= self.start_offset && wanted(record.timestamp) {
+            if record.offset >= self.start_offset && is_match(record.timestamp) {
                 return Ok(Some(TimestampedOffset {
                     offset: record.offset,
                     timestamp: record.timestamp,

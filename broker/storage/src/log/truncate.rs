@@ -5,7 +5,7 @@ use super::compaction::progress;
 use super::error::{OpenError, ReadError};
 use super::read::{find, read_error};
 use super::segment::Segment;
-use super::shared::{Files, InFolder, LogShared};
+use super::shared::{DirGuard, Files, LogShared};
 use super::walk::Walk;
 use super::{Log, OffsetPosition};
 use crate::DiskError;
@@ -22,18 +22,18 @@ impl Log {
     pub fn prepare_truncation(&mut self, offset: i64) {
         if !self.failed {
             self.truncations += 1;
-            self.shared.prepare_cut(self.left_by(offset));
+            self.shared.begin_truncation(self.end_after_truncation(offset));
         }
     }
 
     /// Returns the log end after truncating at `offset`: the start of its batch.
-    fn left_by(&self, offset: i64) -> i64 {
+    fn end_after_truncation(&self, offset: i64) -> i64 {
         if offset >= self.end_offset {
             return offset;
         }
         let bound = self.bound(offset);
         let segment = self.segments.iter().find(|s| s.base_offset() == bound.segment_base);
-        match segment.map(|segment| cut_at(segment, offset)) {
+        match segment.map(|segment| truncation_point(segment, offset)) {
             Some(Ok((_, end))) => offset.min(end),
             // If it is unreadable, the segment base is a lower bound.
             _ => offset.min(bound.segment_base),
@@ -54,8 +54,8 @@ impl Log {
             return Ok(self.reset_to(offset, now_ms)?);
         }
         let shared = Arc::clone(&self.shared);
-        let folder = self.dir_to_cut(&shared)?;
-        let files = folder.files();
+        let dir_guard = self.lock_dir_for_truncation(&shared)?;
+        let files = dir_guard.files();
         let truncated = match shared.failure().check(&self.dir) {
             Ok(()) => self.truncate(offset, now_ms),
             Err(error) => Err(error.into()),
@@ -76,8 +76,8 @@ impl Log {
     /// except that lack of space or descriptors for the new segment changes nothing.
     pub fn reset_to(&mut self, offset: i64, now_ms: i64) -> Result<(), DiskError> {
         let shared = Arc::clone(&self.shared);
-        let folder = self.dir_to_cut(&shared)?;
-        let files = folder.files();
+        let dir_guard = self.lock_dir_for_truncation(&shared)?;
+        let files = dir_guard.files();
         let checked = shared.failure().check(&self.dir);
         let new = checked.and_then(|()| Segment::create(&self.disk, &self.dir, offset));
         let reset = match new {
@@ -88,7 +88,10 @@ impl Log {
         reset.inspect_err(|error| self.failed_permanently(error))
     }
 
-    fn dir_to_cut<'a>(&self, shared: &'a LogShared) -> Result<InFolder<'a>, DiskError> {
+    fn lock_dir_for_truncation<'a>(
+        &self,
+        shared: &'a LogShared,
+    ) -> Result<DirGuard<'a>, DiskError> {
         self.writable_dir(shared).ok_or_else(|| {
             let source = io::Error::other("the log no longer accepts writes");
             DiskError::new("truncate", &self.dir, source)
@@ -130,7 +133,7 @@ impl Log {
         self.shared.set_start_offset(offset);
         // An empty log has nothing to lose and may still restart at a lower offset.
         self.shared.set_recovery_point(0);
-        self.shared.clear_cut();
+        self.shared.clear_truncation();
         self.active_since_ms = now_ms;
         self.shared.names().add();
         self.has_epochs_file = true;
@@ -146,7 +149,7 @@ impl Log {
     fn truncate(&mut self, offset: i64, now_ms: i64) -> Result<(), OpenError> {
         if offset >= self.end_offset {
             self.epochs.truncate_from_end(self.end_offset);
-            self.shared.clear_cut();
+            self.shared.clear_truncation();
             return Ok(());
         }
         let mut offset = offset;
@@ -165,19 +168,19 @@ impl Log {
         let (position, end) = if active.base_offset() >= offset {
             (0, offset)
         } else {
-            cut_at(&active, offset).map_err(super::open::open_error)?
+            truncation_point(&active, offset).map_err(super::open::open_error)?
         };
         offset = offset.min(end);
         if position < active.len() {
             self.cut(&active, position, offset)?;
         }
         self.end_offset = offset;
-        self.shared.cut_made(offset);
+        self.shared.finish_truncation(offset);
         self.epochs.truncate_from_end(offset);
         let before = std::mem::take(&mut self.producers);
         let epochs = std::mem::take(&mut self.epochs);
         self.rebuild_state(Some(epochs), now_ms)?;
-        self.producers.keep_ended(&before, offset);
+        self.producers.restore_ended(&before, offset);
         self.disk.sync_dir(&self.dir)?;
         Ok(())
     }
@@ -224,30 +227,34 @@ impl Log {
     ) -> Result<usize, DiskError> {
         let shared = Arc::clone(&self.shared);
         // The topic may have been deleted and the directory reused by another log.
-        let Some(folder) = self.writable_dir(&shared) else { return Ok(0) };
-        let removed = self.remove_expired(&folder, high_watermark, now_ms);
+        let Some(dir_guard) = self.writable_dir(&shared) else { return Ok(0) };
+        let removed = self.remove_expired(&dir_guard, high_watermark, now_ms);
         removed.map_err(|error| self.disk_failed(error))
     }
 
     fn remove_expired(
         &mut self,
-        folder: &InFolder<'_>,
+        dir_guard: &DirGuard<'_>,
         high_watermark: i64,
         now_ms: i64,
     ) -> Result<usize, DiskError> {
         // Delete first, to free space for a new segment on a full disk.
-        let mut removed = self.remove_closed(folder, high_watermark, now_ms)?;
-        if self.config.delete && self.nothing_is_kept(now_ms) {
-            unless_full(self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset))?;
-            self.begin_segment(folder, now_ms)?;
-            removed += self.remove_closed(folder, high_watermark, now_ms)?;
+        let mut removed = self.remove_closed(dir_guard, high_watermark, now_ms)?;
+        if self.config.delete && self.is_fully_expired(now_ms) {
+            ignore_disk_full(self.producers.write_snapshot(
+                &*self.disk,
+                &self.dir,
+                self.end_offset,
+            ))?;
+            self.begin_segment(dir_guard, now_ms)?;
+            removed += self.remove_closed(dir_guard, high_watermark, now_ms)?;
         }
         Ok(removed)
     }
 
     fn remove_closed(
         &mut self,
-        folder: &InFolder<'_>,
+        dir_guard: &DirGuard<'_>,
         high_watermark: i64,
         now_ms: i64,
     ) -> Result<usize, DiskError> {
@@ -266,12 +273,12 @@ impl Log {
             size -= len;
             count += 1;
         }
-        self.remove_first(folder, count)?;
+        self.remove_first(dir_guard, count)?;
         Ok(count)
     }
 
     /// Returns whether the active segment should be deleted too.
-    fn nothing_is_kept(&self, now_ms: i64) -> bool {
+    fn is_fully_expired(&self, now_ms: i64) -> bool {
         let last = self.segments.len() - 1;
         let has_records = self.segments[last].len() > 0;
         (has_records && self.config.retention_bytes == 0) || self.is_expired(last, now_ms)
@@ -290,15 +297,15 @@ impl Log {
         newest.is_some_and(|newest| now_ms.saturating_sub(newest) > self.config.retention_ms)
     }
 
-    fn remove_first(&mut self, folder: &InFolder<'_>, count: usize) -> Result<(), DiskError> {
-        let Some(first_left) = self.segments.get(count).map(|s| s.base_offset()) else {
+    fn remove_first(&mut self, dir_guard: &DirGuard<'_>, count: usize) -> Result<(), DiskError> {
+        let Some(first_retained) = self.segments.get(count).map(|s| s.base_offset()) else {
             return Ok(());
         };
         if count == 0 {
             return Ok(());
         }
-        unless_full(self.keep_epochs(folder))?;
-        unless_full(self.keep_producers(first_left))?;
+        ignore_disk_full(self.persist_epochs(dir_guard))?;
+        ignore_disk_full(self.persist_producers(first_retained))?;
         // One by one, oldest first: a crash or an error in between leaves a log without a gap.
         for _ in 0..count {
             self.shared.raise_start_offset(self.segments[1].base_offset());
@@ -307,24 +314,24 @@ impl Log {
             old.remove(&*self.disk)?;
         }
         // Keep snapshots for the remaining batches before the log start, which depend on them.
-        Producers::remove_snapshots(&*self.disk, &self.dir, first_left)?;
+        Producers::remove_snapshots(&*self.disk, &self.dir, first_retained)?;
         self.epochs.truncate_from_start(self.start_offset());
         Ok(())
     }
 
     /// Persists the leader epochs before deleting the batches they could be rebuilt from.
-    fn keep_epochs(&mut self, folder: &InFolder<'_>) -> Result<(), DiskError> {
+    fn persist_epochs(&mut self, dir_guard: &DirGuard<'_>) -> Result<(), DiskError> {
         let unwritten = self.epochs.unwritten(self.shared.epochs_written(), self.end_offset);
         let Some(epochs) = unwritten else { return Ok(()) };
-        self.shared.write_epochs(&folder.files(), &epochs, &*self.disk, &self.dir)
+        self.shared.write_epochs(&dir_guard.files(), &epochs, &*self.disk, &self.dir)
     }
 
-    /// Ensures a durable producer snapshot that needs no batch before `first_left`. Snapshots are
-    /// not synced on write, and torn ones are dropped.
-    pub(super) fn keep_producers(&self, first_left: i64) -> Result<(), DiskError> {
-        if !Producers::sync_snapshots(&*self.disk, &self.dir, first_left)? {
+    /// Ensures a durable producer snapshot that needs no batch before `first_retained`. Snapshots
+    /// are not synced on write, and torn ones are dropped.
+    pub(super) fn persist_producers(&self, first_retained: i64) -> Result<(), DiskError> {
+        if !Producers::sync_snapshots(&*self.disk, &self.dir, first_retained)? {
             self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
-            Producers::sync_snapshots(&*self.disk, &self.dir, first_left)?;
+            Producers::sync_snapshots(&*self.disk, &self.dir, first_retained)?;
         }
         self.disk.sync_dir(&self.dir)
     }
@@ -332,7 +339,7 @@ impl Log {
     /// Moves the log's start (DeleteRecords). The caller makes it durable (checkpoint) before it
     /// answers. Clamped to the log's end; never moves back. Returns the new start.
     pub fn advance_start(&mut self, offset: i64) -> i64 {
-        self.shared.clear_cut();
+        self.shared.clear_truncation();
         self.shared.raise_start_offset(offset.min(self.end_offset));
         self.start_offset()
     }
@@ -340,7 +347,7 @@ impl Log {
 
 /// Returns the truncation position for `offset` and the resulting end offset. That may be lower,
 /// since the containing batch is dropped and earlier ones may be compacted away.
-fn cut_at(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadError> {
+fn truncation_point(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadError> {
     let found = find(segment, offset, segment.len(), false)?.flatten();
     let position = found.map_or(segment.len(), |(position, _)| position);
     let start = segment.boundary_before(position.saturating_sub(1), false)?.unwrap_or(0);
@@ -355,7 +362,7 @@ fn cut_at(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadError> {
 
 /// Ignores a full disk when saving producers or epochs. Retention frees space, and only a crash
 /// before the next flush would expose the gap.
-fn unless_full(written: Result<(), DiskError>) -> Result<(), DiskError> {
+fn ignore_disk_full(written: Result<(), DiskError>) -> Result<(), DiskError> {
     match written {
         Err(error) if error.is_transient() => {
             tracing::warn!(

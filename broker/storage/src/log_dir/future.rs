@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::removal::leaving_name;
+use super::removal::removal_dir_name;
 use super::{Folder, LogDir, UNCLAIMED};
 use crate::log::{Claim, Log, LogConfig, LogShared, OpenError, OpenState};
 use crate::{DiskError, DiskFailure};
@@ -19,7 +19,7 @@ const FUTURE_SUFFIX: &str = "-future";
 pub struct FutureLog {
     /// The copy.
     pub log: Log,
-    folder: Folder,
+    partition_dir: Folder,
 }
 
 impl LogDir {
@@ -29,24 +29,24 @@ impl LogDir {
     /// As [`LogDir::open_log`].
     pub fn begin_future(
         &self,
-        folder: Folder,
+        partition_dir: Folder,
         config: LogConfig,
         now_ms: i64,
     ) -> Result<FutureLog, OpenError> {
-        let dir = self.future_dir(&folder);
+        let dir = self.future_dir(&partition_dir);
         self.disk.remove_dir(&dir)?;
-        self.make_dir(&dir, folder.topic_id.as_deref().unwrap_or(UNCLAIMED))?;
+        self.create_partition_dir(&dir, partition_dir.topic_id.as_deref().unwrap_or(UNCLAIMED))?;
         let state = OpenState { is_new: true, ..OpenState::default() };
         let log = self.open_at(&dir, config, state, now_ms)?.0;
-        Ok(FutureLog { log, folder })
+        Ok(FutureLog { log, partition_dir })
     }
 
     /// Removes a partition's future log, if any. It must have no writers.
     ///
     /// # Errors
     /// If its directory cannot be removed.
-    pub fn remove_future(&self, folder: &Folder) -> Result<(), DiskError> {
-        self.disk.remove_dir(&self.future_dir(folder))
+    pub fn remove_future(&self, partition_dir: &Folder) -> Result<(), DiskError> {
+        self.disk.remove_dir(&self.future_dir(partition_dir))
     }
 
     /// Removes future logs left by the previous process. Returns their topic ids and partitions, so
@@ -81,7 +81,7 @@ impl LogDir {
         high_watermark: i64,
         now_ms: i64,
     ) -> Result<Log, OpenError> {
-        let adopted = self.take_in(future, high_watermark, now_ms);
+        let adopted = self.promote(future, high_watermark, now_ms);
         if let Err(OpenError::Disk(error)) = &adopted
             && error.leaves_in_doubt()
         {
@@ -90,14 +90,14 @@ impl LogDir {
         adopted
     }
 
-    fn take_in(
+    fn promote(
         &self,
         future: FutureLog,
         high_watermark: i64,
         now_ms: i64,
     ) -> Result<Log, OpenError> {
-        let FutureLog { mut log, folder } = future;
-        log.note_compacted()?;
+        let FutureLog { mut log, partition_dir } = future;
+        log.write_compaction_progress()?;
         log.close()?;
         let state = OpenState {
             recovery_point: log.end_offset(),
@@ -108,14 +108,17 @@ impl LogDir {
         let config = log.config().clone();
         // Close the log, since its paths are about to change.
         drop(log);
-        let (dir, name) = (self.folder(&folder.topic, folder.partition), folder.name());
+        let (dir, name) = (
+            self.partition_dir(&partition_dir.topic, partition_dir.partition),
+            partition_dir.name(),
+        );
         if self.disk.exists(&dir)? {
             let stored = self.topic_id(&dir)?;
-            self.put_aside(&folder.topic, folder.partition, stored.as_deref())?;
+            self.put_aside(&partition_dir.topic, partition_dir.partition, stored.as_deref())?;
         }
         self.forget(std::slice::from_ref(&name));
-        self.write_without(std::slice::from_ref(&name))?;
-        self.disk.rename(&self.future_dir(&folder), &dir)?;
+        self.checkpoint_without(std::slice::from_ref(&name))?;
+        self.disk.rename(&self.future_dir(&partition_dir), &dir)?;
         self.sync_names()?;
         let (log, shared) = self.open_at(&dir, config, state, now_ms)?;
         {
@@ -142,9 +145,9 @@ impl LogDir {
         Ok((log, shared))
     }
 
-    fn future_dir(&self, folder: &Folder) -> PathBuf {
-        let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
-        self.path.join(leaving_name(folder, tag, FUTURE_SUFFIX))
+    fn future_dir(&self, partition_dir: &Folder) -> PathBuf {
+        let tag = partition_dir.topic_id.as_deref().unwrap_or(UNCLAIMED);
+        self.path.join(removal_dir_name(partition_dir, tag, FUTURE_SUFFIX))
     }
 }
 
@@ -168,12 +171,12 @@ mod tests {
         Batch::parse(&builder.build().unwrap()).unwrap()
     }
 
-    fn folder() -> Folder {
+    fn partition_dir() -> Folder {
         Folder { topic: "a.b".into(), partition: 3, topic_id: Some("some-id".into()) }
     }
 
     fn begin(dir: &LogDir) -> FutureLog {
-        dir.begin_future(folder(), LogConfig::default(), 0).unwrap()
+        dir.begin_future(partition_dir(), LogConfig::default(), 0).unwrap()
     }
 
     #[test]
@@ -224,7 +227,7 @@ mod tests {
         assert_eq!(here.remove_futures().unwrap(), [("some-id".to_owned(), 3)]);
         assert_eq!(here.remove_futures().unwrap(), []);
         drop(begin(&here));
-        here.remove_future(&folder()).unwrap();
+        here.remove_future(&partition_dir()).unwrap();
         assert_eq!(here.remove_futures().unwrap(), []);
     }
 }

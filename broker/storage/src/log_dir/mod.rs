@@ -15,13 +15,13 @@ use parking_lot::Mutex;
 use thiserror::Error;
 
 use crate::checkpoint::{CheckpointError, PartitionName};
+use crate::dir_entries::DirEntries;
 use crate::failure::LogDirFailure;
 use crate::log::{
     Claim, HotBudget, Log, LogConfig, LogShared, OpenError, OpenState, RecoveryReport,
 };
-use crate::names::Names;
 use crate::{Disk, DiskError, DiskFile, OpenMode};
-use offsets::Known;
+use offsets::Checkpoints;
 
 pub use future::FutureLog;
 
@@ -54,10 +54,10 @@ pub struct LogDir {
     budget: HotBudget,
     clean: bool,
     clean_epoch: Option<i64>,
-    known: Mutex<Known>,
+    known: Mutex<Checkpoints>,
     failure: Arc<LogDirFailure>,
     /// The entries of the partition directories.
-    names: Arc<Names>,
+    names: Arc<DirEntries>,
     /// Serialises writers of the checkpoint files.
     writing: Mutex<()>,
     lock: Arc<dyn DiskFile>,
@@ -93,7 +93,7 @@ impl LogDir {
         let clean_content = disk.read_file(&clean_file)?;
         let clean = clean_content.is_some();
         let clean_epoch = clean_content.and_then(|content| broker_epoch(&content));
-        let known = Known::read(&*disk, path)?;
+        let known = Checkpoints::read(&*disk, path)?;
         for name in disk.list(path)?.iter().filter(|name| name.ends_with(DELETE_SUFFIX)) {
             if let Err(error) = disk.remove_dir(&path.join(name)) {
                 tracing::error!("cannot remove the files of a deleted partition: {error}");
@@ -164,7 +164,7 @@ impl LogDir {
         config: LogConfig,
         now_ms: i64,
     ) -> Result<(Log, RecoveryReport), OpenError> {
-        let opened = self.open_or_make(topic, partition, topic_id, config, now_ms);
+        let opened = self.open_or_create(topic, partition, topic_id, config, now_ms);
         if let Err(OpenError::Disk(error)) = &opened
             && error.leaves_in_doubt()
         {
@@ -173,7 +173,7 @@ impl LogDir {
         opened
     }
 
-    fn open_or_make(
+    fn open_or_create(
         &self,
         topic: &str,
         partition: i32,
@@ -181,12 +181,12 @@ impl LogDir {
         config: LogConfig,
         now_ms: i64,
     ) -> Result<(Log, RecoveryReport), OpenError> {
-        let dir = self.folder(topic, partition);
+        let dir = self.partition_dir(topic, partition);
         let name = (topic.to_owned(), partition);
         // Stop any previous log from modifying the directory.
         let before = self.known.lock().open.get(&name).cloned();
         if let Some(before) = before {
-            before.leave();
+            before.release_dir();
         }
         let mut exists = self.disk.exists(&dir)?;
         if exists {
@@ -206,8 +206,8 @@ impl LogDir {
             // No sync is needed: an empty directory lost in a crash is recreated from the metadata.
             // The first flush makes it durable.
             self.forget(std::slice::from_ref(&name));
-            self.write_without(std::slice::from_ref(&name))?;
-            self.make_dir(&dir, topic_id)?;
+            self.checkpoint_without(std::slice::from_ref(&name))?;
+            self.create_partition_dir(&dir, topic_id)?;
             state.clean = self.clean;
             state.is_new = true;
         }
@@ -223,7 +223,7 @@ impl LogDir {
     }
 
     /// Creates a partition directory with its topic id file.
-    fn make_dir(&self, dir: &Path, topic_id: &str) -> Result<(), DiskError> {
+    fn create_partition_dir(&self, dir: &Path, topic_id: &str) -> Result<(), DiskError> {
         self.disk.create_dir(dir)?;
         let metadata = format!("version: 0\ntopic_id: {topic_id}");
         let file = self.disk.open(&dir.join(METADATA_FILE), OpenMode::Create)?;
@@ -267,7 +267,7 @@ impl LogDir {
         }
     }
 
-    fn folder(&self, topic: &str, partition: i32) -> PathBuf {
+    fn partition_dir(&self, topic: &str, partition: i32) -> PathBuf {
         self.path.join(format!("{topic}-{partition}"))
     }
 
@@ -289,7 +289,7 @@ impl LogDir {
     pub fn folders(&self) -> Result<Vec<Folder>, DiskError> {
         let mut folders = Vec::new();
         for (topic, partition) in self.partitions()? {
-            let topic_id = match self.topic_id(&self.folder(&topic, partition)) {
+            let topic_id = match self.topic_id(&self.partition_dir(&topic, partition)) {
                 Err(error) if error.source.kind() == ErrorKind::NotADirectory => continue,
                 Err(error) if !error.is_transient() && !error.leaves_in_doubt() => {
                     tracing::error!("identifying this directory by its name only: {error}");

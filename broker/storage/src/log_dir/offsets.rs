@@ -17,7 +17,7 @@ pub(super) const START_OFFSETS: &str = "log-start-offset-checkpoint";
 
 /// The current and pending contents of the checkpoint files.
 #[derive(Debug, Default)]
-pub(super) struct Known {
+pub(super) struct Checkpoints {
     pub(super) recovery_points: BTreeMap<PartitionName, i64>,
     pub(super) start_offsets: BTreeMap<PartitionName, i64>,
     pub(super) high_watermarks: BTreeMap<PartitionName, i64>,
@@ -29,7 +29,7 @@ pub(super) struct Known {
     pub(super) removals: u64,
 }
 
-impl Known {
+impl Checkpoints {
     pub(super) fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, CheckpointError> {
         Ok(Self {
             recovery_points: checkpoint::read(disk, &dir.join(RECOVERY_POINTS))?,
@@ -40,7 +40,7 @@ impl Known {
     }
 
     /// Returns the partitions listed in the checkpoints.
-    pub(super) fn named(&self) -> BTreeSet<PartitionName> {
+    pub(super) fn listed_partitions(&self) -> BTreeSet<PartitionName> {
         let files = [&self.recovery_points, &self.start_offsets, &self.high_watermarks];
         files.into_iter().flat_map(|file| file.keys().cloned()).collect()
     }
@@ -92,7 +92,7 @@ impl LogDir {
 
     /// Reads the values under the writer lock, so a value lowered for a truncation is never
     /// overwritten by a stale one.
-    fn write_offsets(&self, take: impl FnOnce(&mut Known)) -> Result<(), DiskError> {
+    fn write_offsets(&self, take: impl FnOnce(&mut Checkpoints)) -> Result<(), DiskError> {
         let _writing = self.writing.lock();
         let (recovery_points, start_offsets) = {
             let known = &mut *self.known.lock();
@@ -109,9 +109,11 @@ impl LogDir {
     /// # Errors
     /// As [`LogDir::write_high_watermarks`].
     pub fn checkpoint_high_watermarks(&self) -> Result<(), DiskError> {
-        self.write_marks(|known| {
-            let noted = known.open.iter();
-            noted.filter_map(|(name, log)| Some((name.clone(), log.high_watermark()?))).collect()
+        self.update_high_watermarks(|known| {
+            let open_logs = known.open.iter();
+            open_logs
+                .filter_map(|(name, log)| Some((name.clone(), log.high_watermark()?)))
+                .collect()
         })
     }
 
@@ -124,12 +126,12 @@ impl LogDir {
         &self,
         offsets: impl IntoIterator<Item = (PartitionName, i64)>,
     ) -> Result<(), DiskError> {
-        self.write_marks(|_| offsets.into_iter().collect())
+        self.update_high_watermarks(|_| offsets.into_iter().collect())
     }
 
-    fn write_marks(
+    fn update_high_watermarks(
         &self,
-        take: impl FnOnce(&Known) -> Vec<(PartitionName, i64)>,
+        take: impl FnOnce(&Checkpoints) -> Vec<(PartitionName, i64)>,
     ) -> Result<(), DiskError> {
         let _writing = self.writing.lock();
         let high_watermarks = {
@@ -180,7 +182,7 @@ impl LogDir {
             let recovery_point = known.recovery_points.get(&name);
             !known.open.contains_key(&name) && recovery_point.is_some_and(|offset| *offset > 0)
         };
-        let dir = self.folder(topic, partition);
+        let dir = self.partition_dir(topic, partition);
         if !had_records || self.topic_id(&dir)?.is_none() {
             return Ok(had_records);
         }

@@ -30,26 +30,26 @@ impl LogDir {
     /// When it cannot be renamed or removed.
     pub fn remove_log(&self, topic: &str, partition: i32, topic_id: &str) -> Result<(), DiskError> {
         let topic_id = Some(topic_id.to_owned());
-        let folder = Folder { topic: topic.to_owned(), partition, topic_id };
-        self.remove_logs(&[folder]).pop().map_or(Ok(()), Err)
+        let partition_dir = Folder { topic: topic.to_owned(), partition, topic_id };
+        self.remove_logs(&[partition_dir]).pop().map_or(Ok(()), Err)
     }
 
     /// Like [`LogDir::remove_log`] for several partitions. Continues on failure and returns the
     /// errors.
-    pub fn remove_logs(&self, folders: &[Folder]) -> Vec<DiskError> {
-        let (renamed, mut errors) = self.rename_to_remove(folders);
+    pub fn remove_logs(&self, partition_dirs: &[Folder]) -> Vec<DiskError> {
+        let (renamed, mut errors) = self.rename_to_remove(partition_dirs);
         if !renamed.is_empty() {
             errors.extend(self.remove_renamed(&renamed));
             // Retry the checkpoint now that space has been freed.
-            let names: Vec<_> = folders.iter().map(Folder::name).collect();
-            errors.extend(self.write_without_if_space(&names).err());
+            let names: Vec<_> = partition_dirs.iter().map(Folder::name).collect();
+            errors.extend(self.try_checkpoint_without(&names).err());
         }
         errors
     }
 
     /// The first phase of [`LogDir::remove_logs`], which frees the names. Returns paths for the
     /// slower [`LogDir::remove_renamed`]. After a crash, the next start removes them.
-    pub fn rename_to_remove(&self, folders: &[Folder]) -> (Vec<PathBuf>, Vec<DiskError>) {
+    pub fn rename_to_remove(&self, partition_dirs: &[Folder]) -> (Vec<PathBuf>, Vec<DiskError>) {
         let mut errors = Vec::new();
         let mut keep = |result: Result<bool, DiskError>| {
             result.unwrap_or_else(|error| {
@@ -57,16 +57,17 @@ impl LogDir {
                 false
             })
         };
-        let leaving: Vec<_> = folders.iter().filter(|of| keep(self.is_of_its_topic(of))).collect();
-        let names: Vec<_> = leaving.iter().map(|folder| folder.name()).collect();
+        let leaving: Vec<_> =
+            partition_dirs.iter().filter(|of| keep(self.has_matching_topic_id(of))).collect();
+        let names: Vec<_> = leaving.iter().map(|partition_dir| partition_dir.name()).collect();
         self.forget(&names);
-        if let Err(error) = self.write_without_if_space(&names) {
+        if let Err(error) = self.try_checkpoint_without(&names) {
             errors.push(error);
             return (Vec::new(), errors);
         }
         let mut doomed = Vec::new();
-        for folder in leaving {
-            match self.rename_dir(folder) {
+        for partition_dir in leaving {
+            match self.rename_dir(partition_dir) {
                 Ok(renamed) => doomed.extend(renamed),
                 Err(error) => errors.push(error),
             }
@@ -81,22 +82,26 @@ impl LogDir {
     }
 
     /// Removes what [`LogDir::rename_to_remove`] has renamed.
-    pub fn remove_renamed(&self, folders: &[PathBuf]) -> Vec<DiskError> {
-        folders.iter().filter_map(|dir| self.disk.remove_dir(dir).err()).collect()
+    pub fn remove_renamed(&self, partition_dirs: &[PathBuf]) -> Vec<DiskError> {
+        partition_dirs.iter().filter_map(|dir| self.disk.remove_dir(dir).err()).collect()
     }
 
     /// Returns `false` if the directory has another topic's id.
-    fn is_of_its_topic(&self, folder: &Folder) -> Result<bool, DiskError> {
-        let stored = self.topic_id(&self.folder(&folder.topic, folder.partition))?;
-        Ok(stored.is_none() || stored == folder.topic_id)
+    fn has_matching_topic_id(&self, partition_dir: &Folder) -> Result<bool, DiskError> {
+        let stored =
+            self.topic_id(&self.partition_dir(&partition_dir.topic, partition_dir.partition))?;
+        Ok(stored.is_none() || stored == partition_dir.topic_id)
     }
 
     /// Returns the new path, or `None` if the directory does not exist.
-    fn rename_dir(&self, folder: &Folder) -> Result<Option<PathBuf>, DiskError> {
-        let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
-        let doomed = self.path.join(leaving_name(folder, tag, DELETE_SUFFIX));
+    fn rename_dir(&self, partition_dir: &Folder) -> Result<Option<PathBuf>, DiskError> {
+        let tag = partition_dir.topic_id.as_deref().unwrap_or(UNCLAIMED);
+        let doomed = self.path.join(removal_dir_name(partition_dir, tag, DELETE_SUFFIX));
         self.disk.remove_dir(&doomed)?;
-        match self.disk.rename(&self.folder(&folder.topic, folder.partition), &doomed) {
+        match self
+            .disk
+            .rename(&self.partition_dir(&partition_dir.topic, partition_dir.partition), &doomed)
+        {
             Err(error) if error.failure == DiskFailure::NotFound => Ok(None),
             renamed => renamed.map(|()| Some(doomed)),
         }
@@ -124,36 +129,36 @@ impl LogDir {
         topic_id: Option<&str>,
     ) -> Result<(), DiskError> {
         let topic_id = topic_id.map(str::to_owned);
-        let folder = Folder { topic: topic.to_owned(), partition, topic_id };
-        self.put_all_aside(&[folder]).pop().map_or(Ok(()), Err)
+        let partition_dir = Folder { topic: topic.to_owned(), partition, topic_id };
+        self.put_all_aside(&[partition_dir]).pop().map_or(Ok(()), Err)
     }
 
     /// Like [`LogDir::put_aside`] for several directories. Continues on failure and returns the
     /// errors.
-    pub fn put_all_aside(&self, folders: &[Folder]) -> Vec<DiskError> {
-        let names: Vec<_> = folders.iter().map(Folder::name).collect();
+    pub fn put_all_aside(&self, partition_dirs: &[Folder]) -> Vec<DiskError> {
+        let names: Vec<_> = partition_dirs.iter().map(Folder::name).collect();
         self.forget(&names);
-        if let Err(error) = self.write_without_if_space(&names) {
+        if let Err(error) = self.try_checkpoint_without(&names) {
             return vec![error];
         }
-        let renamed = folders.iter().map(|folder| self.rename_aside(folder));
+        let renamed = partition_dirs.iter().map(|partition_dir| self.quarantine(partition_dir));
         let mut errors: Vec<_> = renamed.filter_map(Result::err).collect();
-        if errors.len() < folders.len() {
+        if errors.len() < partition_dirs.len() {
             errors.extend(self.sync_names().err());
         }
         errors
     }
 
-    fn rename_aside(&self, folder: &Folder) -> Result<(), DiskError> {
-        let aside = self.name_aside(folder)?;
-        self.disk.rename(&self.folder(&folder.topic, folder.partition), &aside)
+    fn quarantine(&self, partition_dir: &Folder) -> Result<(), DiskError> {
+        let aside = self.quarantine_path(partition_dir)?;
+        self.disk.rename(&self.partition_dir(&partition_dir.topic, partition_dir.partition), &aside)
     }
 
     /// Picks a free name, deleting a conflicting directory only if it has no records.
-    fn name_aside(&self, folder: &Folder) -> Result<PathBuf, DiskError> {
-        let tag = folder.topic_id.as_deref().unwrap_or(UNCLAIMED);
+    fn quarantine_path(&self, partition_dir: &Folder) -> Result<PathBuf, DiskError> {
+        let tag = partition_dir.topic_id.as_deref().unwrap_or(UNCLAIMED);
         let tag = &tag[..tag.floor_char_boundary(MAX_ID_BYTES)];
-        let mut aside = self.path.join(leaving_name(folder, tag, STRAY_SUFFIX));
+        let mut aside = self.path.join(removal_dir_name(partition_dir, tag, STRAY_SUFFIX));
         let mut number = 1;
         while self.disk.exists(&aside)? {
             if !self.has_records(&aside) {
@@ -162,14 +167,14 @@ impl LogDir {
             }
             number += 1;
             let tag = format!("{number}.{tag}");
-            aside = self.path.join(leaving_name(folder, &tag, STRAY_SUFFIX));
+            aside = self.path.join(removal_dir_name(partition_dir, &tag, STRAY_SUFFIX));
         }
         Ok(aside)
     }
 
     /// Returns whether the partition's directory appears to have records.
     pub fn holds_records(&self, topic: &str, partition: i32) -> bool {
-        self.has_records(&self.folder(topic, partition))
+        self.has_records(&self.partition_dir(topic, partition))
     }
 
     fn has_records(&self, dir: &Path) -> bool {
@@ -184,12 +189,12 @@ impl LogDir {
     }
 
     /// Waits for the logs to release their directories and drops their in-memory state.
-    /// [`LogDir::write_without`] updates the checkpoint files.
+    /// [`LogDir::checkpoint_without`] updates the checkpoint files.
     pub(super) fn forget(&self, names: &[PartitionName]) {
         for name in names {
             let open = self.known.lock().open.remove(name);
             if let Some(log) = open {
-                log.leave();
+                log.release_dir();
             }
             self.known.lock().forget(name);
         }
@@ -201,17 +206,17 @@ impl LogDir {
     /// # Errors
     /// When a file cannot be written, for another reason than a full disk.
     pub fn forget_others(&self, is_here: impl Fn(&str, i32) -> bool) -> Result<(), DiskError> {
-        let mut others = self.known.lock().named();
+        let mut others = self.known.lock().listed_partitions();
         others.retain(|(topic, partition)| !is_here(topic, *partition));
         let others: Vec<_> = others.into_iter().collect();
         self.forget(&others);
-        self.write_without_if_space(&others)
+        self.try_checkpoint_without(&others)
     }
 
-    /// Like [`LogDir::write_without`], but ignores a full disk. The removal frees space, and the
-    /// next checkpoint writes the files.
-    pub(super) fn write_without_if_space(&self, names: &[PartitionName]) -> Result<(), DiskError> {
-        match self.write_without(names) {
+    /// Like [`LogDir::checkpoint_without`], but ignores a full disk. The removal frees space, and
+    /// the next checkpoint writes the files.
+    pub(super) fn try_checkpoint_without(&self, names: &[PartitionName]) -> Result<(), DiskError> {
+        match self.checkpoint_without(names) {
             Err(error) if error.is_transient() => {
                 tracing::warn!("cannot remove deleted partitions from the checkpoints: {error}");
                 Ok(())
@@ -224,18 +229,18 @@ impl LogDir {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub(super) fn write_without(&self, names: &[PartitionName]) -> Result<(), DiskError> {
+    pub(super) fn checkpoint_without(&self, names: &[PartitionName]) -> Result<(), DiskError> {
         planted!(RemovedPartitionCheckpointed, return Ok(()));
-        let may_be_there = || {
+        let may_be_listed = || {
             let known = self.known.lock();
             names.iter().any(|name| known.stale.contains_key(name))
         };
         // A new partition need not wait for a concurrent checkpoint.
-        if !may_be_there() {
+        if !may_be_listed() {
             return Ok(());
         }
         let _writing = self.writing.lock();
-        if !may_be_there() {
+        if !may_be_listed() {
             return Ok(());
         }
         let (files, gone) = {
@@ -257,9 +262,9 @@ impl LogDir {
 
 /// Builds `<topic>-<partition>.<tag><suffix>`. As in Kafka, a long topic name is truncated, since
 /// the tag identifies it.
-pub(super) fn leaving_name(folder: &Folder, tag: &str, suffix: &str) -> String {
-    let rest = format!("-{}.{tag}{suffix}", folder.partition);
+pub(super) fn removal_dir_name(partition_dir: &Folder, tag: &str, suffix: &str) -> String {
+    let rest = format!("-{}.{tag}{suffix}", partition_dir.partition);
     let room = MAX_NAME_BYTES.saturating_sub(rest.len());
-    let topic = &folder.topic[..folder.topic.floor_char_boundary(room)];
+    let topic = &partition_dir.topic[..partition_dir.topic.floor_char_boundary(room)];
     format!("{topic}{rest}")
 }

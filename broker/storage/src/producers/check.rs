@@ -8,7 +8,7 @@ use super::verification::Verification;
 use super::{Producer, Producers};
 
 /// First transaction version with an epoch per transaction (KIP-890, KIP-1228).
-const RAISED_EPOCH_VERSION: i8 = 2;
+const EPOCH_BUMP_VERSION: i8 = 2;
 
 /// The result of a sequence check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -184,7 +184,7 @@ impl Producers {
         transaction_version: i8,
     ) -> Result<(), MarkerError> {
         let Some(known) = self.by_id.get(&producer_id) else { return Ok(()) };
-        let raises = transaction_version >= RAISED_EPOCH_VERSION;
+        let raises = transaction_version >= EPOCH_BUMP_VERSION;
         let is_late = epoch == known.epoch && raises && known.transaction.is_some();
         if epoch < known.epoch || is_late {
             let (got, current) = (epoch, known.epoch);

@@ -185,8 +185,8 @@ impl Producers {
     }
 
     /// Carries uncommitted transaction ends over from the state before a truncation.
-    pub(crate) fn keep_ended(&mut self, before: &Self, end_offset: i64) {
-        self.transactions.keep_ended(&before.transactions, end_offset);
+    pub(crate) fn restore_ended(&mut self, before: &Self, end_offset: i64) {
+        self.transactions.restore_ended(&before.transactions, end_offset);
     }
 
     pub(crate) fn write_snapshot(

@@ -19,7 +19,7 @@ use crate::{Disk, DiskError, DiskFailure, OpenMode};
 const SUFFIX: &str = ".snapshot";
 const VERSION: i16 = 1;
 /// Start of the checksummed bytes, after the version and the CRC.
-const COVERED_FROM: usize = 6;
+const CRC_START: usize = 6;
 const ENTRY_BYTES: usize = 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8;
 const NO_TRANSACTION: i64 = -1;
 const NO_BATCH: SeenBatch =
@@ -156,8 +156,8 @@ fn encode(producers: &Producers) -> Vec<u8> {
             );
         }
     }
-    let crc = crc_fast::crc32_iscsi(&out[COVERED_FROM..]);
-    out[2..COVERED_FROM].copy_from_slice(&crc.to_be_bytes());
+    let crc = crc_fast::crc32_iscsi(&out[CRC_START..]);
+    out[2..CRC_START].copy_from_slice(&crc.to_be_bytes());
     out
 }
 

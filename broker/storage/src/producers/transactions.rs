@@ -42,7 +42,7 @@ impl Transactions {
     }
 
     /// Copies transactions that ended before `end_offset` from `known`. Snapshots omit them.
-    pub(super) fn keep_ended(&mut self, known: &Self, end_offset: i64) {
+    pub(super) fn restore_ended(&mut self, known: &Self, end_offset: i64) {
         for (first, marker) in known.ended.iter().filter(|(_, marker)| **marker < end_offset) {
             self.ended.insert(*first, *marker);
         }

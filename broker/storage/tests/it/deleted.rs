@@ -17,7 +17,7 @@ fn open_log(logs: &LogDir, id: &str) -> Log {
 }
 
 /// Calls every mutating method, like a caller unaware that the topic was deleted.
-fn use_in_every_way(log: &mut Log) {
+fn run_all_operations(log: &mut Log) {
     let end = log.end_offset();
     assert_eq!(log.apply_retention(end, i64::MAX).unwrap(), 0);
     log.roll(0).unwrap();
@@ -49,7 +49,7 @@ fn removed_log_does_not_modify_successor_directory() {
         new.flush().unwrap();
         let before = OsDisk.list(new.dir()).unwrap();
 
-        use_in_every_way(&mut old);
+        run_all_operations(&mut old);
         assert_eq!(OsDisk.list(new.dir()).unwrap(), before);
         fill(&mut new, records, 40);
         new.close().unwrap();
@@ -69,14 +69,14 @@ fn removes_checkpoint_entries_before_directories() {
     let checkpoints = ["recovery-point-offset", "log-start-offset", "replication-offset"];
     let dir = tempfile::tempdir().unwrap();
     let logs = open(dir.path());
-    let folder = |partition| {
+    let partition_dir = |partition| {
         let mut log = logs.open_log("t", partition, "id", small(), 0).unwrap().0;
         fill(&mut log, 0, 10);
         log.flush().unwrap();
         log.note_high_watermark(10);
         Folder { topic: "t".into(), partition, topic_id: Some("id".into()) }
     };
-    let folders: Vec<_> = (0..4).map(folder).collect();
+    let folders: Vec<_> = (0..4).map(partition_dir).collect();
     logs.checkpoint().unwrap();
     logs.checkpoint_high_watermarks().unwrap();
     assert!(logs.remove_logs(&folders[..2]).is_empty());
@@ -150,8 +150,8 @@ fn quarantine_failure_does_not_block_other_directories() {
     for partition in 0..2 {
         logs.open_log("t", partition, "id", LogConfig::default(), 0).unwrap();
     }
-    let folder = |partition| Folder { topic: "t".into(), partition, topic_id: None };
-    let errors = logs.put_all_aside(&[folder(0), folder(7), folder(1)]);
+    let partition_dir = |partition| Folder { topic: "t".into(), partition, topic_id: None };
+    let errors = logs.put_all_aside(&[partition_dir(0), partition_dir(7), partition_dir(1)]);
     assert!(errors.len() == 1 && errors[0].path.ends_with("t-7"), "{errors:?}");
     assert_eq!(logs.partitions().unwrap(), []);
     assert!(!logs.failure().has_failed());

@@ -139,14 +139,14 @@ fn persists_failure_before_reporting_it() {
     let marker = dir.path().join(".write-failed");
     let fail = Arc::new(AtomicBool::new(false));
     let logs = LogDir::open(fails_once(&fail), dir.path()).unwrap();
-    let noted = Arc::new(AtomicBool::new(false));
-    let seen = Arc::clone(&noted);
+    let persisted = Arc::new(AtomicBool::new(false));
+    let seen = Arc::clone(&persisted);
     logs.failure().on_failure(Box::new(move |_| seen.store(marker.exists(), Ordering::SeqCst)));
     let mut log = open(&logs, 0);
     fill(&mut log, 0, 1);
     fail.store(true, Ordering::SeqCst);
     log.flush().unwrap_err();
-    assert!(noted.load(Ordering::SeqCst));
+    assert!(persisted.load(Ordering::SeqCst));
 }
 
 /// An administrator lowers `retention.ms` because the disk is full.

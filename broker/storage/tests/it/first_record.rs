@@ -34,7 +34,7 @@ fn flush_a_record(log: &mut Log) {
 }
 
 #[test]
-fn nothing_is_synced_twice_for_a_first_record() {
+fn first_record_syncs_each_file_once() {
     let dir = tempfile::tempdir().unwrap();
     let (logs, synced) = watched(dir.path());
     let taken = || std::mem::take(&mut *synced.lock().unwrap());

@@ -16,7 +16,7 @@ use crate::support::fill;
 #[derive(Debug, Default)]
 struct LateErrors {
     count: u64,
-    heard: bool,
+    reported: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -28,7 +28,7 @@ struct LinuxFile {
     disk: LinuxDisk,
     is_log: bool,
     /// Number of errors reported to this handle.
-    told: Mutex<u64>,
+    reported_errors: Mutex<u64>,
 }
 
 impl LinuxDisk {
@@ -36,7 +36,7 @@ impl LinuxDisk {
     fn lose(&self) {
         let errors = &mut *self.0.lock().unwrap();
         errors.count += 1;
-        errors.heard = false;
+        errors.reported = false;
     }
 }
 
@@ -44,9 +44,9 @@ impl Disk for LinuxDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Arc<dyn DiskFile>, DiskError> {
         let file = OsDisk.open(path, mode)?;
         let errors = self.0.lock().unwrap();
-        let told = Mutex::new(if errors.heard { errors.count } else { 0 });
+        let reported_errors = Mutex::new(if errors.reported { errors.count } else { 0 });
         drop(errors);
-        Ok(Arc::new(LinuxFile { file, disk: self.clone(), is_log: is_log(path), told }))
+        Ok(Arc::new(LinuxFile { file, disk: self.clone(), is_log: is_log(path), reported_errors }))
     }
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
         OsDisk.remove(path)
@@ -86,9 +86,10 @@ impl DiskFile for LinuxFile {
         std::thread::yield_now();
         let fails = {
             let errors = &mut *self.disk.0.lock().unwrap();
-            let told = std::mem::replace(&mut *self.told.lock().unwrap(), errors.count);
-            errors.heard |= told < errors.count;
-            told < errors.count
+            let reported_errors =
+                std::mem::replace(&mut *self.reported_errors.lock().unwrap(), errors.count);
+            errors.reported |= reported_errors < errors.count;
+            reported_errors < errors.count
         };
         // The thread that sees the error may be slow to report it.
         std::thread::yield_now();

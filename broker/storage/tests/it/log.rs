@@ -313,7 +313,7 @@ fn log_append_time_is_stored_with_a_valid_crc() {
 }
 
 #[test]
-fn producer_state_survives_a_restart_of_any_kind() {
+fn producer_state_survives_clean_and_unclean_restarts() {
     use protocol::records::{Batch, BatchBuilder, Compression};
     use storage::producers::SequenceCheck;
     let produce = |sequence: i32| {
@@ -467,7 +467,7 @@ fn reset_log_starts_at_given_offset() {
 /// If the leader's log starts mid-batch, the follower starts with the whole batch, even after a
 /// restart.
 #[test]
-fn an_empty_log_may_begin_at_a_smaller_offset_after_a_restart() {
+fn empty_log_can_reset_to_lower_offset_after_restart() {
     for clean in [true, false] {
         let dir = tempfile::tempdir().unwrap();
         let mut log = open(dir.path(), small());
@@ -483,7 +483,7 @@ fn an_empty_log_may_begin_at_a_smaller_offset_after_a_restart() {
 const KEPT_FILES: usize = 3;
 
 #[test]
-fn a_log_of_many_segments_has_few_files_open() {
+fn limits_open_files_for_many_segments() {
     let dir = tempfile::tempdir().unwrap();
     let disk = storage::BoundedDisk::new(std::sync::Arc::new(storage::OsDisk), KEPT_FILES);
     let shared = std::sync::Arc::new(disk.clone());

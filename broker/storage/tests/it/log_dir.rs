@@ -10,7 +10,7 @@ fn open(path: &Path) -> Result<LogDir, LogDirError> {
 }
 
 #[test]
-fn a_directory_has_one_owner() {
+fn directory_lock_is_exclusive() {
     let dir = tempfile::tempdir().unwrap();
     let first = open(dir.path()).unwrap();
     let error = open(dir.path()).unwrap_err();
@@ -235,8 +235,8 @@ fn ignores_entries_that_only_resemble_partitions() {
     let logs = open(dir.path()).unwrap();
     std::fs::write(dir.path().join("notes-1"), "x").unwrap();
     std::fs::create_dir_all(dir.path().join("t-0/partition.metadata")).unwrap();
-    let folder = storage::Folder { topic: "t".into(), partition: 0, topic_id: None };
-    assert_eq!(logs.folders().unwrap(), [folder]);
+    let partition_dir = storage::Folder { topic: "t".into(), partition: 0, topic_id: None };
+    assert_eq!(logs.folders().unwrap(), [partition_dir]);
     std::fs::remove_dir_all(dir.path().join("t-0")).unwrap();
     logs.mark_clean(1).unwrap();
     drop(logs);

@@ -127,15 +127,15 @@ fn snapshot_removal_at_startup_is_durable() {
     append(&mut log, 8, 0);
     drop((log, logs));
     // The power failure lost all records but left a snapshot beyond the log end.
-    let folder = dir.path().join("t-0");
-    std::fs::write(folder.join("00000000000000000000.log"), b"").unwrap();
-    let snapshot = folder.join("00000000000000000009.snapshot");
+    let partition_dir = dir.path().join("t-0");
+    std::fs::write(partition_dir.join("00000000000000000000.log"), b"").unwrap();
+    let snapshot = partition_dir.join("00000000000000000009.snapshot");
     std::fs::write(&snapshot, b"").unwrap();
 
     let is_synced = Arc::new(AtomicBool::new(false));
     let (seen, path) = (Arc::clone(&is_synced), snapshot.clone());
     let disk = HookedDisk::new(move |call, synced| {
-        let removes = call == Call::SyncFolder && synced == folder && !path.exists();
+        let removes = call == Call::SyncFolder && synced == partition_dir && !path.exists();
         seen.fetch_or(removes, Ordering::SeqCst);
         Ok(())
     });

@@ -24,7 +24,7 @@ enum Event {
 }
 
 /// A log and its history, one event per offset.
-struct Tested {
+struct TestLog {
     dir: tempfile::TempDir,
     log: Log,
     events: Vec<Event>,
@@ -105,7 +105,7 @@ pub(crate) fn committed(log: &Log, mut offset: i64, max_bytes: usize) -> Vec<(i6
     all
 }
 
-impl Tested {
+impl TestLog {
     fn new(seed: u64, config: LogConfig) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let log = open(dir.path(), config);
@@ -210,7 +210,7 @@ impl Tested {
 #[test]
 fn consumers_see_committed_records_under_faults() {
     for seed in 0..40 {
-        let mut tested = Tested::new(seed, small());
+        let mut tested = TestLog::new(seed, small());
         for step in 0..250 {
             tested.write();
             match tested.random.u32(..60) {
@@ -266,7 +266,7 @@ pub(crate) fn compact(log: &mut Log, now_ms: i64) -> usize {
 #[test]
 fn compaction_respects_aborted_transactions() {
     for seed in 0..15 {
-        let mut tested = Tested::new(seed, small());
+        let mut tested = TestLog::new(seed, small());
         let mut now_ms = 0;
         for step in 0..250 {
             tested.write();
@@ -285,7 +285,7 @@ fn compaction_respects_aborted_transactions() {
     }
 }
 
-fn check_compacted(tested: &mut Tested, context: &str) {
+fn check_compacted(tested: &mut TestLog, context: &str) {
     let expected = tested.expected();
     let newest: BTreeMap<u32, i64> = expected.iter().map(|(offset, key)| (*key, *offset)).collect();
     let max_bytes = tested.random.usize(1..3_000);
@@ -311,7 +311,7 @@ fn check_compacted(tested: &mut Tested, context: &str) {
 fn hot_tail_does_not_expose_aborted_records() {
     let dir = tempfile::tempdir().unwrap();
     let log = open_with(dir.path(), small(), HotBudget::new(1 << 20));
-    let mut tested = Tested { dir, log, events: Vec::new(), random: fastrand::Rng::with_seed(0) };
+    let mut tested = TestLog { dir, log, events: Vec::new(), random: fastrand::Rng::with_seed(0) };
     tested.append(Event::Record { producer: Some(7), key: 1 });
     tested.append(Event::Marker { producer: 7, is_commit: false });
     // Append again so that the producer's last batch changes.
@@ -343,7 +343,7 @@ pub(crate) fn markers(log: &Log) -> usize {
 #[test]
 fn markers_are_removed_after_their_records() {
     for is_commit in [true, false] {
-        let mut tested = Tested::new(0, small());
+        let mut tested = TestLog::new(0, small());
         tested.append(Event::Record { producer: Some(7), key: 1 });
         tested.append(Event::Marker { producer: 7, is_commit });
         // Append again so that the producer's last batch changes.
@@ -370,7 +370,7 @@ fn markers_are_removed_after_their_records() {
 /// Kafka's `AbortedTxn`: version, producer id, first, last and last stable offset.
 #[test]
 fn transaction_index_matches_kafka_format() {
-    let mut tested = Tested::new(0, small());
+    let mut tested = TestLog::new(0, small());
     tested.append(Event::Record { producer: Some(7), key: 1 });
     tested.append(Event::Record { producer: Some(8), key: 1 });
     tested.append(Event::Marker { producer: 7, is_commit: false });
@@ -388,7 +388,7 @@ fn transaction_index_matches_kafka_format() {
 /// Uses more entries than fit in the write buffer or in one read.
 #[test]
 fn finds_any_range_in_large_transaction_index() {
-    let mut tested = Tested::new(1, LogConfig::default());
+    let mut tested = TestLog::new(1, LogConfig::default());
     let mut all = Vec::new();
     for round in 0..700 {
         let producer = round % 7;
@@ -421,7 +421,7 @@ fn finds_any_range_in_large_transaction_index() {
 /// An unclean election can truncate and replace committed records.
 #[test]
 fn reactivated_compacted_segment_indexes_all_aborts() {
-    let mut tested = Tested::new(0, LogConfig::default());
+    let mut tested = TestLog::new(0, LogConfig::default());
     for key in 0..4 {
         tested.append(Event::Record { producer: None, key });
     }
@@ -446,8 +446,8 @@ fn reactivated_compacted_segment_indexes_all_aborts() {
 /// flush after it rolls, so a kill before then leaves a stale index.
 #[test]
 fn stale_transaction_index_is_not_treated_as_complete() {
-    let mut tested = Tested::new(0, small());
-    let abort = |tested: &mut Tested, producer| {
+    let mut tested = TestLog::new(0, small());
+    let abort = |tested: &mut TestLog, producer| {
         tested.append(Event::Record { producer: Some(producer), key: 1 });
         tested.append(Event::Marker { producer, is_commit: false });
     };
@@ -468,7 +468,7 @@ fn stale_transaction_index_is_not_treated_as_complete() {
 /// A missing index is treated as lost and rebuilt from the batches.
 #[test]
 fn closed_segments_have_transaction_index_after_crash() {
-    let mut tested = Tested::new(0, small());
+    let mut tested = TestLog::new(0, small());
     tested.append(Event::Record { producer: Some(7), key: 1 });
     tested.append(Event::Marker { producer: 7, is_commit: false });
     for _ in 0..3 {
@@ -484,15 +484,15 @@ fn closed_segments_have_transaction_index_after_crash() {
 
 #[test]
 fn log_without_transactions_has_no_transaction_index() {
-    let mut tested = Tested::new(0, small());
+    let mut tested = TestLog::new(0, small());
     for _ in 0..100 {
         tested.append(Event::Record { producer: None, key: 1 });
     }
     tested.log.close().unwrap();
-    assert!(!has_lists(tested.dir.path()));
+    assert!(!has_txn_indexes(tested.dir.path()));
 }
 
-fn has_lists(dir: &Path) -> bool {
+fn has_txn_indexes(dir: &Path) -> bool {
     let mut names = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name());
     names.any(|name| name.to_string_lossy().ends_with(".txnindex"))
 }

@@ -9,7 +9,7 @@ use storage::{Log, LogConfig, LogDir, OsDisk};
 use crate::support::{batch, fill, offsets, read_all};
 
 const BATCHES: i64 = 40;
-const RECORDS_A_BATCH: i64 = 3;
+const RECORDS_PER_BATCH: i64 = 3;
 
 fn open(dir: &Path) -> (LogDir, Log) {
     let logs = LogDir::open(Arc::new(OsDisk), dir).unwrap();
@@ -43,13 +43,13 @@ fn keeps_appends_after_truncation_below_start_offset() {
         log.prepare_truncation(offset);
         logs.checkpoint().unwrap();
         log.truncate_to(offset, 0).unwrap();
-        let cut = offset - offset % RECORDS_A_BATCH;
+        let cut = offset - offset % RECORDS_PER_BATCH;
         assert_eq!((log.start_offset(), log.end_offset()), (cut, cut), "cut at {offset}");
         append(&mut log, 2);
         log.flush().unwrap();
         drop((log, logs));
         let (_logs, log) = open(dir.path());
-        let kept = cut..cut + 2 * RECORDS_A_BATCH;
+        let kept = cut..cut + 2 * RECORDS_PER_BATCH;
         assert_eq!((log.start_offset(), log.end_offset()), (kept.start, kept.end));
         assert_eq!(offsets(&read_all(&log, cut, 500)), kept.collect::<Vec<_>>());
     }
@@ -63,7 +63,7 @@ fn truncation_above_start_offset_keeps_records_deleted() {
     logs.checkpoint().unwrap();
     drop((log, logs));
     let (logs, mut log) = open(dir.path());
-    assert_eq!((log.start_offset(), log.end_offset()), (100, BATCHES * RECORDS_A_BATCH));
+    assert_eq!((log.start_offset(), log.end_offset()), (100, BATCHES * RECORDS_PER_BATCH));
     log.prepare_truncation(115);
     logs.checkpoint().unwrap();
     log.truncate_to(115, 0).unwrap();
@@ -101,17 +101,17 @@ fn pending_reset_keeps_start_offset() {
 /// Housekeeping may flush and checkpoint at any time.
 #[test]
 fn flush_during_truncation_does_not_mark_truncated_data_durable() {
-    for anew in [false, true] {
+    for reset in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let (logs, mut log) = open(dir.path());
         fill(&mut log, 0, 10);
         log.flush().unwrap();
         logs.checkpoint().unwrap();
-        log.prepare_truncation(if anew { 0 } else { 5 });
+        log.prepare_truncation(if reset { 0 } else { 5 });
         logs.checkpoint().unwrap();
         log.flush().unwrap();
         logs.checkpoint().unwrap();
-        if anew {
+        if reset {
             log.reset_to(5, 0).unwrap();
         } else {
             log.truncate_to(5, 0).unwrap();
@@ -159,7 +159,7 @@ fn abandoned_truncation_leaves_log_unchanged() {
         logs.checkpoint().unwrap();
         assert_eq!((log.start_offset(), log.recovery_point()), (100, 51));
         end(&mut log);
-        let all = BATCHES * RECORDS_A_BATCH;
+        let all = BATCHES * RECORDS_PER_BATCH;
         assert_eq!((log.start_offset(), log.recovery_point()), (100, all));
     }
 }

@@ -1,7 +1,7 @@
 //! Run-time checks of a [`Coordinator`]'s transitions, in release builds too.
 //!
-//! A violation is a bug, because each request is validated against the current state first. It stops
-//! the coordinator, which then writes no record and sends no new marker. The partition's next
+//! A violation is a bug, because each request is validated against the current state first. It
+//! stops the coordinator, which then writes no record and sends no new marker. The partition's next
 //! leader loads the log, which has only valid transitions.
 
 use super::Coordinator;
@@ -13,9 +13,9 @@ impl<W> Coordinator<W> {
     /// # Panics
     /// After stopping, in tests and simulations, which could mistake the stop for an outage.
     pub(super) fn check_transition(&mut self, id: &str, next: &Transaction) -> bool {
-        let held = self.ids.get(id);
-        let current = held.and_then(|held| held.committed.as_ref());
-        let is_pending = held.is_some_and(|held| held.change.is_some());
+        let entry = self.ids.get(id);
+        let current = entry.and_then(|entry| entry.committed.as_ref());
+        let is_pending = entry.is_some_and(|entry| entry.change.is_some());
         let is_valid = current.map_or(next.state == State::Empty, |current| follows(current, next));
         if !self.is_stopped && (is_pending || !is_valid) {
             self.is_stopped = true;

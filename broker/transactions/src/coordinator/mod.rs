@@ -21,9 +21,9 @@ use protocol::{ErrorCode, Str};
 
 use crate::transaction::{Producer, Transaction};
 use crate::{Now, Replay, TransactionVersion};
-use requests::Asked;
+use requests::PendingOperation;
 use timer::Timer;
-use writes::{Change, Sending};
+use writes::{MarkerDelivery, PendingTransition};
 
 pub use requests::{End, unknown_states};
 pub use writes::{Markers, Write, WriteId};
@@ -40,14 +40,14 @@ pub struct Coordinator<W> {
     /// The finalized level of `transaction.version`.
     cluster: TransactionVersion,
     settings: Settings,
-    ids: HashMap<Str, Held<W>>,
+    ids: HashMap<Str, IdState<W>>,
     last_number: u64,
     /// Transactional ids changed by each uncommitted write.
     writes: HashMap<WriteId, Vec<Str>>,
     /// Writes with the offset of their last record, in the order of the log.
     uncommitted: VecDeque<(i64, WriteId)>,
     /// Operations waiting for a producer id.
-    asked: HashMap<u64, Asked<W>>,
+    pending: HashMap<u64, PendingOperation<W>>,
     timer: Timer,
     /// Whether an invariant was violated, after which nothing is written.
     is_stopped: bool,
@@ -95,7 +95,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    fn refused(self, error: ErrorCode) -> Self {
+    fn with_error(self, error: ErrorCode) -> Self {
         match self {
             Self::Initialized(_) => Self::Initialized(Err(error)),
             Self::Added(_) => Self::Added(Err(error)),
@@ -106,24 +106,24 @@ impl Answer {
 
 /// In-memory state of a transactional id.
 #[derive(Debug)]
-struct Held<W> {
+struct IdState<W> {
     /// Last committed state. `None` until the first record is committed.
     committed: Option<Transaction>,
     /// Pending transition.
-    change: Option<Change<W>>,
+    change: Option<PendingTransition<W>>,
     /// Marker delivery state while a transaction is ending.
-    sending: Option<Sending>,
+    delivery: Option<MarkerDelivery>,
     /// Monotonic time at which the open transaction times out.
     deadline_ms: Option<u64>,
 }
 
-impl<W> Held<W> {
+impl<W> IdState<W> {
     fn new(committed: Option<Transaction>) -> Self {
-        Self { committed, change: None, sending: None, deadline_ms: None }
+        Self { committed, change: None, delivery: None, deadline_ms: None }
     }
 
     /// Returns the transaction unless a write is pending.
-    fn unchanging(&self) -> Option<&Transaction> {
+    fn stable(&self) -> Option<&Transaction> {
         self.committed.as_ref().filter(|_| self.change.is_none())
     }
 }
@@ -138,16 +138,16 @@ impl<W> Coordinator<W> {
         settings: Settings,
         now: Now,
     ) -> (Self, Vec<Output<W>>) {
-        let held = |(id, transaction)| (id, Held::new(Some(transaction)));
+        let entry = |(id, transaction)| (id, IdState::new(Some(transaction)));
         let mut new = Self {
             epoch,
             cluster,
             settings,
-            ids: replay.ids.into_iter().map(held).collect(),
+            ids: replay.ids.into_iter().map(entry).collect(),
             last_number: 0,
             writes: HashMap::new(),
             uncommitted: VecDeque::new(),
-            asked: HashMap::new(),
+            pending: HashMap::new(),
             timer: Timer::new(&settings, now),
             is_stopped: false,
         };
@@ -168,21 +168,24 @@ impl<W> Coordinator<W> {
     /// Resigns after a leader or epoch change, redirecting pending requests to the new coordinator.
     pub fn resign(self) -> Vec<Output<W>> {
         let error = ErrorCode::NOT_COORDINATOR;
-        let waiting = self.ids.into_values().filter_map(|held| held.change?.waiting);
-        let waiting = waiting.map(|(who, answer)| Output::Answer(who, answer.refused(error)));
-        waiting.chain(self.asked.into_values().filter_map(|asked| asked.refuse(error))).collect()
+        let waiting = self.ids.into_values().filter_map(|entry| entry.change?.waiting);
+        let waiting =
+            waiting.map(|(waiter, response)| Output::Answer(waiter, response.with_error(error)));
+        waiting
+            .chain(self.pending.into_values().filter_map(|pending| pending.fail(error)))
+            .collect()
     }
 
     /// Returns the id's transaction if it can accept a transition.
-    fn changeable(&self, id: &str) -> Result<&Transaction, ErrorCode> {
-        let held = self.ids.get(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
-        held.unchanging().ok_or(ErrorCode::CONCURRENT_TRANSACTIONS)
+    fn stable_transaction(&self, id: &str) -> Result<&Transaction, ErrorCode> {
+        let entry = self.ids.get(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
+        entry.stable().ok_or(ErrorCode::CONCURRENT_TRANSACTIONS)
     }
 
     /// Returns the matching ids, sorted.
-    fn ids_where(&self, is_meant: impl Fn(&Held<W>) -> bool) -> Vec<Str> {
-        let meant = self.ids.iter().filter(|(_, held)| is_meant(held));
-        let mut ids: Vec<Str> = meant.map(|(id, _)| id.clone()).collect();
+    fn ids_where(&self, is_match: impl Fn(&IdState<W>) -> bool) -> Vec<Str> {
+        let matching = self.ids.iter().filter(|(_, entry)| is_match(entry));
+        let mut ids: Vec<Str> = matching.map(|(id, _)| id.clone()).collect();
         ids.sort();
         ids
     }

@@ -28,19 +28,21 @@ pub struct End {
 
 /// An operation waiting for a producer id.
 #[derive(Debug)]
-pub(super) enum Asked<W> {
+pub(super) enum PendingOperation<W> {
     Initialize(Str, Initialize, W),
     End(Str, End, W),
     /// Abort of a timed-out transaction.
     Abort(Str),
 }
 
-impl<W> Asked<W> {
+impl<W> PendingOperation<W> {
     /// Fails the operation because no producer id is available.
-    pub(super) fn refuse(self, error: ErrorCode) -> Option<Output<W>> {
+    pub(super) fn fail(self, error: ErrorCode) -> Option<Output<W>> {
         match self {
-            Self::Initialize(.., who) => Some(Output::Answer(who, Answer::Initialized(Err(error)))),
-            Self::End(.., who) => Some(Output::Answer(who, Answer::Ended(Err(error)))),
+            Self::Initialize(.., waiter) => {
+                Some(Output::Answer(waiter, Answer::Initialized(Err(error))))
+            }
+            Self::End(.., waiter) => Some(Output::Answer(waiter, Answer::Ended(Err(error)))),
             Self::Abort(_) => None,
         }
     }
@@ -63,59 +65,64 @@ impl<W> Coordinator<W> {
     pub fn init_producer_id(
         &mut self,
         transactional_id: &Str,
-        ask: Initialize,
-        who: W,
+        request: Initialize,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
         let error = if transactional_id.is_empty() {
             ErrorCode::INVALID_REQUEST
-        } else if ask.timeout_ms.is_some_and(|ms| !(1..=self.settings.max_timeout_ms).contains(&ms))
+        } else if request
+            .timeout_ms
+            .is_some_and(|ms| !(1..=self.settings.max_timeout_ms).contains(&ms))
         {
             ErrorCode::INVALID_TRANSACTION_TIMEOUT
         } else {
             let mut out = Vec::new();
-            self.initialize(transactional_id, ask, None, who, now, &mut out);
+            self.initialize(transactional_id, request, None, waiter, now, &mut out);
             return out;
         };
-        vec![Output::Answer(who, Answer::Initialized(Err(error)))]
+        vec![Output::Answer(waiter, Answer::Initialized(Err(error)))]
     }
 
     pub(super) fn initialize(
         &mut self,
         id: &Str,
-        ask: Initialize,
+        request: Initialize,
         new_producer_id: Option<i64>,
-        who: W,
+        waiter: W,
         now: Now,
         out: &mut Vec<Output<W>>,
     ) {
-        let decided = match self.changeable(id) {
+        let decided = match self.stable_transaction(id) {
             Ok(transaction) => {
-                transaction.initialize(ask, self.cluster, new_producer_id, now.wall_ms)
+                transaction.initialize(request, self.cluster, new_producer_id, now.wall_ms)
             }
             Err(_) if self.ids.contains_key(id) => Err(ErrorCode::CONCURRENT_TRANSACTIONS.into()),
             Err(_) if self.ids.len() >= MAX_IDS => {
-                self.free_space(now, out);
+                self.schedule_eviction(now, out);
                 Err(ErrorCode::COORDINATOR_NOT_AVAILABLE.into())
             }
             Err(_) => new_producer_id
-                .map(|producer_id| Transaction::new(producer_id, ask.timeout_ms(), now.wall_ms))
+                .map(|producer_id| Transaction::new(producer_id, request.timeout_ms(), now.wall_ms))
                 .ok_or(Refusal::NeedsProducerId),
         };
         match decided {
             Ok(next) => {
-                let answer = match next.state {
+                let response = match next.state {
                     State::Empty => Ok(next.producer),
                     // The open transaction must be aborted first.
                     _ => Err(ErrorCode::CONCURRENT_TRANSACTIONS),
                 };
-                self.change(id, next, Some((who, Answer::Initialized(answer))), now, out);
+                self.change(id, next, Some((waiter, Answer::Initialized(response))), now, out);
             }
             Err(Refusal::Error(error)) => {
-                out.push(Output::Answer(who, Answer::Initialized(Err(error))));
+                out.push(Output::Answer(waiter, Answer::Initialized(Err(error))));
             }
             Err(Refusal::NeedsProducerId) => {
-                self.ask(Asked::Initialize(Str::copy(id), ask, who), out);
+                self.allocate_producer_id(
+                    PendingOperation::Initialize(Str::copy(id), request, waiter),
+                    out,
+                );
             }
         }
     }
@@ -131,27 +138,28 @@ impl<W> Coordinator<W> {
         producer: Producer,
         partitions: &[TopicPartition],
         version: TransactionVersion,
-        who: W,
+        waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
-        let (version, are_off) = (version.min(self.cluster), self.cluster < TransactionVersion::V1);
+        let (version, is_disabled) =
+            (version.min(self.cluster), self.cluster < TransactionVersion::V1);
         let added = if transactional_id.is_empty() {
             Err(ErrorCode::INVALID_REQUEST)
         } else {
-            self.changeable(transactional_id)
+            self.stable_transaction(transactional_id)
                 .and_then(|of| of.add(producer, partitions, version, now.wall_ms))
                 .and_then(|next| match next {
-                    Some(_) if are_off => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+                    Some(_) if is_disabled => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
                     next => Ok(next),
                 })
         };
         let mut out = Vec::new();
         match added {
             Ok(Some(next)) => {
-                let waiting = Some((who, Answer::Added(Ok(()))));
+                let waiting = Some((waiter, Answer::Added(Ok(()))));
                 self.change(transactional_id, next, waiting, now, &mut out);
             }
-            done => out.push(Output::Answer(who, Answer::Added(done.map(|_| ())))),
+            done => out.push(Output::Answer(waiter, Answer::Added(done.map(|_| ())))),
         }
         out
     }
@@ -167,8 +175,9 @@ impl<W> Coordinator<W> {
         let verified = if transactional_id.is_empty() {
             Err(ErrorCode::INVALID_REQUEST)
         } else {
-            let held = self.ids.get(transactional_id).and_then(|held| held.committed.as_ref());
-            held.ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
+            let entry = self.ids.get(transactional_id).and_then(|entry| entry.committed.as_ref());
+            entry
+                .ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
                 .and_then(|of| of.verify(producer, partitions))
         };
         verified.unwrap_or_else(|error| vec![error; partitions.len()])
@@ -176,12 +185,12 @@ impl<W> Coordinator<W> {
 
     /// Commits or aborts a transaction using the client's transaction version, which may differ
     /// from the finalized one.
-    pub fn end(&mut self, transactional_id: &Str, end: End, who: W, now: Now) -> Vec<Output<W>> {
+    pub fn end(&mut self, transactional_id: &Str, end: End, waiter: W, now: Now) -> Vec<Output<W>> {
         if transactional_id.is_empty() {
-            return vec![Output::Answer(who, Answer::Ended(Err(ErrorCode::INVALID_REQUEST)))];
+            return vec![Output::Answer(waiter, Answer::Ended(Err(ErrorCode::INVALID_REQUEST)))];
         }
         let mut out = Vec::new();
-        self.end_with(transactional_id, end, None, who, now, &mut out);
+        self.end_with(transactional_id, end, None, waiter, now, &mut out);
         out
     }
 
@@ -190,34 +199,38 @@ impl<W> Coordinator<W> {
         id: &Str,
         end: End,
         new_producer_id: Option<i64>,
-        who: W,
+        waiter: W,
         now: Now,
         out: &mut Vec<Output<W>>,
     ) {
         let End { producer, commit, version } = end;
-        let ended = self.changeable(id).map_err(Refusal::from).and_then(|transaction| {
+        let ended = self.stable_transaction(id).map_err(Refusal::from).and_then(|transaction| {
             transaction.end(producer, commit, version, new_producer_id, now.wall_ms)
         });
-        let answer = match ended {
+        let response = match ended {
             Ok(Ended::Now(next)) => {
                 let continues =
                     version.raises_epoch().then(|| next.completed(now.wall_ms).producer);
-                self.change(id, next, Some((who, Answer::Ended(Ok(continues)))), now, out);
+                self.change(id, next, Some((waiter, Answer::Ended(Ok(continues)))), now, out);
                 return;
             }
             Err(Refusal::NeedsProducerId) => {
-                self.ask(Asked::End(Str::copy(id), end, who), out);
+                self.allocate_producer_id(PendingOperation::End(Str::copy(id), end, waiter), out);
                 return;
             }
             Ok(Ended::Before(continues)) => Ok(continues),
             Err(Refusal::Error(error)) => Err(error),
         };
-        out.push(Output::Answer(who, Answer::Ended(answer)));
+        out.push(Output::Answer(waiter, Answer::Ended(response)));
     }
 
-    pub(super) fn ask(&mut self, asked: Asked<W>, out: &mut Vec<Output<W>>) {
+    pub(super) fn allocate_producer_id(
+        &mut self,
+        pending: PendingOperation<W>,
+        out: &mut Vec<Output<W>>,
+    ) {
         let number = self.next_number();
-        self.asked.insert(number, asked);
+        self.pending.insert(number, pending);
         out.push(Output::NewProducerId(number));
     }
 
@@ -230,16 +243,18 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
-        let Some(asked) = self.asked.remove(&number) else { return out };
-        match (producer_id, asked) {
-            (Ok(new), Asked::Initialize(id, ask, who)) => {
-                self.initialize(&id, ask, Some(new), who, now, &mut out);
+        let Some(pending) = self.pending.remove(&number) else { return out };
+        match (producer_id, pending) {
+            (Ok(new), PendingOperation::Initialize(id, request, waiter)) => {
+                self.initialize(&id, request, Some(new), waiter, now, &mut out);
             }
-            (Ok(new), Asked::End(id, end, who)) => {
-                self.end_with(&id, end, Some(new), who, now, &mut out);
+            (Ok(new), PendingOperation::End(id, end, waiter)) => {
+                self.end_with(&id, end, Some(new), waiter, now, &mut out);
             }
-            (Ok(new), Asked::Abort(id)) => self.abort_late(&id, Some(new), now, &mut out),
-            (Err(error), asked) => out.extend(asked.refuse(error)),
+            (Ok(new), PendingOperation::Abort(id)) => {
+                self.abort_timed_out(&id, Some(new), now, &mut out);
+            }
+            (Err(error), pending) => out.extend(pending.fail(error)),
         }
         out
     }
@@ -254,8 +269,8 @@ impl<W> Coordinator<W> {
         if transactional_id.is_empty() {
             return unknown(ErrorCode::INVALID_REQUEST);
         }
-        let held = self.ids.get(transactional_id).and_then(|held| held.committed.as_ref());
-        let Some(of) = held else { return unknown(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) };
+        let entry = self.ids.get(transactional_id).and_then(|entry| entry.committed.as_ref());
+        let Some(of) = entry else { return unknown(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) };
         let topic = |(topic, partitions)| described::TopicData { topic, partitions };
         described::TransactionState {
             error_code: ErrorCode::NONE.0,
@@ -278,7 +293,7 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Vec<listed::TransactionState> {
         let is_in = |name: &str, names: &[Str]| names.is_empty() || names.iter().any(|n| n == name);
-        let ids = self.ids.iter().filter_map(|(id, held)| Some((id, held.committed.as_ref()?)));
+        let ids = self.ids.iter().filter_map(|(id, entry)| Some((id, entry.committed.as_ref()?)));
         let passing = ids.filter(|(id, of)| {
             let producers = &filters.producer_id_filters;
             // As in Kafka, an id without a transaction counts as open indefinitely.

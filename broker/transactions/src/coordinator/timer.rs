@@ -5,9 +5,9 @@ use std::mem;
 
 use protocol::Str;
 
-use super::requests::Asked;
-use super::writes::Change;
-use super::{Coordinator, Held, MAX_IDS, Output, Settings};
+use super::requests::PendingOperation;
+use super::writes::PendingTransition;
+use super::{Coordinator, IdState, MAX_IDS, Output, Settings};
 use crate::record;
 use crate::transaction::{Refusal, State, UNLIMITED_MS};
 use crate::{Now, TransactionVersion};
@@ -17,11 +17,11 @@ const MAX_BATCH_BYTES: usize = 256 * 1024;
 /// Maximum record overhead in addition to the key.
 const RECORD_BYTES: usize = 32;
 /// Number of transactional ids above which the least recently used are evicted.
-pub(super) const KEPT_IDS: usize = MAX_IDS / 10 * 9;
+pub(super) const EVICTION_THRESHOLD: usize = MAX_IDS / 10 * 9;
 /// Minimum idle time before an id can be evicted.
-pub(super) const SHORTEST_SILENCE_MS: i64 = 3_600_000;
+pub(super) const MIN_IDLE_MS: i64 = 3_600_000;
 /// Delay from rejecting a new id to eviction. Limits how often all ids are scanned.
-pub(super) const MAKE_SPACE_MS: u64 = 1_000;
+pub(super) const EVICTION_DELAY_MS: u64 = 1_000;
 
 /// Deadlines on the monotonic clock.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub(super) struct Timer {
     /// Ending transactions that are in backoff.
     proceed: BTreeSet<(u64, Str)>,
     /// Earliest wakeup requested from the owner.
-    announced_ms: Option<u64>,
+    scheduled_ms: Option<u64>,
 }
 
 impl Timer {
@@ -40,11 +40,11 @@ impl Timer {
             abort_at_ms: now.monotonic_ms + settings.abort_interval_ms,
             expire_at_ms: now.monotonic_ms + settings.expiration_interval_ms,
             proceed: BTreeSet::new(),
-            announced_ms: None,
+            scheduled_ms: None,
         }
     }
 
-    pub(super) fn go_on_at(&mut self, at_ms: u64, id: &Str) {
+    pub(super) fn resume_at(&mut self, at_ms: u64, id: &Str) {
         self.proceed.insert((at_ms, id.clone()));
     }
 
@@ -63,8 +63,8 @@ impl<W> Coordinator<W> {
     /// Requests the next wakeup unless an earlier one is pending.
     pub(super) fn schedule(&mut self, out: &mut Vec<Output<W>>) {
         let next = self.timer.next_ms();
-        if self.timer.announced_ms.is_none_or(|known| next < known) {
-            self.timer.announced_ms = Some(next);
+        if self.timer.scheduled_ms.is_none_or(|known| next < known) {
+            self.timer.scheduled_ms = Some(next);
             out.push(Output::WakeAt(next));
         }
     }
@@ -73,11 +73,11 @@ impl<W> Coordinator<W> {
     pub fn wake(&mut self, now: Now) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let now_ms = now.monotonic_ms;
-        self.timer.announced_ms = self.timer.announced_ms.filter(|at_ms| *at_ms > now_ms);
+        self.timer.scheduled_ms = self.timer.scheduled_ms.filter(|at_ms| *at_ms > now_ms);
         if self.timer.abort_at_ms <= now_ms {
             self.timer.abort_at_ms = now_ms + self.settings.abort_interval_ms.max(1);
-            for id in self.ids_where(|held| self.is_late(held, now_ms)) {
-                self.abort_late(&id, None, now, &mut out);
+            for id in self.ids_where(|entry| self.is_timed_out(entry, now_ms)) {
+                self.abort_timed_out(&id, None, now, &mut out);
             }
         }
         if self.timer.expire_at_ms <= now_ms {
@@ -94,12 +94,12 @@ impl<W> Coordinator<W> {
     /// Sets the deadline of an open transaction. Clock errors or skew between brokers bring it
     /// forward by at most the transaction's own length.
     pub(super) fn set_deadline(&mut self, id: &str, now: Now) {
-        let Some(held) = self.ids.get_mut(id) else { return };
-        let open = held
+        let Some(entry) = self.ids.get_mut(id) else { return };
+        let open = entry
             .committed
             .as_ref()
             .filter(|of| of.state == State::Ongoing && of.timeout_ms != UNLIMITED_MS);
-        held.deadline_ms = open.map(|transaction| {
+        entry.deadline_ms = open.map(|transaction| {
             let timeout_ms = i64::from(transaction.timeout_ms.max(0));
             let began_ms = transaction.started_ms.unwrap_or(now.wall_ms);
             let left_ms = began_ms.saturating_add(timeout_ms).saturating_sub(now.wall_ms);
@@ -109,32 +109,34 @@ impl<W> Coordinator<W> {
 
     /// Returns whether an open transaction must be aborted because it timed out or transactions are
     /// disabled. A downgraded broker without transaction support would treat it as committed.
-    fn is_late(&self, held: &Held<W>, now_ms: u64) -> bool {
-        let are_off = self.cluster < TransactionVersion::V1;
-        held.deadline_ms.is_some_and(|at_ms| are_off || at_ms < now_ms)
+    fn is_timed_out(&self, entry: &IdState<W>, now_ms: u64) -> bool {
+        let is_disabled = self.cluster < TransactionVersion::V1;
+        entry.deadline_ms.is_some_and(|at_ms| is_disabled || at_ms < now_ms)
     }
 
     /// Aborts a timed-out transaction and fences its producer.
-    pub(super) fn abort_late(
+    pub(super) fn abort_timed_out(
         &mut self,
         id: &Str,
         new_producer_id: Option<i64>,
         now: Now,
         out: &mut Vec<Output<W>>,
     ) {
-        let Some(held) = self.ids.get(id) else { return };
-        let is_late = self.is_late(held, now.monotonic_ms);
-        let open = held.unchanging().filter(|of| is_late && of.state == State::Ongoing);
+        let Some(entry) = self.ids.get(id) else { return };
+        let is_timed_out = self.is_timed_out(entry, now.monotonic_ms);
+        let open = entry.stable().filter(|of| is_timed_out && of.state == State::Ongoing);
         match open.map(|of| of.fence(self.cluster, new_producer_id, now.wall_ms)) {
             Some(Ok(next)) => self.change(id, next, None, now, out),
-            Some(Err(Refusal::NeedsProducerId)) => self.ask(Asked::Abort(id.clone()), out),
+            Some(Err(Refusal::NeedsProducerId)) => {
+                self.allocate_producer_id(PendingOperation::Abort(id.clone()), out);
+            }
             Some(Err(Refusal::Error(_))) | None => {}
         }
     }
 
     /// Schedules eviction after the limit of transactional ids is reached.
-    pub(super) fn free_space(&mut self, now: Now, out: &mut Vec<Output<W>>) {
-        self.timer.expire_at_ms = self.timer.expire_at_ms.min(now.monotonic_ms + MAKE_SPACE_MS);
+    pub(super) fn schedule_eviction(&mut self, now: Now, out: &mut Vec<Output<W>>) {
+        self.timer.expire_at_ms = self.timer.expire_at_ms.min(now.monotonic_ms + EVICTION_DELAY_MS);
         self.schedule(out);
     }
 
@@ -146,8 +148,8 @@ impl<W> Coordinator<W> {
         for id in self.expired(now) {
             // Every held id has been encoded before, so this cannot fail.
             let tombstone = record::encode(&id, None);
-            let (Ok(tombstone), Some(held)) = (tombstone, self.ids.get_mut(&id)) else { continue };
-            held.change = Some(Change { to: None, waiting: None });
+            let (Ok(tombstone), Some(entry)) = (tombstone, self.ids.get_mut(&id)) else { continue };
+            entry.change = Some(PendingTransition { to: None, waiting: None });
             let size = RECORD_BYTES + tombstone.0.len();
             if bytes + size > MAX_BATCH_BYTES && !records.is_empty() {
                 out.push(self.write(mem::take(&mut records), mem::take(&mut ids)));
@@ -165,22 +167,22 @@ impl<W> Coordinator<W> {
     /// Returns the ids that have expired or exceed the limit, least recently used first.
     fn expired(&self, now: Now) -> Vec<Str> {
         let before = |ms: i64| now.wall_ms.saturating_sub(ms);
-        let (expired_ms, silent_ms) =
-            (before(self.settings.id_expiration_ms), before(SHORTEST_SILENCE_MS));
+        let (expired_ms, idle_ms) = (before(self.settings.id_expiration_ms), before(MIN_IDLE_MS));
         // Ids with a pending tombstone count as removed.
-        let stays = |held: &&Held<W>| held.change.as_ref().is_none_or(|change| change.to.is_some());
-        let surplus = self.ids.values().filter(stays).count().saturating_sub(KEPT_IDS);
-        let latest_ms = if surplus > 0 { expired_ms.max(silent_ms) } else { expired_ms };
-        let silent_since = |held: &Held<W>| {
-            let idle = held.unchanging().filter(|of| of.state.is_idle())?;
+        let stays =
+            |entry: &&IdState<W>| entry.change.as_ref().is_none_or(|change| change.to.is_some());
+        let surplus = self.ids.values().filter(stays).count().saturating_sub(EVICTION_THRESHOLD);
+        let latest_ms = if surplus > 0 { expired_ms.max(idle_ms) } else { expired_ms };
+        let idle_since = |entry: &IdState<W>| {
+            let idle = entry.stable().filter(|of| of.state.is_idle())?;
             Some(idle.updated_ms).filter(|updated_ms| *updated_ms <= latest_ms)
         };
         let ids = self.ids.iter();
-        let mut silent: Vec<(i64, &Str)> =
-            ids.filter_map(|(id, held)| Some((silent_since(held)?, id))).collect();
-        silent.sort_unstable();
-        let expired = silent.partition_point(|(since_ms, _)| *since_ms <= expired_ms);
-        silent.truncate(expired.max(surplus));
-        silent.into_iter().map(|(_, id)| id.clone()).collect()
+        let mut candidates: Vec<(i64, &Str)> =
+            ids.filter_map(|(id, entry)| Some((idle_since(entry)?, id))).collect();
+        candidates.sort_unstable();
+        let expired = candidates.partition_point(|(since_ms, _)| *since_ms <= expired_ms);
+        candidates.truncate(expired.max(surplus));
+        candidates.into_iter().map(|(_, id)| id.clone()).collect()
     }
 }

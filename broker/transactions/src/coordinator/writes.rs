@@ -9,7 +9,7 @@ use backoff::Backoff;
 use protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::{ErrorCode, Str};
 
-use super::{Answer, Coordinator, Held, Output};
+use super::{Answer, Coordinator, IdState, Output};
 use crate::record::{self, KeyValue, by_topic};
 use crate::transaction::{Producer, State, TopicPartition, Transaction};
 use crate::{Now, TransactionVersion};
@@ -26,7 +26,7 @@ pub struct Write {
 
 /// A transition that takes effect when its record is committed.
 #[derive(Debug)]
-pub(super) struct Change<W> {
+pub(super) struct PendingTransition<W> {
     /// The new state, or `None` to remove the id.
     pub(super) to: Option<Transaction>,
     /// The waiting request and its response.
@@ -34,8 +34,8 @@ pub(super) struct Change<W> {
 }
 
 /// Initial backoff before retrying a marker. Doubles on each failure up to the maximum.
-const FIRST_PAUSE_MS: u64 = 50;
-const LONGEST_PAUSE_MS: u64 = 2_000;
+const INITIAL_BACKOFF_MS: u64 = 50;
+const MAX_BACKOFF_MS: u64 = 2_000;
 
 /// Markers of one transaction, sent in a WriteTxnMarkers request to each partition leader.
 #[derive(Debug, Clone, PartialEq)]
@@ -71,12 +71,12 @@ impl Markers {
 
 /// Marker delivery state of an ending transaction.
 #[derive(Debug)]
-pub(super) struct Sending {
+pub(super) struct MarkerDelivery {
     number: u64,
     /// Partitions awaiting a first attempt or a retry.
     to_send: BTreeSet<TopicPartition>,
     backoff: Backoff,
-    is_paused: bool,
+    is_in_backoff: bool,
 }
 
 impl<W> Coordinator<W> {
@@ -91,17 +91,19 @@ impl<W> Coordinator<W> {
     ) {
         if !self.check_transition(id, &to) {
             let error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
-            return out
-                .extend(waiting.map(|(who, answer)| Output::Answer(who, answer.refused(error))));
+            return out.extend(
+                waiting
+                    .map(|(waiter, response)| Output::Answer(waiter, response.with_error(error))),
+            );
         }
         let record = record::encode(id, Some(&to));
         let known = self.ids.get_key_value(id).map(|(id, _)| id.clone());
         let id = known.unwrap_or_else(|| Str::copy(id));
-        let held = self.ids.entry(id.clone()).or_insert_with(|| Held::new(None));
-        held.change = Some(Change { to: Some(to), waiting });
+        let entry = self.ids.entry(id.clone()).or_insert_with(|| IdState::new(None));
+        entry.change = Some(PendingTransition { to: Some(to), waiting });
         match record {
             Ok(record) => out.push(self.write(vec![record], vec![id])),
-            Err(_) => self.not_appended(&id, ErrorCode::INVALID_REQUEST, now, out),
+            Err(_) => self.append_failed(&id, ErrorCode::INVALID_REQUEST, now, out),
         }
     }
 
@@ -126,7 +128,7 @@ impl<W> Coordinator<W> {
             }
             Err(error) => {
                 for id in self.writes.remove(&write.id).unwrap_or_default() {
-                    self.not_appended(&id, refusal(error), now, &mut out);
+                    self.append_failed(&id, client_error(error), now, &mut out);
                 }
                 self.schedule(&mut out);
             }
@@ -134,13 +136,17 @@ impl<W> Coordinator<W> {
         out
     }
 
-    fn not_appended(&mut self, id: &Str, error: ErrorCode, now: Now, out: &mut Vec<Output<W>>) {
-        let Some(held) = self.ids.get_mut(id) else { return };
-        let waiting = held.change.take().and_then(|change| change.waiting);
-        out.extend(waiting.map(|(who, answer)| Output::Answer(who, answer.refused(error))));
-        match &held.committed {
+    fn append_failed(&mut self, id: &Str, error: ErrorCode, now: Now, out: &mut Vec<Output<W>>) {
+        let Some(entry) = self.ids.get_mut(id) else { return };
+        let waiting = entry.change.take().and_then(|change| change.waiting);
+        out.extend(
+            waiting.map(|(waiter, response)| Output::Answer(waiter, response.with_error(error))),
+        );
+        match &entry.committed {
             None => drop(self.ids.remove(id)),
-            Some(transaction) if transaction.state.is_ending() => self.go_on_later(id, now),
+            Some(transaction) if transaction.state.is_ending() => {
+                self.resume_after_backoff(id, now);
+            }
             Some(_) => {}
         }
     }
@@ -151,26 +157,26 @@ impl<W> Coordinator<W> {
         let mut out = Vec::new();
         while let Some((_, write)) = self.uncommitted.pop_front_if(|(last, _)| *last < end_offset) {
             for id in self.writes.remove(&write).unwrap_or_default() {
-                self.changed(&id, now, &mut out);
+                self.apply_transition(&id, now, &mut out);
             }
         }
         self.schedule(&mut out);
         out
     }
 
-    fn changed(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
-        let Some(held) = self.ids.get_mut(id) else { return };
-        let Some(change) = held.change.take() else { return };
-        out.extend(change.waiting.map(|(who, answer)| Output::Answer(who, answer)));
+    fn apply_transition(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
+        let Some(entry) = self.ids.get_mut(id) else { return };
+        let Some(change) = entry.change.take() else { return };
+        out.extend(change.waiting.map(|(waiter, response)| Output::Answer(waiter, response)));
         let is_open = |of: &Option<Transaction>| {
             of.as_ref().is_some_and(|transaction| transaction.state == State::Ongoing)
         };
-        let was_open = is_open(&held.committed);
-        held.sending = None;
-        held.committed = change.to;
-        if held.committed.is_none() {
+        let was_open = is_open(&entry.committed);
+        entry.delivery = None;
+        entry.committed = change.to;
+        if entry.committed.is_none() {
             self.ids.remove(id);
-        } else if is_open(&held.committed) != was_open {
+        } else if is_open(&entry.committed) != was_open {
             self.set_deadline(id, now);
         }
         self.proceed(id, now, out);
@@ -181,10 +187,14 @@ impl<W> Coordinator<W> {
     pub fn timed_out(&mut self, write: WriteId, error: ErrorCode) -> Vec<Output<W>> {
         let mut out = Vec::new();
         for id in self.writes.get(&write).into_iter().flatten() {
-            let change = self.ids.get_mut(id).and_then(|held| held.change.as_mut());
+            let change = self.ids.get_mut(id).and_then(|entry| entry.change.as_mut());
             let waiting = change.and_then(|change| change.waiting.take());
-            let answer = |(who, answer): (W, Answer)| (who, answer.refused(refusal(error)));
-            out.extend(waiting.map(answer).map(|(who, answer)| Output::Answer(who, answer)));
+            let response = |(waiter, response): (W, Answer)| {
+                (waiter, response.with_error(client_error(error)))
+            };
+            out.extend(
+                waiting.map(response).map(|(waiter, response)| Output::Answer(waiter, response)),
+            );
         }
         out
     }
@@ -193,27 +203,27 @@ impl<W> Coordinator<W> {
     /// completion record.
     pub(super) fn proceed(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let number = self.next_number();
-        let Some(held) = self.ids.get_mut(id) else { return };
-        let Some(transaction) = held.committed.as_ref().filter(|_| held.change.is_none()) else {
+        let Some(entry) = self.ids.get_mut(id) else { return };
+        let Some(transaction) = entry.committed.as_ref().filter(|_| entry.change.is_none()) else {
             return;
         };
         if !transaction.state.is_ending() || self.is_stopped {
             return;
         }
-        let sending = held.sending.get_or_insert_with(|| Sending {
+        let delivery = entry.delivery.get_or_insert_with(|| MarkerDelivery {
             number,
             to_send: transaction.partitions.clone(),
-            backoff: Backoff::from_millis(FIRST_PAUSE_MS, LONGEST_PAUSE_MS),
-            is_paused: false,
+            backoff: Backoff::from_millis(INITIAL_BACKOFF_MS, MAX_BACKOFF_MS),
+            is_in_backoff: false,
         });
-        sending.is_paused = false;
-        let partitions = mem::take(&mut sending.to_send);
+        delivery.is_in_backoff = false;
+        let partitions = mem::take(&mut delivery.to_send);
         if transaction.partitions.is_empty() {
             let next = transaction.completed(now.wall_ms);
             self.change(id, next, None, now, out);
         } else if !partitions.is_empty() {
             out.push(Output::Mark(Markers {
-                number: sending.number,
+                number: delivery.number,
                 transactional_id: id.clone(),
                 producer: transaction.producer,
                 commit: transaction.state == State::PrepareCommit,
@@ -225,11 +235,12 @@ impl<W> Coordinator<W> {
     }
 
     /// Schedules the transaction to advance after a backoff.
-    pub(super) fn go_on_later(&mut self, id: &Str, now: Now) {
-        let sending = self.ids.get_mut(id).and_then(|held| held.sending.as_mut());
-        let Some(sending) = sending.filter(|sending| !sending.is_paused) else { return };
-        sending.is_paused = true;
-        self.timer.go_on_at(now.monotonic_ms + sending.backoff.next_delay().as_millis() as u64, id);
+    pub(super) fn resume_after_backoff(&mut self, id: &Str, now: Now) {
+        let delivery = self.ids.get_mut(id).and_then(|entry| entry.delivery.as_mut());
+        let Some(delivery) = delivery.filter(|delivery| !delivery.is_in_backoff) else { return };
+        delivery.is_in_backoff = true;
+        self.timer
+            .resume_at(now.monotonic_ms + delivery.backoff.next_delay().as_millis() as u64, id);
     }
 
     /// Handles marker responses and timeouts (REQUEST_TIMED_OUT). A deleted partition counts as
@@ -237,33 +248,34 @@ impl<W> Coordinator<W> {
     pub fn marked(
         &mut self,
         markers: &Markers,
-        answers: impl IntoIterator<Item = (TopicPartition, ErrorCode)>,
+        responses: impl IntoIterator<Item = (TopicPartition, ErrorCode)>,
         now: Now,
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let id = &markers.transactional_id;
-        let Some(held) = self.ids.get_mut(id) else { return out };
-        let (Some(transaction), Some(sending)) = (&mut held.committed, &mut held.sending) else {
+        let Some(entry) = self.ids.get_mut(id) else { return out };
+        let (Some(transaction), Some(delivery)) = (&mut entry.committed, &mut entry.delivery)
+        else {
             return out;
         };
-        if (markers.coordinator_epoch, markers.number) != (self.epoch, sending.number) {
+        if (markers.coordinator_epoch, markers.number) != (self.epoch, delivery.number) {
             return out;
         }
-        for (partition, error) in answers {
+        for (partition, error) in responses {
             if !transaction.partitions.contains(&partition) {
                 continue;
             }
             if is_final(error) {
                 transaction.partitions.remove(&partition);
-                sending.to_send.remove(&partition);
+                delivery.to_send.remove(&partition);
             } else {
-                sending.to_send.insert(partition);
+                delivery.to_send.insert(partition);
             }
         }
         if transaction.partitions.is_empty() {
             self.proceed(id, now, &mut out);
-        } else if !sending.to_send.is_empty() {
-            self.go_on_later(id, now);
+        } else if !delivery.to_send.is_empty() {
+            self.resume_after_backoff(id, now);
         }
         self.schedule(&mut out);
         out
@@ -271,7 +283,7 @@ impl<W> Coordinator<W> {
 }
 
 /// Maps an append failure or timeout to the error returned to the producer.
-fn refusal(error: ErrorCode) -> ErrorCode {
+fn client_error(error: ErrorCode) -> ErrorCode {
     match error {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
         | ErrorCode::NOT_ENOUGH_REPLICAS

@@ -24,7 +24,7 @@ fn read(record: &KeyValue) -> Option<Transaction> {
 }
 
 #[test]
-fn a_transaction_round_trips_in_kafkas_bytes() {
+fn transaction_round_trips_in_kafka_format() {
     let record = encode(&"id".into(), Some(&transaction())).unwrap();
     assert_eq!(&record.0[..], b"\0\0\0\x02id");
     let want = [
@@ -43,7 +43,7 @@ fn a_transaction_round_trips_in_kafkas_bytes() {
 }
 
 #[test]
-fn an_empty_transaction_has_no_list_of_partitions() {
+fn empty_transaction_encodes_null_partitions() {
     let of = Transaction::new(5, 100, 9);
     let record = encode(&"id".into(), Some(&of)).unwrap();
     let want = b"\0\x01\0\0\0\0\0\0\0\x05\0\0\0\0\0\x64\0\0\0\0\0\0\0\0\0\x09\

@@ -48,30 +48,30 @@ impl Transaction {
     /// transaction is ending. Also fails if a new producer id is needed.
     pub fn initialize(
         &self,
-        ask: Initialize,
+        request: Initialize,
         cluster: TransactionVersion,
         new_producer_id: Option<i64>,
         now_ms: i64,
     ) -> Result<Self, Refusal> {
         self.check_not_ending()?;
-        let is_current = ask.expected.is_none_or(|expected| expected == self.producer);
+        let is_current = request.expected.is_none_or(|expected| expected == self.producer);
         match self.state {
             // Kafka lets a fenced producer abort the transaction of the one that has fenced it.
             State::Ongoing if !is_current => Err(ErrorCode::PRODUCER_FENCED.into()),
             State::Ongoing => self.fence(cluster, new_producer_id, now_ms),
             _ => {
-                let (producer, previous_producer_id) = match ask.expected {
+                let (producer, previous_producer_id) = match request.expected {
                     // The producer may need to retry again.
                     Some(expected) if !is_current => {
-                        (self.given_already(expected)?, self.previous_producer_id)
+                        (self.already_granted(expected)?, self.previous_producer_id)
                     }
                     _ => (self.next_producer(new_producer_id)?, Some(self.producer.id)),
                 };
                 Ok(Self {
                     producer,
                     previous_producer_id,
-                    last_epoch: ask.expected.map(|expected| expected.epoch),
-                    timeout_ms: ask.timeout_ms(),
+                    last_epoch: request.expected.map(|expected| expected.epoch),
+                    timeout_ms: request.timeout_ms(),
                     state: State::Empty,
                     partitions: BTreeSet::new(),
                     started_ms: None,
@@ -84,10 +84,10 @@ impl Transaction {
 
     /// Returns the id and epoch already granted to `asks` in a lost response. No other producer has
     /// them, because that would have cleared the last epoch.
-    fn given_already(&self, asks: Producer) -> Result<Producer, ErrorCode> {
-        let had_id = asks.id == self.producer.id
-            || (Some(asks.id) == self.previous_producer_id && asks.is_exhausted());
-        if had_id && self.last_epoch == Some(asks.epoch) {
+    fn already_granted(&self, requester: Producer) -> Result<Producer, ErrorCode> {
+        let had_id = requester.id == self.producer.id
+            || (Some(requester.id) == self.previous_producer_id && requester.is_exhausted());
+        if had_id && self.last_epoch == Some(requester.epoch) {
             Ok(self.producer)
         } else {
             Err(ErrorCode::PRODUCER_FENCED)

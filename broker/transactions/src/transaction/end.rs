@@ -36,23 +36,23 @@ impl Transaction {
     ) -> Result<Ended, Refusal> {
         // Checked first: the producer may already use the id and epoch it gets on completion.
         self.check_not_ending()?;
-        let ended_so = match self.state {
+        let has_same_outcome = match self.state {
             State::CompleteCommit => Some(commit),
             State::CompleteAbort => Some(!commit),
             _ => None,
         };
-        let by_epoch = version.raises_epoch();
-        if by_epoch && ended_so.is_some() && self.was_ended_by(producer) {
-            return match ended_so {
+        let bumps_epoch = version.raises_epoch();
+        if bumps_epoch && has_same_outcome.is_some() && self.was_ended_by(producer) {
+            return match has_same_outcome {
                 Some(true) => Ok(Ended::Before(Some(self.producer))),
                 _ => Err(ErrorCode::INVALID_TXN_STATE.into()),
             };
         }
         self.check(producer)?;
-        match (self.state, ended_so) {
+        match (self.state, has_same_outcome) {
             (State::Ongoing, _) => {}
-            (_, Some(true)) if !by_epoch => return Ok(Ended::Before(None)),
-            _ if by_epoch && !commit => {}
+            (_, Some(true)) if !bumps_epoch => return Ok(Ended::Before(None)),
+            _ if bumps_epoch && !commit => {}
             _ => return Err(ErrorCode::INVALID_TXN_STATE.into()),
         }
         Ok(Ended::Now(self.ending(commit, version, new_producer_id, now_ms)?))

@@ -147,17 +147,17 @@ fn exhausted(state: State) -> Transaction {
 fn rotates_producer_id_on_epoch_exhaustion() {
     let of = exhausted(State::Empty);
     for expected in [None, Some(of.producer)] {
-        let ask = Initialize { timeout_ms: Some(100), expected };
-        assert_eq!(of.initialize(ask, V2, None, 20), Err(Refusal::NeedsProducerId));
-        let next = of.initialize(ask, V2, Some(NEW_ID), 20).unwrap();
+        let request = Initialize { timeout_ms: Some(100), expected };
+        assert_eq!(of.initialize(request, V2, None, 20), Err(Refusal::NeedsProducerId));
+        let next = of.initialize(request, V2, Some(NEW_ID), 20).unwrap();
         assert_eq!(next.producer, Producer { id: NEW_ID, epoch: 0 });
         assert_eq!(next.previous_producer_id, Some(1));
         // Only the recovering producer may retry, any number of times.
         let again = Initialize { timeout_ms: Some(100), expected: Some(of.producer) };
         let second = next.initialize(again, V2, None, 30);
         let third = second.clone().and_then(|second| second.initialize(again, V2, None, 40));
-        for asked in [second, third] {
-            assert_eq!(asked.ok().map(|of| of.producer), expected.map(|_| next.producer));
+        for requester in [second, third] {
+            assert_eq!(requester.ok().map(|of| of.producer), expected.map(|_| next.producer));
         }
     }
 }
@@ -185,8 +185,8 @@ fn v2_end_rotates_producer_id_on_epoch_exhaustion() {
     assert_eq!((completed.producer, completed.next_producer_id), (next, None));
     assert_eq!(completed.end(of.producer, true, V2, None, 40), Ok(Ended::Before(Some(next))));
     // A producer that missed the response may also reinitialize.
-    let ask = Initialize { timeout_ms: Some(100), expected: Some(of.producer) };
-    assert_eq!(completed.initialize(ask, V2, None, 40).unwrap().producer, next);
+    let request = Initialize { timeout_ms: Some(100), expected: Some(of.producer) };
+    assert_eq!(completed.initialize(request, V2, None, 40).unwrap().producer, next);
 }
 
 #[test]
@@ -195,8 +195,9 @@ fn fencing_uses_reserved_epoch_for_markers() {
         let fenced = exhausted(State::Ongoing).fence(cluster, next, 20).unwrap();
         assert_eq!(fenced.producer, Producer { id: 1, epoch: i16::MAX });
         assert_eq!((fenced.state, fenced.next_producer_id), (State::PrepareAbort, next));
-        let ask = Initialize { timeout_ms: Some(100), expected: None };
-        let id = fenced.completed(30).initialize(ask, cluster, Some(8), 40).unwrap().producer.id;
+        let request = Initialize { timeout_ms: Some(100), expected: None };
+        let id =
+            fenced.completed(30).initialize(request, cluster, Some(8), 40).unwrap().producer.id;
         assert_eq!(id, next.unwrap_or(8));
     }
 }

@@ -37,19 +37,19 @@ pub enum Heartbeat {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lease {
     /// Send time of the last request that the coordinator accepted.
-    heard_at: u64,
+    accepted_at: u64,
     /// Send time of the last request that found the group stable.
     stable_at: u64,
 }
 
 impl Lease {
     pub(super) fn from_sync(sent_at: u64) -> Lease {
-        Lease { heard_at: sent_at, stable_at: sent_at }
+        Lease { accepted_at: sent_at, stable_at: sent_at }
     }
 
     pub(super) fn end(&self, settings: &Settings) -> u64 {
         let after = |at: u64, ms: u32| at.saturating_add(u64::from(ms) * USED_PERCENT / 100);
-        after(self.heard_at, settings.session_timeout_ms)
+        after(self.accepted_at, settings.session_timeout_ms)
             .min(after(self.stable_at, settings.rebalance_timeout_ms))
     }
 }
@@ -69,10 +69,10 @@ pub(super) struct Suspension {
 
 impl Member {
     /// Handles a heartbeat response. `sent_at` must be taken before sending the request.
-    pub fn heartbeat_answered(&mut self, answer: Heartbeat, sent_at: u64, now: u64) {
+    pub fn heartbeat_answered(&mut self, response: Heartbeat, sent_at: u64, now: u64) {
         planted!(LeaseStartsAtResponse, sent_at => now);
         // A coordinator awaiting this member's SyncGroup also returns no error.
-        let is_stable = answer == Heartbeat::Accepted && self.phase == Phase::Stable;
+        let is_stable = response == Heartbeat::Accepted && self.phase == Phase::Stable;
         planted!(RebalanceTimeoutIgnored, is_stable => true);
         let Some(generation) = &mut self.generation else { return };
         let lease = &mut generation.lease;
@@ -81,7 +81,7 @@ impl Member {
         if is_expired {
             return;
         }
-        lease.heard_at = lease.heard_at.max(sent_at);
+        lease.accepted_at = lease.accepted_at.max(sent_at);
         if is_stable {
             lease.stable_at = lease.stable_at.max(sent_at);
         }
@@ -111,9 +111,9 @@ impl Member {
 
     /// Marks started jobs that are no longer owned and may be reassigned. Nothing runs until they
     /// stop.
-    pub(super) fn mark_leftovers(&mut self) {
+    pub(super) fn mark_stale_jobs(&mut self) {
         planted!(JoinBeforeStopped, return);
-        self.leftovers.extend(self.started_but_not_owned().cloned().collect::<Vec<_>>());
+        self.stale_jobs.extend(self.started_but_not_owned().cloned().collect::<Vec<_>>());
     }
 
     /// Returns whether the worker holds suspended jobs that may resume later.
@@ -124,7 +124,7 @@ impl Member {
     /// Returns whether all started jobs must be aborted because they can never resume.
     pub fn must_drop_jobs(&self) -> bool {
         planted!(StaleJobsKeepRunning, return false);
-        !self.leftovers.is_empty()
+        !self.stale_jobs.is_empty()
     }
 
     /// Reports the group's state to a suspended member just before JoinGroup.
@@ -155,7 +155,7 @@ impl Member {
     fn suspend_or_drop(&mut self) {
         match &self.generation {
             _ if self.is_suspended() => {}
-            Some(generation) if self.is_alone && self.leftovers.is_empty() => {
+            Some(generation) if self.is_alone && self.stale_jobs.is_empty() => {
                 self.suspension = Some(Suspension {
                     generation: generation.id,
                     owned: self.owned.clone(),
@@ -169,7 +169,7 @@ impl Member {
 
     fn drop_jobs(&mut self) {
         self.suspension = None;
-        self.leftovers.extend(self.running.iter().chain(&self.stopping).cloned());
+        self.stale_jobs.extend(self.running.iter().chain(&self.stopping).cloned());
     }
 
     /// Ends a suspension, after `owned` has been updated by the assignment.

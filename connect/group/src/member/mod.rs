@@ -81,8 +81,8 @@ struct Generation {
     /// The assignment requires another rebalance.
     needs_rejoin: bool,
     /// The coordinator may have repeated the assignment of an earlier membership.
-    may_be_old: bool,
-    asked_for_configs: bool,
+    may_be_replayed: bool,
+    requested_configs: bool,
     lease: Lease,
 }
 
@@ -107,7 +107,7 @@ pub struct Member {
     running: Work,
     stopping: Work,
     /// Started jobs that may have been reassigned.
-    leftovers: Work,
+    stale_jobs: Work,
     /// Whether this worker was the only member of the last generation it led.
     is_alone: bool,
     jobs_of_others: Option<Arc<Work>>,
@@ -173,7 +173,7 @@ impl Member {
             owned: Work::new(),
             running: Work::new(),
             stopping: Work::new(),
-            leftovers: Work::new(),
+            stale_jobs: Work::new(),
             is_alone: false,
             jobs_of_others: None,
             suspension: None,
@@ -200,7 +200,7 @@ impl Member {
     /// failed jobs, which remain assigned.
     pub fn stopped(&mut self, job: &Job) {
         self.stopping.remove(job);
-        self.leftovers.remove(job);
+        self.stale_jobs.remove(job);
     }
 
     /// Returns the jobs assigned to this worker, running or not.
@@ -267,7 +267,7 @@ impl Member {
     /// Returns the JoinGroup protocols in order of preference, each with the worker's state.
     pub fn protocols(&mut self) -> Vec<(Protocol, Vec<u8>)> {
         self.prepare_join();
-        self.mark_leftovers();
+        self.mark_stale_jobs();
         if !self.is_behind() {
             // A Java leader does not revoke a deleted job that it never saw.
             let sets = [&self.configs.work, &self.running, &self.stopping];
@@ -305,10 +305,10 @@ impl Member {
             self.assignor.forget();
         }
         // A returning static member receives its last assignment again, which is only a delta.
-        let may_be_old = self.settings.is_static && self.generation.is_none();
+        let may_be_replayed = self.settings.is_static && self.generation.is_none();
         planted!(NoRejoinAfterRevocation, revoked => Work::new());
         let needs_rejoin =
-            may_be_old || (assignment.failed && synced.is_leader) || !revoked.is_empty();
+            may_be_replayed || (assignment.failed && synced.is_leader) || !revoked.is_empty();
         let sent_at = synced.sent_at;
         planted!(LeaseStartsAtResponse, sent_at => now);
         self.phase = Phase::Stable;
@@ -319,8 +319,8 @@ impl Member {
             assignment,
             assigned_at: now,
             needs_rejoin,
-            may_be_old,
-            asked_for_configs: false,
+            may_be_replayed,
+            requested_configs: false,
             lease: Lease::from_sync(sent_at),
         });
         Ok(())
@@ -399,7 +399,7 @@ impl Member {
         }
         let must_catch_up = self.must_catch_up();
         if let Some(generation) = self.generation.as_mut().filter(|_| must_catch_up) {
-            let is_first = !std::mem::replace(&mut generation.asked_for_configs, true);
+            let is_first = !std::mem::replace(&mut generation.requested_configs, true);
             let leaves = gives_up && self.stopping.is_empty();
             if is_first || leaves {
                 actions.push(Action::ReadConfigs);
@@ -408,7 +408,7 @@ impl Member {
                 self.phase = Phase::Behind { has_read: false };
                 self.lost();
             }
-        } else if self.wants_to_rejoin(now) {
+        } else if self.should_rejoin(now) {
             self.phase = Phase::Joining;
             actions.push(Action::Rejoin);
         }
@@ -437,13 +437,13 @@ impl Member {
 
     /// A possibly stale assignment may refer to a config topic that has since been deleted.
     fn must_catch_up(&self) -> bool {
-        self.is_behind() && self.generation.as_ref().is_some_and(|g| !g.may_be_old)
+        self.is_behind() && self.generation.as_ref().is_some_and(|g| !g.may_be_replayed)
     }
 
     fn stop_and_start(&mut self, may_run: bool, actions: &mut Vec<Action>) {
-        let is_wanted = |job: &_| may_run && self.owned.contains(job);
+        let should_run = |job: &_| may_run && self.owned.contains(job);
         let stop: Work = (self.running)
-            .extract_if(.., |job| !is_wanted(job) || !self.configs.work.contains(job))
+            .extract_if(.., |job| !should_run(job) || !self.configs.work.contains(job))
             .collect();
         if !stop.is_empty() {
             self.stopping.extend(stop.iter().cloned());
@@ -464,7 +464,7 @@ impl Member {
         }
     }
 
-    fn wants_to_rejoin(&self, now: u64) -> bool {
+    fn should_rejoin(&self, now: u64) -> bool {
         match (self.phase, &self.generation) {
             (Phase::Behind { has_read }, _) => has_read,
             (Phase::Stable, Some(generation)) => {

@@ -14,7 +14,7 @@ fn eager_assigns_connectors_then_tasks_round_robin() {
 }
 
 #[test]
-fn a_new_worker_gets_a_part_of_every_connector_in_the_second_round() {
+fn new_worker_gets_tasks_of_every_connector_in_second_round() {
     let mut group = Group::new(connectors(6, 6), 2);
     group.join("new");
     let (first, second) = (group.round(), group.round());
@@ -30,7 +30,7 @@ fn a_new_worker_gets_a_part_of_every_connector_in_the_second_round() {
 }
 
 #[test]
-fn jobs_wait_for_a_missing_worker_until_the_delay_is_over() {
+fn reserves_jobs_of_missing_worker_until_delay_expires() {
     let mut group = Group::new(connectors(3, 3), 3);
     let gone = group.workers.remove(1);
     assert_eq!(group.round().delay_ms, DELAY_MS);
@@ -59,7 +59,7 @@ fn jobs_move_immediately_without_delay_or_leader_state() {
 }
 
 #[test]
-fn a_restarted_worker_gets_its_jobs_back_without_waiting() {
+fn restarted_worker_regains_jobs_without_delay() {
     let mut group = Group::new(connectors(5, 4), 3);
     let before = group.workers.remove(2);
     group.round();
@@ -83,7 +83,7 @@ fn tracks_delay_per_missing_worker() {
 }
 
 #[test]
-fn deleted_jobs_and_duplicates_are_revoked_by_a_leader_that_never_saw_them() {
+fn new_leader_revokes_deleted_and_duplicate_jobs() {
     let mut group = Group::new(work("a a-0 a-1"), 2);
     group.assignor.forget();
     group.workers[0].owned = work("a a-0 gone");

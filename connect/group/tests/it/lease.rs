@@ -17,10 +17,10 @@ fn lease_starts_at_heartbeat_send_time() {
 
 #[test]
 fn heartbeats_do_not_outlast_the_rebalance_timeout() {
-    for answer in [Accepted, Rebalancing] {
+    for response in [Accepted, Rebalancing] {
         let mut member = running();
         member.prepare_join();
-        (1..30).for_each(|beat| member.heartbeat_answered(answer, beat * 3_000, beat * 3_000));
+        (1..30).for_each(|beat| member.heartbeat_answered(response, beat * 3_000, beat * 3_000));
         assert_eq!(member.may_run_until(), Some(54_000));
     }
 }
@@ -37,7 +37,7 @@ fn expired_lease_requires_rejoin() {
 }
 
 #[test]
-fn nothing_runs_until_the_jobs_of_a_lost_membership_have_stopped() {
+fn starts_nothing_until_jobs_of_lost_membership_stop() {
     let mut member = running();
     member.lost();
     assert_eq!(member.poll(1), [Stop(work("a a-0"))]);

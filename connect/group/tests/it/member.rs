@@ -60,7 +60,7 @@ pub(crate) fn led_by_me(has_session_key: bool) -> Rebalance<'static> {
 }
 
 #[test]
-fn a_revoked_job_stops_before_the_worker_joins_without_it() {
+fn revoked_job_stops_before_rejoin() {
     let mut member = running();
     sync(&mut member, assignment("a-1", "a-0"), 1);
     assert_eq!(member.poll(1), [Stop(work("a-0")), Start(work("a-1")), Rejoin]);
@@ -73,7 +73,7 @@ fn a_revoked_job_stops_before_the_worker_joins_without_it() {
 }
 
 #[test]
-fn an_eager_worker_stops_everything_before_it_joins() {
+fn eager_worker_stops_all_jobs_before_joining() {
     let mut member = new_member(settings());
     sync_as(&mut member, Protocol::Eager, false, assignment("a", ""), 0);
     member.poll(0);
@@ -92,7 +92,7 @@ fn rejoins_only_for_new_or_deleted_jobs() {
 }
 
 #[test]
-fn a_worker_catches_up_before_it_starts_and_leaves_if_it_cannot() {
+fn worker_catches_up_before_starting_or_leaves_on_timeout() {
     let mut member = running();
     let ahead = Assignment { config_offset: 9, ..assignment("a-1", "") };
     sync(&mut member, ahead.clone(), 0);
@@ -151,14 +151,14 @@ fn static_member_treats_first_assignment_as_incomplete() {
 }
 
 #[test]
-fn a_static_member_does_not_wait_for_the_configs_of_an_old_assignment() {
+fn static_member_skips_catch_up_for_replayed_assignment() {
     let mut member = new_member(Settings { is_static: true, ..settings() });
     sync(&mut member, Assignment { config_offset: 50, ..assignment("a", "") }, 0);
     assert_eq!((member.poll(0), member.awaited_offset()), (vec![Rejoin], None));
 }
 
 /// Returns the assignment for another worker that joined with `owned`.
-fn assign_beside(leader: &mut Member, rebalance: Rebalance<'_>, owned: &str) -> Assignment {
+fn assign_with_peer(leader: &mut Member, rebalance: Rebalance<'_>, owned: &str) -> Assignment {
     assign_both(leader, rebalance, owned).1
 }
 
@@ -188,15 +188,15 @@ fn followers_get_no_jobs_without_required_session_key() {
 }
 
 #[test]
-fn another_worker_has_a_job_until_it_joins_without_it() {
+fn peer_owns_job_until_it_rejoins_without_it() {
     let mut leader = new_member(settings());
     leader.config_read(OFFSET, work("a a-0 a-1"));
     assert_eq!(leader.jobs_of_others(), None);
-    let given = assign_beside(&mut leader, led_by_me(true), "").assigned;
+    let given = assign_with_peer(&mut leader, led_by_me(true), "").assigned;
     assert!(!given.is_empty() && **leader.jobs_of_others().unwrap() == given);
     leader.config_read(OFFSET + 1, Default::default());
-    assert_eq!(assign_beside(&mut leader, led_by_me(true), "a-1").revoked, work("a-1"));
+    assert_eq!(assign_with_peer(&mut leader, led_by_me(true), "a-1").revoked, work("a-1"));
     assert_eq!(**leader.jobs_of_others().unwrap(), work("a-1"));
-    assign_beside(&mut leader, led_by_me(true), "");
+    assign_with_peer(&mut leader, led_by_me(true), "");
     assert!(leader.jobs_of_others().unwrap().is_empty());
 }

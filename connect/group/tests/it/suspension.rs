@@ -58,7 +58,7 @@ fn jobs_resume_in_same_generation() {
 }
 
 #[test]
-fn jobs_are_dropped_when_another_worker_has_one_or_replaces_this_worker() {
+fn drops_jobs_when_reassigned_or_fenced() {
     let mut member = suspended();
     member.expelled();
     sync(&mut member, 6, false, &assignment("a", "").encode(Protocol::Sessioned).unwrap(), LATER);

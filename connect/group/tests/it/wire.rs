@@ -93,7 +93,7 @@ fn rejects_oversized_data() {
 }
 
 #[test]
-fn a_worker_offers_its_protocol_and_the_older_ones() {
+fn worker_offers_configured_and_older_protocols() {
     let offered = |value| Protocol::from_config(value).unwrap().offered().map(Protocol::name);
     assert!(offered(" Sessioned\r").eq(["sessioned", "compatible", "default"]));
     assert!(offered("COMPATIBLE").eq(["compatible", "default"]));

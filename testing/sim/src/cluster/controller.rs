@@ -243,7 +243,7 @@ impl World {
         let of = &mut self.machines[machine];
         if let Some(process) = &of.process {
             if process.quorum.is_active() {
-                let told = self.checker.notes.answers(&process.quorum);
+                let told = self.checker.notes.check_responder(&process.quorum);
                 told.map_err(|e| format!("new controller {machine}: {e}"))?;
             }
             of.alarm += 1;
@@ -482,7 +482,7 @@ impl World {
         let nodes = self.machines.iter().filter_map(|machine| machine.process.as_ref());
         let newer = nodes.map(|process| &process.quorum);
         let newer = newer.filter(|node| node.is_active() && node.epoch() > epoch);
-        self.checker.notes.is_with_all(newer, number)
+        self.checker.notes.check_newer_leaders(newer, number)
     }
 
     /// Checks that a response reflects the controller's committed state.

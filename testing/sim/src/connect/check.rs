@@ -18,12 +18,12 @@ pub(super) struct Checker {
     jobs: Vec<History>,
     healed_at: Option<u64>,
     /// The time and rebalance count at which the cluster became healthy.
-    in_order_since: Option<(u64, u64)>,
+    converged_since: Option<(u64, u64)>,
 }
 
 impl Checker {
     pub(super) fn new() -> Checker {
-        Checker { jobs: vec![History::default(); JOBS], healed_at: None, in_order_since: None }
+        Checker { jobs: vec![History::default(); JOBS], healed_at: None, converged_since: None }
     }
 
     pub(super) fn committed(&self, number: usize) -> u64 {
@@ -82,9 +82,9 @@ impl World {
 
     /// Returns whether the cluster has been healthy, without a rebalance, for two session timeouts.
     pub(super) fn check_healed(&mut self) -> Checked<bool> {
-        let (result, rebalances) = (self.check_in_order(), self.report.rebalances);
-        let since = self.checker.in_order_since.filter(|(_, then)| *then == rebalances);
-        self.checker.in_order_since =
+        let (result, rebalances) = (self.check_converged(), self.report.rebalances);
+        let since = self.checker.converged_since.filter(|(_, then)| *then == rebalances);
+        self.checker.converged_since =
             result.is_ok().then(|| since.unwrap_or((self.now, rebalances)));
         if let (Some((since, _)), Ok(())) = (since, &result) {
             return Ok(self.now - since >= 2 * self.plan.session_ms());
@@ -98,7 +98,7 @@ impl World {
 
     /// Checks that every job runs once and commits, nothing else runs, and workers are balanced and
     /// agree on the leader.
-    fn check_in_order(&self) -> Checked {
+    fn check_converged(&self) -> Checked {
         let leader = self.leaders().next().ok_or("there is no leader")?;
         let mut missing = self.configs.work(self.configs.end());
         let (mut connectors, mut tasks) = (Vec::new(), Vec::new());

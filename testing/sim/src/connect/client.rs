@@ -179,7 +179,7 @@ impl World {
             // While joining, leave error handling to the join response.
             _ if process.client.stage == Stage::Joining => return,
             _ => {
-                if is_expulsion(code) || self.has_session_ended(process) {
+                if is_eviction(code) || self.has_session_ended(process) {
                     process.client.member_id = Str::EMPTY;
                     self.lose(process, code);
                     self.send_join(process);
@@ -245,11 +245,11 @@ impl World {
     }
 
     fn join_failed(&mut self, process: &mut Process, code: ErrorCode) {
-        if is_expulsion(code) {
+        if is_eviction(code) {
             process.client.member_id = Str::EMPTY;
         }
         if process.client.generation.is_some()
-            && (is_expulsion(code) || self.has_session_ended(process))
+            && (is_eviction(code) || self.has_session_ended(process))
         {
             self.lose(process, code);
         }
@@ -272,7 +272,7 @@ impl World {
     }
 }
 
-fn is_expulsion(code: ErrorCode) -> bool {
+fn is_eviction(code: ErrorCode) -> bool {
     [ErrorCode::UNKNOWN_MEMBER_ID, ErrorCode::ILLEGAL_GENERATION, ErrorCode::FENCED_INSTANCE_ID]
         .contains(&code)
 }

@@ -110,7 +110,7 @@ impl World {
             }
             (_, None) => Vec::new(),
         };
-        self.carry_out(outputs);
+        self.execute(outputs);
         Ok(())
     }
 
@@ -138,7 +138,7 @@ impl World {
         self.at_coordinator(after_ms, CoordinatorEvent::BeginLoading);
     }
 
-    pub(super) fn carry_out(&mut self, outputs: Vec<Output<Caller>>) {
+    pub(super) fn execute(&mut self, outputs: Vec<Output<Caller>>) {
         let (mut outputs, now) = (VecDeque::from(outputs), self.broker_now());
         while let Some(output) = outputs.pop_front() {
             match output {
@@ -199,7 +199,7 @@ impl World {
             }
         };
         self.broker.waiting.insert(caller);
-        self.carry_out(outputs);
+        self.execute(outputs);
     }
 
     pub(super) fn respond(&mut self, caller: Caller, response: Response) {

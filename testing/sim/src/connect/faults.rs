@@ -9,7 +9,7 @@ const LONG_OUTAGE_MS: u64 = 10 * 60 * 1000;
 
 /// A pause right after a heartbeat is sent, so that the worker reads a stale response on waking.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Ambush {
+pub(super) struct TargetedFault {
     pause_ms: u64,
     /// Duration of the network partition that starts with the pause.
     cut_ms: u64,
@@ -22,7 +22,7 @@ impl World {
             0 => self.kill(machine),
             1 => self.send_to(machine, 0, WorkerEvent::ShutDown),
             2 | 3 => self.pause(machine),
-            4 => self.plan_ambush(machine),
+            4 => self.plan_targeted_fault(machine),
             5 | 6 => self.cut_off(machine),
             7 => {
                 let after_ms = self.outage_ms() / 4;
@@ -50,7 +50,7 @@ impl World {
         self.trace(format_args!("healed"));
         self.network.heal();
         self.plan.slow_stops = 0;
-        self.machines.iter_mut().for_each(|machine| machine.ambush = None);
+        self.machines.iter_mut().for_each(|machine| machine.targeted_fault = None);
         self.checker.healed(self.now);
         // Replace one final worker, so that no later fault triggers the rebalance that assigns its
         // jobs.
@@ -107,14 +107,16 @@ impl World {
         }
     }
 
-    fn plan_ambush(&mut self, machine: usize) {
+    fn plan_targeted_fault(&mut self, machine: usize) {
         let pause_ms = self.random.u64(..self.plan.session_ms());
         let cut_ms = 3 * self.plan.session_ms();
-        self.machines[machine].ambush = Some(Ambush { pause_ms, cut_ms });
+        self.machines[machine].targeted_fault = Some(TargetedFault { pause_ms, cut_ms });
     }
 
     pub(super) fn after_heartbeat(&mut self, machine: usize) {
-        if let Some(Ambush { pause_ms, cut_ms }) = self.machines[machine].ambush.take() {
+        if let Some(TargetedFault { pause_ms, cut_ms }) =
+            self.machines[machine].targeted_fault.take()
+        {
             self.trace(format_args!("worker {machine} is paused for {pause_ms} ms and cut off"));
             self.machines[machine].paused_until = self.now + pause_ms;
             self.network.cut(machine, BROKER, self.now + cut_ms);
@@ -155,7 +157,7 @@ impl World {
         // A worker that misses a response may miss a generation, and must then drop its jobs.
         self.network = Network::new(Weather { lost: 0, twice: 0, late: 0 });
         self.start();
-        self.run_until_in_order()?;
+        self.run_until_converged()?;
 
         let (starts, session_ms) = (self.report.starts, self.plan.session_ms());
         let offline_ms = self.random.u64(2 * session_ms..20 * session_ms);
@@ -166,7 +168,7 @@ impl World {
             return Err("the jobs are not suspended while the coordinator is offline".to_owned());
         }
 
-        self.run_until_in_order()?;
+        self.run_until_converged()?;
         match self.report.starts - starts {
             0 => Ok(()),
             again => Err(format!("{again} suspended jobs were restarted")),
@@ -174,7 +176,7 @@ impl World {
     }
 
     /// Runs until every job is running and has committed since this call.
-    fn run_until_in_order(&mut self) -> Checked {
+    fn run_until_converged(&mut self) -> Checked {
         self.checker.healed(self.now);
         self.after(0, Event::CheckHealed);
         self.run_until(u64::MAX)

@@ -8,7 +8,7 @@ use fastrand::Rng;
 
 use super::client::Client;
 use super::configs::number;
-use super::faults::Ambush;
+use super::faults::TargetedFault;
 use super::plan::pick;
 use super::world::{Checked, Event, WorkerEvent, World};
 use crate::clock::MachineClock;
@@ -20,7 +20,7 @@ pub(super) struct Machine {
     pub(super) paused_until: u64,
     /// The config topic reader is stalled until this time.
     pub(super) stalled_until: u64,
-    pub(super) ambush: Option<Ambush>,
+    pub(super) targeted_fault: Option<TargetedFault>,
 }
 
 impl Machine {
@@ -31,7 +31,7 @@ impl Machine {
             process: None,
             paused_until: 0,
             stalled_until: 0,
-            ambush: None,
+            targeted_fault: None,
         }
     }
 }

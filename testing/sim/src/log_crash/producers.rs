@@ -9,7 +9,7 @@ use super::transactions::{TRANSACTIONAL, is_transactional};
 
 /// Expected producer state, derived from the log's batches.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Known {
+pub(super) struct ExpectedProducer {
     pub(super) epoch: i16,
     /// The last data batch of the current epoch.
     last: Option<BatchHeader>,
@@ -21,7 +21,7 @@ pub(super) struct Known {
     pub(super) running: Vec<i64>,
 }
 
-impl Known {
+impl ExpectedProducer {
     fn take(&mut self, header: &BatchHeader, marker: Option<TransactionMarker>) {
         if self.epoch != header.producer_epoch {
             (self.epoch, self.last) = (header.producer_epoch, None);
@@ -42,7 +42,7 @@ impl Known {
     }
 
     /// Returns whether `state` matches. State from before the log start offset is optional.
-    fn agrees_with(&self, state: &ProducerState, start: i64) -> bool {
+    fn matches_state(&self, state: &ProducerState, start: i64) -> bool {
         let last = self.last.map_or((-1, -1), |last| (last.last_sequence(), last.base_offset));
         let is_last =
             state.last_sequence == last.0 || (state.last_sequence == -1 && last.1 < start);
@@ -73,8 +73,8 @@ impl Known {
 }
 
 impl Run {
-    pub(super) fn known(&self, producer: i64) -> Known {
-        let mut known = Known::default();
+    pub(super) fn known(&self, producer: i64) -> ExpectedProducer {
+        let mut known = ExpectedProducer::default();
         let batches = self.batches.range(..self.log.end_offset());
         for (_, batch) in batches.filter(|(_, batch)| batch.header().producer_id == producer) {
             known.take(batch.header(), TransactionMarker::of(batch));
@@ -89,7 +89,7 @@ impl Run {
             let known = self.known(producer);
             let state = states.iter().find(|state| state.producer_id == producer);
             let is_right = match state {
-                Some(state) => known.agrees_with(state, start),
+                Some(state) => known.matches_state(state, start),
                 // A producer may be dropped once all its records are deleted.
                 None => known.last_offset.is_none_or(|offset| offset < start),
             };
@@ -105,7 +105,7 @@ impl Run {
 
     /// Checks that the next batch is accepted, the last is detected as a duplicate if still in the
     /// log, and writes outside a transaction are rejected.
-    fn check_next_of(&self, producer: i64, known: &Known) -> Result<(), String> {
+    fn check_next_of(&self, producer: i64, known: &ExpectedProducer) -> Result<(), String> {
         let Some(last) = known.last else { return Ok(()) };
         let (start, producers) = (self.log.start_offset(), self.log.producers());
         let next = BatchHeader { base_sequence: last.last_sequence() + 1, ..last };

@@ -20,7 +20,7 @@ pub(crate) struct Checker {
 impl Checker {
     /// Checks that a newly active leader has everything acknowledged in earlier epochs. Later
     /// epochs are ignored, since it may have been replaced without knowing.
-    pub(crate) fn answers(&mut self, node: &QuorumNode) -> Result<(), String> {
+    pub(crate) fn check_responder(&mut self, node: &QuorumNode) -> Result<(), String> {
         if self.active.insert(node.epoch()) { self.has_all(node, node.epoch()) } else { Ok(()) }
     }
 
@@ -42,7 +42,7 @@ impl Checker {
     }
 
     /// Checks that every newer leader has the writes just acknowledged.
-    pub(crate) fn is_with_all<'a>(
+    pub(crate) fn check_newer_leaders<'a>(
         &self,
         mut newer: impl Iterator<Item = &'a QuorumNode>,
         number: u64,

@@ -37,17 +37,17 @@ pub(crate) fn has_note(image: &MetadataImage, number: u64) -> bool {
         && acl_notes::are_in(image, number)
 }
 
-type NoteAnswer = (u64, Result<u64, ProposeError>);
-type ChangeAnswer = (VoterChange, Result<(), ChangeVotersError>);
+type NoteResult = (u64, Result<u64, ProposeError>);
+type ChangeResult = (VoterChange, Result<(), ChangeVotersError>);
 
 /// Responses not yet checked.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Answers {
-    pub(super) notes: Arc<Mutex<Vec<NoteAnswer>>>,
-    pub(super) changes: Arc<Mutex<Vec<ChangeAnswer>>>,
+pub(super) struct Responses {
+    pub(super) notes: Arc<Mutex<Vec<NoteResult>>>,
+    pub(super) changes: Arc<Mutex<Vec<ChangeResult>>>,
 }
 
-impl Answers {
+impl Responses {
     pub(super) fn note(&self, number: u64) -> Input {
         let notes = Arc::clone(&self.notes);
         Input::Propose(Proposal::new(Note(number), move |answer| {

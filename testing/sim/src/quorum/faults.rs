@@ -10,7 +10,7 @@ pub(super) struct Fault;
 
 impl Fault {
     /// Injects a fault and schedules the next.
-    pub(super) fn happen(world: &mut World) -> Result<(), String> {
+    pub(super) fn execute(world: &mut World) -> Result<(), String> {
         if world.healed {
             return Ok(());
         }
@@ -36,21 +36,21 @@ impl Fault {
                 }
             }
             37..47 => {
-                world.say(|| format!("{victim} pauses until {until}"));
+                world.log(|| format!("{victim} pauses until {until}"));
                 world.machines[victim].paused_until = until;
             }
             47..62 => Self::split(world, victim, until),
             62..75 => Self::cut_some(world, victim, until),
             75..80 => {
                 let ms = world.random.i64(-1000..5000);
-                world.say(|| format!("{victim}'s clock jumps by {ms}"));
+                world.log(|| format!("{victim}'s clock jumps by {ms}"));
                 world.machines[victim].jump(ms);
             }
             80..84 => {
                 let to = world.random.usize(..world.plan.voters) as i32;
-                world.hand_in(victim, vec![Input::Transfer { to }])?;
+                world.handle_inputs(victim, vec![Input::Transfer { to }])?;
             }
-            84..87 => world.hand_in(victim, vec![Input::Resign])?,
+            84..87 => world.handle_inputs(victim, vec![Input::Resign])?,
             87..93 => Self::lose_disk(world)?,
             _ => Self::burst(world, victim, until)?,
         }
@@ -72,7 +72,7 @@ impl Fault {
     pub(super) fn isolate(world: &mut World, machine: usize) {
         if !world.healed {
             let until = world.now() + world.random.u64(600..2000);
-            world.say(|| format!("{machine} is cut off until {until}"));
+            world.log(|| format!("{machine} is cut off until {until}"));
             world.network.split(&[machine], world.machines.len(), until);
         }
     }
@@ -83,7 +83,7 @@ impl Fault {
         let size = world.random.usize(0..=all / 2);
         let mut group = vec![victim];
         group.extend((0..size).map(|_| world.random.usize(..all)));
-        world.say(|| format!("{group:?} are cut off until {until}"));
+        world.log(|| format!("{group:?} are cut off until {until}"));
         world.network.split(&group, all, until);
     }
 
@@ -97,7 +97,7 @@ impl Fault {
                 world.network.cut(from, to, until);
             }
         }
-        world.say(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
+        world.log(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
     }
 
     /// Restarts a voter with an empty disk. No other disk is lost until it has been re-added, since
@@ -107,7 +107,7 @@ impl Fault {
             return Ok(());
         }
         let victim = world.random.usize(..world.plan.voters);
-        world.say(|| format!("{victim} loses its disk"));
+        world.log(|| format!("{victim} loses its disk"));
         world.machines[victim].node = None;
         let mut random = world.random.fork();
         world.machines[victim].new_disk(&mut random);
@@ -133,7 +133,7 @@ impl Fault {
         if !others.all(|knows_another| knows_another) {
             return Ok(());
         }
-        world.say(|| format!("{gone} is permanently lost"));
+        world.log(|| format!("{gone} is permanently lost"));
         world.machines[gone].node = None;
         world.gone = Some(gone);
         world.lose_requests_of(gone);
@@ -143,9 +143,9 @@ impl Fault {
         let replica = world.machines[other].replica();
         let votes = other < world.plan.voters;
         let change = if votes { VoterChange::Remove(replica) } else { VoterChange::Add(replica) };
-        world.say(|| format!("in a hurry {leader} is asked: {change:?}"));
-        let input = world.answers.change(change);
-        world.hand_in(leader, vec![input])
+        world.log(|| format!("in a hurry {leader} is asked: {change:?}"));
+        let input = world.responses.change(change);
+        world.handle_inputs(leader, vec![input])
     }
 
     /// Removes several voters concurrently. The quorum must not accept the second change before the
@@ -163,11 +163,11 @@ impl Fault {
             voters.filter(|voter| itself || voter.id != victim as i32).collect();
         world.random.shuffle(&mut others);
         others.truncate(world.random.usize(1..=world.plan.voters - 1));
-        world.say(|| format!("{victim} is to remove {others:?} immediately"));
+        world.log(|| format!("{victim} is to remove {others:?} immediately"));
         let changes =
-            others.into_iter().map(|voter| world.answers.change(VoterChange::Remove(voter)));
+            others.into_iter().map(|voter| world.responses.change(VoterChange::Remove(voter)));
         let changes = changes.collect();
-        world.hand_in(victim, changes)
+        world.handle_inputs(victim, changes)
     }
 }
 
@@ -175,7 +175,7 @@ impl Fault {
 pub(super) struct Admin;
 
 impl Admin {
-    fn wanted(world: &World) -> Vec<Voter> {
+    fn desired_voters(world: &World) -> Vec<Voter> {
         let voters = world.machines.iter().take(world.plan.voters);
         let voters = voters.filter(|machine| world.gone != Some(machine.id));
         voters.map(|machine| machine.replica()).collect()
@@ -186,9 +186,9 @@ impl Admin {
         let whole = |machine: usize| {
             let node = world.machines[machine].node.as_ref();
             node.is_some_and(|node| {
-                let wanted = Self::wanted(world);
-                wanted.iter().all(|voter| node.voters().contains(*voter))
-                    && node.voters().len() == wanted.len()
+                let desired_voters = Self::desired_voters(world);
+                desired_voters.iter().all(|voter| node.voters().contains(*voter))
+                    && node.voters().len() == desired_voters.len()
                     && node.image().offset() == node.log().next_offset()
             })
         };
@@ -200,30 +200,32 @@ impl Admin {
     pub(super) fn act(world: &mut World) -> Result<(), String> {
         let delay = world.random.u64(50..250);
         world.at(delay, Event::Admin);
-        Self::take_answers(world);
+        Self::take_responses(world);
         let leaders = world.leaders();
         let Some(leader) = world.random.choice(leaders) else { return Ok(()) };
         let Some(node) = &world.machines[leader].node else { return Ok(()) };
         let voters = node.voters().clone();
-        let wanted = Self::wanted(world);
-        let missing = wanted.iter().copied().find(|voter| voters.directory(voter.id).is_none());
+        let desired_voters = Self::desired_voters(world);
+        let missing =
+            desired_voters.iter().copied().find(|voter| voters.directory(voter.id).is_none());
         let mut present = voters.iter();
-        let old = present
-            .find(|voter| !wanted.iter().any(|of| of.id == voter.id && voters.contains(*of)));
+        let old = present.find(|voter| {
+            !desired_voters.iter().any(|of| of.id == voter.id && voters.contains(*of))
+        });
         let change = match (old, missing) {
             (Some(old), _) => VoterChange::Remove(old),
             (None, Some(missing)) => VoterChange::Add(missing),
             (None, None) => return Ok(()),
         };
-        world.say(|| format!("the administrator asks {leader}: {change:?}"));
-        let input = world.answers.change(change);
-        world.hand_in(leader, vec![input])
+        world.log(|| format!("the administrator asks {leader}: {change:?}"));
+        let input = world.responses.change(change);
+        world.handle_inputs(leader, vec![input])
     }
 
-    fn take_answers(world: &mut World) {
-        let changes = std::mem::take(&mut *world.answers.changes.lock());
+    fn take_responses(world: &mut World) {
+        let changes = std::mem::take(&mut *world.responses.changes.lock());
         for (change, result) in changes {
-            world.say(|| format!("{change:?}: {result:?}"));
+            world.log(|| format!("{change:?}: {result:?}"));
             world.report.voter_changes += u32::from(result.is_ok());
         }
     }

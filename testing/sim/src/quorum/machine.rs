@@ -9,7 +9,7 @@ use quorum::node::{Founding, Limits, NodeConfig, QuorumNode};
 use quorum::raft::{Timing, Voter};
 use storage::Disk;
 
-use super::moves::Search;
+use super::moves::Discovery;
 use super::world::Plan;
 use crate::clock::MachineClock;
 use crate::seams::AnyConfig;
@@ -41,10 +41,10 @@ pub(super) struct Machine {
     pub(super) published: u64,
     /// The listen address, initially the machine's index.
     pub(super) address: u16,
-    pub(super) search: Search,
+    pub(super) discovery: Discovery,
     time: MachineClock,
     /// Whether it may bootstrap a cluster, which requires its original disk.
-    founding: Founding,
+    bootstrap: Founding,
     seed: u64,
 }
 
@@ -60,20 +60,20 @@ impl Machine {
             paused_until: 0,
             published: 0,
             address: id as u16,
-            search: Search::default(),
+            discovery: Discovery::default(),
             time: MachineClock::new(random),
-            founding: Founding::Allowed,
+            bootstrap: Founding::Allowed,
             seed,
         };
         machine.new_disk(random);
-        machine.founding = Founding::Allowed;
+        machine.bootstrap = Founding::Allowed;
         machine
     }
 
     pub(super) fn new_disk(&mut self, random: &mut fastrand::Rng) {
         self.disk = SimDisk::new(random.u64(..));
         self.directory_id = Uuid::from_random(random.u128(..));
-        self.founding = Founding::Forbidden;
+        self.bootstrap = Founding::Forbidden;
     }
 
     pub(super) fn replica(&self) -> Voter {
@@ -113,9 +113,9 @@ impl Machine {
         let dir = dir.join(Path::new("__cluster_metadata"));
         let now = self.clock(now);
         let schema = Arc::new(AnyConfig);
-        let opened = QuorumNode::open_as(self.founding, config, schema, disk, &dir, now, limits);
+        let opened = QuorumNode::open_as(self.bootstrap, config, schema, disk, &dir, now, limits);
         let mut node = opened.map_err(|e| text(&e))?;
-        if self.founding == Founding::Forbidden {
+        if self.bootstrap == Founding::Forbidden {
             node.add_contacts(0..plan.voters as i32);
         }
         self.published = node.image().offset();

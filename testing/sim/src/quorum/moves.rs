@@ -15,12 +15,12 @@ const ELECTION_TIMEOUTS: u64 = 15;
 
 /// A process's peer discovery state.
 #[derive(Debug, Default)]
-pub(super) struct Search {
+pub(super) struct Discovery {
     places: Places,
     /// Consecutive failures to reach a node, counted separately for votes and fetches.
     attempts: BTreeMap<(i32, bool), u32>,
     /// Each request's target node, address, and whether it is a fetch.
-    asked: BTreeMap<u64, (i32, Address, bool)>,
+    in_flight: BTreeMap<u64, (i32, Address, bool)>,
 }
 
 impl World {
@@ -39,10 +39,10 @@ impl World {
             self.take_free_address(machine);
         }
         let now = self.machines.iter().map(|of| (of.id as i32, address(of.address))).collect();
-        let mut search = Search::default();
-        search.places.register((0..all).map(|id| (i32::from(id), address(id))).collect());
-        search.places.configure(now);
-        self.machines[machine].search = search;
+        let mut discovery = Discovery::default();
+        discovery.places.register((0..all).map(|id| (i32::from(id), address(id))).collect());
+        discovery.places.configure(now);
+        self.machines[machine].discovery = discovery;
     }
 
     fn take_free_address(&mut self, machine: usize) {
@@ -64,33 +64,33 @@ impl World {
             return usize::try_from(to).ok();
         }
         let fetches = fetches(request);
-        let search = &mut self.machines[machine].search;
-        let attempt = search.attempts.entry((to, fetches)).or_default();
+        let discovery = &mut self.machines[machine].discovery;
+        let attempt = discovery.attempts.entry((to, fetches)).or_default();
         let places: Vec<Address> = if fetches {
-            search.places.for_fetch(to, *attempt).into_iter().collect()
+            discovery.places.for_fetch(to, *attempt).into_iter().collect()
         } else {
-            search.places.for_vote(to, *attempt)
+            discovery.places.for_vote(to, *attempt)
         };
         *attempt += 1;
         for place in places {
             let mut up = self.machines.iter().filter(|of| of.node.is_some());
             if let Some(listener) = up.find(|of| address(of.address) == place).map(|of| of.id) {
-                self.machines[machine].search.asked.insert(id, (to, place, fetches));
+                self.machines[machine].discovery.in_flight.insert(id, (to, place, fetches));
                 return Some(listener);
             }
-            self.machines[machine].search.places.failed(to, &place);
+            self.machines[machine].discovery.places.failed(to, &place);
         }
         None
     }
 
     /// Learns the sender's address from a request.
     pub(super) fn hears_from(&mut self, machine: usize, request: &Request, sender: &Address) {
-        let Machine { node, search, .. } = &mut self.machines[machine];
+        let Machine { node, discovery, .. } = &mut self.machines[machine];
         let from = request.from.id;
-        let has_moved = !search.places.is_announced(from, sender);
+        let has_moved = !discovery.places.is_announced(from, sender);
         if has_moved && node.as_ref().is_some_and(|node| node.status().shows_place(request)) {
-            search.places.announce(from, sender.clone());
-            search.attempts.retain(|(node, _), _| *node != from);
+            discovery.places.announce(from, sender.clone());
+            discovery.attempts.retain(|(node, _), _| *node != from);
         }
     }
 
@@ -100,11 +100,11 @@ impl World {
         if leader as usize == machine {
             return Some(self.address(machine));
         }
-        self.machines[machine].search.places.all(leader).into_iter().next()
+        self.machines[machine].discovery.places.all(leader).into_iter().next()
     }
 
     /// Converts a response to node input, discarding it if it came from the wrong node.
-    pub(super) fn answered(
+    pub(super) fn on_response(
         &mut self,
         machine: usize,
         id: u64,
@@ -115,11 +115,11 @@ impl World {
         if !self.plan.moves {
             return Input::Response { from, id, response };
         }
-        let Search { places, attempts, asked } = &mut self.machines[machine].search;
+        let Discovery { places, attempts, in_flight } = &mut self.machines[machine].discovery;
         if let Some((of, place)) = response.leader.zip(leader) {
             places.suggest(of, place);
         }
-        let Some((to, place, fetches)) = asked.remove(&id) else {
+        let Some((to, place, fetches)) = in_flight.remove(&id) else {
             // A duplicate response, or one for an earlier process.
             return Input::Tick;
         };

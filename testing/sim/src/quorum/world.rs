@@ -8,7 +8,7 @@ use quorum::places::Address;
 use quorum::raft::{Answer, NoAnswer, Request, Response, Voter};
 
 use super::check::Checker;
-use super::client::Answers;
+use super::client::Responses;
 use super::faults::{Admin, Fault};
 use super::machine::Machine;
 use super::row_check::RowChecker;
@@ -61,7 +61,7 @@ pub(super) struct World {
     pub(super) network: Network,
     pub(super) random: fastrand::Rng,
     entropy: Seeded,
-    pub(super) answers: Answers,
+    pub(super) responses: Responses,
     pub(super) checker: Checker,
     pub(super) report: Report,
     rows: RowChecker,
@@ -110,7 +110,7 @@ impl World {
             network,
             random,
             entropy,
-            answers: Answers::default(),
+            responses: Responses::default(),
             checker: Checker::default(),
             report: Report::default(),
             rows: RowChecker::new(seed),
@@ -126,7 +126,7 @@ impl World {
         self.now
     }
 
-    pub(super) fn say(&self, what: impl FnOnce() -> String) {
+    pub(super) fn log(&self, what: impl FnOnce() -> String) {
         if self.trace {
             eprintln!("{:>6} {}", self.now, what());
         }
@@ -145,7 +145,7 @@ impl World {
     }
 
     pub(super) fn run(&mut self) -> Result<Report, String> {
-        self.say(|| format!("{:?}", self.plan));
+        self.log(|| format!("{:?}", self.plan));
         for machine in 0..self.machines.len() {
             self.start(machine)?;
         }
@@ -156,22 +156,22 @@ impl World {
         while let Some(((at, _), event)) = self.events.pop_first() {
             self.now = at;
             if at > FAULTS_MS + HEAL_MS {
-                return self.not_done();
+                return self.unfinished_work();
             }
-            self.happen(event)?;
+            self.execute(event)?;
             if self.is_done() {
                 return self.finish();
             }
         }
-        self.not_done()
+        self.unfinished_work()
     }
 
-    fn happen(&mut self, event: Event) -> Result<(), String> {
+    fn execute(&mut self, event: Event) -> Result<(), String> {
         match event {
             Event::Alarm { machine, life, alarm } => {
                 let of = &self.machines[machine];
                 if (of.life, of.alarm) == (life, alarm) {
-                    self.hand_in(machine, vec![Input::Tick])?;
+                    self.handle_inputs(machine, vec![Input::Tick])?;
                 }
             }
             Event::Request { from, to, id, ref bytes, ref sender } => {
@@ -181,7 +181,7 @@ impl World {
                 let request = Request::from_bytes(bytes).map_err(|e| e.to_string())?;
                 self.report.messages += 1;
                 self.hears_from(to, &request, sender);
-                self.hand_in(to, vec![Input::Request { from: from as i32, id, request }])?;
+                self.handle_inputs(to, vec![Input::Request { from: from as i32, id, request }])?;
             }
             Event::Response { to, id, ref bytes, ref leader } => {
                 if self.is_unavailable(to, &event) {
@@ -189,15 +189,15 @@ impl World {
                 }
                 let response = Response::from_bytes(bytes).map_err(|e| e.to_string())?;
                 self.report.messages += 1;
-                let input = self.answered(to, id, response, leader.clone());
-                self.hand_in(to, vec![input])?;
+                let input = self.on_response(to, id, response, leader.clone());
+                self.handle_inputs(to, vec![input])?;
             }
             Event::Failed { from, to, id, why } => {
-                self.hand_in(from, vec![Input::RequestFailed { to: to as i32, id, why }])?;
+                self.handle_inputs(from, vec![Input::RequestFailed { to: to as i32, id, why }])?;
             }
             Event::Start(machine) => self.start(machine)?,
             Event::Propose => self.propose()?,
-            Event::Fault => Fault::happen(self)?,
+            Event::Fault => Fault::execute(self)?,
             Event::Ambush(machine) => Fault::isolate(self, machine),
             Event::Admin => Admin::act(self)?,
             Event::Heal => self.heal()?,
@@ -218,7 +218,11 @@ impl World {
     }
 
     /// Passes inputs to a node and executes its actions.
-    pub(super) fn hand_in(&mut self, machine: usize, inputs: Vec<Input>) -> Result<(), String> {
+    pub(super) fn handle_inputs(
+        &mut self,
+        machine: usize,
+        inputs: Vec<Input>,
+    ) -> Result<(), String> {
         let of = &mut self.machines[machine];
         if of.node.is_none() {
             return Ok(());
@@ -237,11 +241,13 @@ impl World {
             Err(_) if of.disk.stops() || of.disk.is_faulty() => return self.die(machine, power),
             Err(e) => return Err(format!("machine {machine}: {e}")),
         }
-        self.take_answers(epoch)?;
+        self.take_responses(epoch)?;
         let of = &mut self.machines[machine];
         if let Some(node) = &of.node {
             if node.is_active() {
-                self.checker.answers(node).map_err(|e| format!("new leader {machine}: {e}"))?;
+                self.checker
+                    .check_responder(node)
+                    .map_err(|e| format!("new leader {machine}: {e}"))?;
             }
             of.alarm += 1;
             let delay = node.deadline_ms().saturating_sub(clock).clamp(1, 10_000);
@@ -256,7 +262,7 @@ impl World {
             match output {
                 Output::Request { to, id, request } => {
                     let bytes = request.to_bytes();
-                    self.say(|| {
+                    self.log(|| {
                         format!("{machine} → {to} {id:x} {:?} {:?}", request.epoch, request.call)
                     });
                     let listener = self.reach(machine, to, id, &request);
@@ -276,12 +282,12 @@ impl World {
                 }
                 Output::Response { to, id, response } => {
                     self.report.snapshots += u32::from(is_last_part(&response));
-                    self.say(|| {
+                    self.log(|| {
                         format!(
                             "{machine} ⇢ {to} {id:x} {:?} {:?} {}",
                             response.epoch,
                             response.leader,
-                            short(&response)
+                            summarize(&response)
                         )
                     });
                     let (to, bytes) = (to as usize, response.to_bytes());
@@ -295,7 +301,7 @@ impl World {
                 Output::Published(image) => {
                     let of = &mut self.machines[machine];
                     let before = std::mem::replace(&mut of.published, image.offset());
-                    self.say(|| format!("{machine} committed {}", image.offset()));
+                    self.log(|| format!("{machine} committed {}", image.offset()));
                     self.rows.check(&image).map_err(|e| format!("machine {machine}: {e}"))?;
                     if let Some(node) = &self.machines[machine].node {
                         self.checker
@@ -306,7 +312,7 @@ impl World {
                 }
                 Output::Done(done) => done.call(),
                 Output::LeaderChanged { leader, epoch } => {
-                    self.say(|| format!("{machine} sees leader {leader:?} in epoch {epoch}"));
+                    self.log(|| format!("{machine} sees leader {leader:?} in epoch {epoch}"));
                     if let Some(leader) = leader {
                         self.checker.metadata.leads(leader, epoch)?;
                         if leader as usize == machine && self.plan.ambush {
@@ -334,13 +340,13 @@ impl World {
         }
         self.machines[machine].start(self.now, &self.plan)?;
         self.move_in(machine);
-        self.say(|| format!("{machine} starts"));
-        self.hand_in(machine, vec![Input::Tick])
+        self.log(|| format!("{machine} starts"));
+        self.handle_inputs(machine, vec![Input::Tick])
     }
 
     /// Kills the process or cuts the power, and schedules a restart.
     pub(super) fn die(&mut self, machine: usize, power: bool) -> Result<(), String> {
-        self.say(|| format!("{machine} dies{}", if power { " of a power failure" } else { "" }));
+        self.log(|| format!("{machine} dies{}", if power { " of a power failure" } else { "" }));
         let of = &mut self.machines[machine];
         of.node = None;
         if power {
@@ -371,29 +377,29 @@ impl World {
         let count = if self.random.u8(..5) == 0 { self.random.usize(2..5) } else { 1 };
         let inputs = (0..count).map(|_| {
             self.next_note += 1;
-            self.answers.note(self.next_note)
+            self.responses.note(self.next_note)
         });
         let mut inputs: Vec<Input> = inputs.collect();
         // Finding a Raft bug takes hundreds of seeds and is faster without rows.
         if !bugs::RAFT.iter().any(|bug| bug.is_active()) {
             inputs.extend(self.rows.next_change());
         }
-        self.hand_in(to, inputs)?;
+        self.handle_inputs(to, inputs)?;
         let delay = self.random.u64(10..120);
         self.at(delay, Event::Propose);
         Ok(())
     }
 
     /// Collects the responses that a node has just sent in `epoch`.
-    fn take_answers(&mut self, epoch: i32) -> Result<(), String> {
-        let notes = std::mem::take(&mut *self.answers.notes.lock());
+    fn take_responses(&mut self, epoch: i32) -> Result<(), String> {
+        let notes = std::mem::take(&mut *self.responses.notes.lock());
         for (number, answer) in notes {
             if answer.is_ok() {
-                self.say(|| format!("{number} is acknowledged"));
+                self.log(|| format!("{number} is acknowledged"));
                 self.checker.acknowledged.insert(number, epoch);
                 let newer = self.machines.iter().filter_map(|machine| machine.node.as_ref());
                 let newer = newer.filter(|node| node.is_active() && node.epoch() > epoch);
-                self.checker.is_with_all(newer, number)?;
+                self.checker.check_newer_leaders(newer, number)?;
                 self.report.acknowledged += 1;
             }
         }
@@ -401,7 +407,7 @@ impl World {
     }
 
     fn heal(&mut self) -> Result<(), String> {
-        self.say(|| "everything is healed".to_owned());
+        self.log(|| "everything is healed".to_owned());
         self.healed = true;
         self.after_healing = self.next_note + 1;
         self.network.heal();
@@ -433,7 +439,7 @@ impl World {
             && nodes().all(|node| self.checker.has_all(node, i32::MAX).is_ok())
     }
 
-    fn not_done(&mut self) -> Result<Report, String> {
+    fn unfinished_work(&mut self) -> Result<Report, String> {
         let rows: Vec<String> = self
             .machines
             .iter()
@@ -466,7 +472,7 @@ fn is_last_part(response: &Response) -> bool {
         if position + bytes.len() as u64 == *total_bytes)
 }
 
-fn short(response: &Response) -> String {
+fn summarize(response: &Response) -> String {
     let mut text = format!("{:?}", response.answer);
     if let Some((at, _)) = text.char_indices().nth(160) {
         text.truncate(at);

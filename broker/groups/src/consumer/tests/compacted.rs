@@ -6,8 +6,8 @@ use bytes::Bytes;
 use fastrand::Rng;
 use protocol::{ErrorCode, Str};
 
-use super::old_members::{assignment, classic};
-use super::world::{GROUP, World, beat, has, join, replay};
+use super::classic_members::{assignment, classic};
+use super::world::{GROUP, World, has, heartbeat, join, replay};
 use crate::assignors::Partitions;
 use crate::consumer::{AWAY, ConsumerGroup, LEAVING};
 use crate::coordinator::{CommitPartition, Committer};
@@ -49,7 +49,7 @@ impl Run {
         let id = self.random.choice(IDS).unwrap();
         match self.random.u8(..100) {
             0..8 => self.join(id),
-            8..30 => self.beat(id),
+            8..30 => self.heartbeat(id),
             30..36 => self.leave(id),
             36..44 => self.join_classic(id),
             44..54 => self.sync_classic(),
@@ -59,7 +59,7 @@ impl Run {
             67..69 => self.delete(),
             69..73 => self.matched(),
             73..76 => {
-                self.world.refusal = Some(ErrorCode::NOT_COORDINATOR);
+                self.world.append_error = Some(ErrorCode::NOT_COORDINATOR);
                 self.has_rejected = true;
             }
             76..78 => self.world.time_out(),
@@ -67,7 +67,7 @@ impl Run {
             90..97 => self.world.pass(self.random.u64(1..400)),
             _ => self.fail_over(),
         }
-        self.world.answers.clear();
+        self.world.responses.clear();
     }
 
     fn join(&mut self, id: &str) {
@@ -79,7 +79,7 @@ impl Run {
         self.world.send(request);
     }
 
-    fn beat(&mut self, id: &str) {
+    fn heartbeat(&mut self, id: &str) {
         let member = self.world.group().and_then(|group| group.members.get(id));
         let Some(progress) = member.map(|member| member.progress.clone()) else { return };
         let mut owned = Partitions::new();
@@ -95,7 +95,7 @@ impl Run {
             return;
         };
         let is_unavailable = instance.is_some() && self.random.bool();
-        let mut request = beat(id, if is_unavailable { AWAY } else { LEAVING });
+        let mut request = heartbeat(id, if is_unavailable { AWAY } else { LEAVING });
         request.instance_id = instance;
         self.world.send(request);
     }
@@ -134,9 +134,9 @@ impl Run {
             protocol_name: None,
             assignments,
         };
-        let (who, now) = (self.who(), self.world.now());
-        let out = self.world.coordinator.sync(&GROUP.into(), sync, who, now);
-        self.world.carry_out(out);
+        let (waiter, now) = (self.waiter(), self.world.now());
+        let out = self.world.coordinator.sync(&GROUP.into(), sync, waiter, now);
+        self.world.execute(out);
     }
 
     fn leave_classic(&mut self) {
@@ -146,12 +146,12 @@ impl Run {
             consumers.map(|(id, _)| id.clone()).chain(self.classic_members()).collect();
         let Some(member_id) = self.random.choice(all) else { return };
         let leaving = [Leaving { member_id, instance_id: None }];
-        let (who, now) = (self.who(), self.world.now());
-        let out = self.world.coordinator.leave(&GROUP.into(), &leaving, who, now);
-        self.world.carry_out(out);
+        let (waiter, now) = (self.waiter(), self.world.now());
+        let out = self.world.coordinator.leave(&GROUP.into(), &leaving, waiter, now);
+        self.world.execute(out);
     }
 
-    fn who(&mut self) -> u32 {
+    fn waiter(&mut self) -> u32 {
         self.world.last_request += 1;
         self.world.last_request
     }
@@ -173,9 +173,9 @@ impl Run {
             leader_epoch: -1,
             metadata: Str::EMPTY,
         };
-        let (who, now) = (self.who(), self.world.now());
-        let out = self.world.coordinator.commit(&committer, &[partition], who, now);
-        self.world.carry_out(out);
+        let (waiter, now) = (self.waiter(), self.world.now());
+        let out = self.world.coordinator.commit(&committer, &[partition], waiter, now);
+        self.world.execute(out);
     }
 
     fn sweep(&mut self) {
@@ -184,29 +184,29 @@ impl Run {
         // Some appends may be rejected.
         for tombstones in tombstones.chunks(self.random.usize(1..4)) {
             if self.random.u8(..20) == 0 {
-                self.world.refusal = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
+                self.world.append_error = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE);
                 self.has_rejected = true;
             }
             let out = self.world.coordinator.forget(tombstones.to_vec());
-            self.world.carry_out(out);
+            self.world.execute(out);
         }
     }
 
     fn delete(&mut self) {
-        let who = self.who();
-        let out = self.world.coordinator.delete(&GROUP.into(), who);
-        self.world.carry_out(out);
+        let waiter = self.waiter();
+        let out = self.world.coordinator.delete(&GROUP.into(), waiter);
+        self.world.execute(out);
     }
 
     fn matched(&mut self) {
-        let Some(regexes) = self.world.questions.pop() else { return };
+        let Some(regexes) = self.world.regex_queries.pop() else { return };
         let found = regexes.into_iter().map(|regex| {
             let topic = Str::copy(&regex[..1]);
             (regex, BTreeSet::from([topic]))
         });
         let (found, version, now) = (found.collect(), self.world.cluster.offset, self.world.now());
         let out = self.world.coordinator.matched(&GROUP.into(), found, version, now);
-        self.world.carry_out(out);
+        self.world.execute(out);
     }
 
     /// The next leader reads a compacted log, of which the last batches may be missing.
@@ -235,7 +235,7 @@ impl Run {
 
     /// Asserts that a new coordinator would load the same state once the log is committed.
     fn check_memory(&mut self) {
-        self.world.refusal = None;
+        self.world.append_error = None;
         self.world.commit_log();
         self.world.check_log();
         let (log, cell) = (self.found(), self.world.coordinator.cell(GROUP));

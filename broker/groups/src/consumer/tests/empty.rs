@@ -2,8 +2,8 @@
 
 use protocol::ErrorCode;
 
-use super::old_members::classic;
-use super::world::{GROUP, World, assigned, beat, join};
+use super::classic_members::classic;
+use super::world::{GROUP, World, assigned, heartbeat, join};
 use crate::Join;
 use crate::consumer::{Change, LEAVING, record};
 
@@ -14,9 +14,9 @@ fn offset_retention_starts_when_last_member_leaves() {
     assert_eq!(world.commit(("a", 2), 0, 9), ErrorCode::NONE);
     for _ in 0..4 {
         world.pass(500);
-        ["a", "b"].iter().for_each(|id| assert_eq!(world.error(beat(id, 2)), ErrorCode::NONE));
+        ["a", "b"].iter().for_each(|id| assert_eq!(world.error(heartbeat(id, 2)), ErrorCode::NONE));
     }
-    ["a", "b"].iter().for_each(|id| drop(world.ask(beat(id, LEAVING))));
+    ["a", "b"].iter().for_each(|id| drop(world.request(heartbeat(id, LEAVING))));
     // The client receives a member id but never rejoins.
     world.send_join(Join { require_known_member_id: true, ..classic("", "old", &[]) });
     for (passed, expired) in [(0, false), (900, false), (100, true)] {
@@ -32,21 +32,21 @@ fn first_member_is_assigned_without_delay() {
     let mut world = World::new(&[("t", 2)]);
     world.configs.all.assignment_interval_ms = 500;
     world.fail_over(0);
-    world.ask(join("a", &["t"]));
-    world.ask(beat("a", LEAVING));
-    let answer = world.ask(join("b", &["t"]));
-    assert_eq!(assigned(&answer), Some(world.parts("t", &[0, 1])));
+    world.request(join("a", &["t"]));
+    world.request(heartbeat("a", LEAVING));
+    let response = world.request(join("b", &["t"]));
+    assert_eq!(assigned(&response), Some(world.parts("t", &[0, 1])));
 }
 
 /// The partition may accept only the first tombstones.
 #[test]
 fn assigns_member_joining_after_partial_group_deletion() {
     let mut world = World::with_two();
-    ["a", "b"].iter().for_each(|id| drop(world.ask(beat(id, LEAVING))));
+    ["a", "b"].iter().for_each(|id| drop(world.request(heartbeat(id, LEAVING))));
     let before = world.log.len();
     let tombstones = world.coordinator.expired(world.now(), 1_000).unwrap();
     let out = world.coordinator.forget(tombstones);
-    world.carry_out(out);
+    world.execute(out);
     world.commit_log();
     let last = record::write(&GROUP.into(), &Change::Group(None)).unwrap();
     assert_eq!(world.log.last(), Some(&last), "without its epoch it is no group");
@@ -54,7 +54,7 @@ fn assigns_member_joining_after_partial_group_deletion() {
     for end in before..=log.len() {
         world.log.clone_from(&log);
         world.fail_over(end);
-        world.ask(join("c", &["t"]));
+        world.request(join("c", &["t"]));
         assert_eq!(world.reads("c"), world.parts("t", &[0, 1, 2, 3]), "up to {end}");
     }
 }
@@ -67,5 +67,5 @@ fn ignores_records_without_group_epoch() {
     world.log.push(record::write(&GROUP.into(), &left).unwrap());
     world.fail_over(1);
     assert!(world.coordinator.cell(GROUP).is_none());
-    assert_eq!(assigned(&world.ask(join("a", &["t"]))), Some(world.parts("t", &[0, 1])));
+    assert_eq!(assigned(&world.request(join("a", &["t"]))), Some(world.parts("t", &[0, 1])));
 }

@@ -1,9 +1,9 @@
+mod classic_members;
+mod classic_only;
 mod compacted;
 mod empty;
 mod expressions;
-mod left_alone;
 mod migration;
-mod old_members;
 mod random;
 mod records;
 mod scenarios;

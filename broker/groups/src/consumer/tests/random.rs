@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Str, Uuid};
 
-use super::world::{GROUP, World, assigned, beat, has, join};
+use super::world::{GROUP, World, assigned, has, heartbeat, join};
 use crate::assignors::Partitions;
 use crate::consumer::{AWAY, ConsumerState, LEAVING};
 
@@ -26,7 +26,7 @@ struct Client {
     assigned: Partitions,
     reads: Partitions,
     /// Whether the next heartbeat must be a full request.
-    says_all: bool,
+    sends_full_state: bool,
     sent: (Vec<&'static str>, Option<&'static str>),
     waits_for: Option<u32>,
 }
@@ -35,13 +35,13 @@ impl Client {
     fn request(&mut self) -> ConsumerGroupHeartbeatRequest {
         let mut request = has(&self.id, self.epoch, &self.reads);
         request.instance_id = self.instance.clone();
-        if self.says_all {
+        if self.sends_full_state {
             // Unreported partitions may be reassigned, so wait for a new assignment.
             self.assigned = self.reads.clone();
         } else if self.assigned != self.reads {
             request.topic_partitions = None;
         }
-        if self.says_all || self.epoch == 0 {
+        if self.sends_full_state || self.epoch == 0 {
             self.sent = (self.topics.clone(), self.prefix);
             let all = join(&self.id, &self.topics);
             request.rebalance_timeout_ms = all.rebalance_timeout_ms;
@@ -51,29 +51,29 @@ impl Client {
         request
     }
 
-    fn takes(&mut self, answer: &ConsumerGroupHeartbeatResponse) {
-        match ErrorCode(answer.error_code) {
+    fn takes(&mut self, response: &ConsumerGroupHeartbeatResponse) {
+        match ErrorCode(response.error_code) {
             ErrorCode::NONE => {
-                self.epoch = answer.member_epoch;
-                self.says_all = self.sent != (self.topics.clone(), self.prefix);
-                if let Some(assigned) = assigned(answer) {
+                self.epoch = response.member_epoch;
+                self.sends_full_state = self.sent != (self.topics.clone(), self.prefix);
+                if let Some(assigned) = assigned(response) {
                     self.assigned = assigned;
                 }
             }
             ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::NOT_COORDINATOR => {
-                self.says_all = true;
+                self.sends_full_state = true;
             }
             ErrorCode::FENCED_MEMBER_EPOCH
             | ErrorCode::UNKNOWN_MEMBER_ID
-            | ErrorCode::GROUP_ID_NOT_FOUND => self.gives_up(),
+            | ErrorCode::GROUP_ID_NOT_FOUND => self.revokes(),
             // The instance id is fenced or not yet released.
-            ErrorCode::UNRELEASED_INSTANCE_ID | ErrorCode::FENCED_INSTANCE_ID => self.gives_up(),
+            ErrorCode::UNRELEASED_INSTANCE_ID | ErrorCode::FENCED_INSTANCE_ID => self.revokes(),
             other => panic!("{}", other.name()),
         }
     }
 
-    fn gives_up(&mut self) {
-        (self.epoch, self.says_all) = (0, true);
+    fn revokes(&mut self) {
+        (self.epoch, self.sends_full_state) = (0, true);
         (self.assigned, self.reads) = Default::default();
     }
 
@@ -114,7 +114,7 @@ impl Run {
             (15..19, Some(client)) => {
                 let (topics, prefix) = self.subscription();
                 let client = &mut self.clients[client];
-                (client.topics, client.prefix, client.says_all) = (topics, prefix, true);
+                (client.topics, client.prefix, client.sends_full_state) = (topics, prefix, true);
             }
             (19..22, _) => {
                 let topic = self.random.choice(TOPICS).unwrap();
@@ -122,7 +122,7 @@ impl Run {
                 self.world.put_topic(topic, partitions);
             }
             (22..24, _) => self.fail_over(),
-            (24..26, _) => self.world.refusal = Some(ErrorCode::NOT_COORDINATOR),
+            (24..26, _) => self.world.append_error = Some(ErrorCode::NOT_COORDINATOR),
             (26..28, _) => self.world.time_out(),
             (28..45, _) => self.world.commit_log(),
             (45..55, _) => self.world.pass(self.random.u64(1..400)),
@@ -132,10 +132,10 @@ impl Run {
                 let client = &mut self.clients[client];
                 client.reads = client.assigned.clone();
             }
-            (_, Some(client)) => self.beat(client),
+            (_, Some(client)) => self.heartbeat(client),
             _ => {}
         }
-        self.hear();
+        self.deliver_responses();
         self.check();
     }
 
@@ -145,15 +145,22 @@ impl Run {
         let id = Str::from(format!("m{:03}", self.made));
         let is_static = self.random.u8(..) < 80;
         let instance = instance.or_else(|| is_static.then(|| Str::from(format!("i{}", self.made))));
-        let says_all = true;
-        self.clients.push(Client { id, instance, topics, prefix, says_all, ..Client::default() });
+        let sends_full_state = true;
+        self.clients.push(Client {
+            id,
+            instance,
+            topics,
+            prefix,
+            sends_full_state,
+            ..Client::default()
+        });
     }
 
     /// Leaves permanently, or restarts a static member with a new id.
     fn leave(&mut self, client: usize) {
         let client = self.clients.swap_remove(client);
         let returns = client.instance.is_some() && self.random.bool();
-        let mut request = beat(&client.id, if returns { AWAY } else { LEAVING });
+        let mut request = heartbeat(&client.id, if returns { AWAY } else { LEAVING });
         request.instance_id = client.instance.clone();
         self.send(request);
         if returns {
@@ -161,11 +168,12 @@ impl Run {
         }
     }
 
-    fn beat(&mut self, client: usize) {
+    fn heartbeat(&mut self, client: usize) {
         if self.clients[client].waits_for.is_some() {
             // Simulate a timeout or a disconnect.
             if self.random.u8(..) < 60 {
-                (self.clients[client].waits_for, self.clients[client].says_all) = (None, true);
+                (self.clients[client].waits_for, self.clients[client].sends_full_state) =
+                    (None, true);
             }
             return;
         }
@@ -177,8 +185,8 @@ impl Run {
     fn send(&mut self, request: ConsumerGroupHeartbeatRequest) -> u32 {
         let (before, end) = (self.world.group().cloned(), self.world.log.len());
         let id = self.world.send(request);
-        if let Some(crate::coordinator::Answer::Heartbeat(answer)) = self.world.answers.get(&id)
-            && answer.error_code != 0
+        if let Some(crate::coordinator::Answer::Heartbeat(response)) = self.world.responses.get(&id)
+            && response.error_code != 0
         {
             assert_eq!((self.world.group(), self.world.log.len()), (before.as_ref(), end));
         }
@@ -186,7 +194,7 @@ impl Run {
     }
 
     fn match_topics(&mut self) {
-        let Some(regexes) = self.world.questions.pop() else { return };
+        let Some(regexes) = self.world.regex_queries.pop() else { return };
         let found = |regex: Str| {
             let names = TOPICS.into_iter().filter(|name| name.starts_with(&*regex));
             let names = names.filter(|name| self.world.exists(name)).map(Str::from);
@@ -196,7 +204,7 @@ impl Run {
         let found: Vec<_> = regexes.into_iter().map(found).collect();
         let (version, now) = (self.world.cluster.offset, self.world.now());
         let out = self.world.coordinator.matched(&GROUP.into(), found, version, now);
-        self.world.carry_out(out);
+        self.world.execute(out);
     }
 
     /// The next leader has everything that is committed, and perhaps more.
@@ -205,24 +213,24 @@ impl Run {
         self.world.fail_over(kept);
         for client in &mut self.clients {
             if client.waits_for.take().is_some() {
-                client.says_all = true;
+                client.sends_full_state = true;
             }
         }
     }
 
-    fn hear(&mut self) {
+    fn deliver_responses(&mut self) {
         for client in &mut self.clients {
-            let Some(answer) = client.waits_for.and_then(|request| self.world.answer(request))
+            let Some(response) = client.waits_for.and_then(|request| self.world.response(request))
             else {
                 continue;
             };
             client.waits_for = None;
-            client.takes(&answer);
+            client.takes(&response);
             // The response must be committed, unless the member has since been removed.
             let shown = self.world.coordinator.cell(GROUP).and_then(|cell| cell.consumer_group());
             let member = shown.and_then(|group| group.members.get(&client.id));
-            if let Some(member) = member.filter(|_| answer.error_code == 0) {
-                assert_eq!(member.progress.epoch, answer.member_epoch);
+            if let Some(member) = member.filter(|_| response.error_code == 0) {
+                assert_eq!(member.progress.epoch, response.member_epoch);
             }
         }
     }
@@ -246,15 +254,15 @@ impl Run {
 
     /// Asserts that the group converges on a stable, balanced assignment.
     fn end(&mut self) {
-        self.world.refusal = None;
+        self.world.append_error = None;
         for _ in 0..30 {
             for client in 0..self.clients.len() {
                 self.clients[client].reads = self.clients[client].assigned.clone();
                 if self.clients[client].waits_for.is_none() {
-                    self.beat(client);
+                    self.heartbeat(client);
                 }
                 self.world.commit_log();
-                self.hear();
+                self.deliver_responses();
                 self.match_topics();
                 self.world.commit_log();
                 self.check();
@@ -273,9 +281,9 @@ impl Run {
         self.check_shares();
         let epoch = group.epoch;
         for client in 0..self.clients.len() {
-            self.beat(client);
+            self.heartbeat(client);
             self.world.commit_log();
-            self.hear();
+            self.deliver_responses();
         }
         assert_eq!(self.world.group().unwrap().epoch, epoch);
     }

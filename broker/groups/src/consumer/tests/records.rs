@@ -95,9 +95,9 @@ fn older_records_are_read() {
 }
 
 #[derive(Debug)]
-struct Two;
+struct TwoTopics;
 
-impl Topics for Two {
+impl Topics for TwoTopics {
     fn by_name(&self, name: &str) -> Option<Topic> {
         let id = |first: u8| Uuid(std::array::from_fn(|place| first + place as u8));
         let topic = |id, partitions| Topic { name: Str::copy(name), id, partitions };
@@ -122,7 +122,7 @@ impl Topics for Two {
 fn metadata_hash_matches_kafka() {
     let hash = |names: &[&'static str]| {
         let names: Vec<Str> = names.iter().map(|name| Str::from(*name)).collect();
-        topics::hash(names.iter(), &Two)
+        topics::hash(names.iter(), &TwoTopics)
     };
     assert_eq!(hash(&["foo", "missing", "ž🎉"]), 5_440_974_746_527_782_353);
     assert_eq!(hash(&["missing"]), 0);

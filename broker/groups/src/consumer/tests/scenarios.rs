@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::messages::ConsumerGroupHeartbeatRequest;
 use protocol::{ErrorCode, Str};
 
-use super::world::{GROUP, World, assigned, beat, has, join, now};
+use super::world::{GROUP, World, assigned, has, heartbeat, join, now};
 use crate::assignors::Partitions;
 use crate::consumer::{AWAY, ConsumerState, GroupConfigs, LEAVING};
 use crate::coordinator::{Answer, CommitPartition, Committer};
@@ -22,17 +22,17 @@ impl World {
     /// Two members in epoch 2 that share four partitions.
     pub(super) fn with_two() -> Self {
         let mut world = World::new(&[("t", 4)]);
-        let all = assigned(&world.ask(join("a", &["t"]))).unwrap();
+        let all = assigned(&world.request(join("a", &["t"]))).unwrap();
         assert_eq!(all, world.parts("t", &[0, 1, 2, 3]));
-        let answer = world.ask(join("b", &["t"]));
-        assert_eq!((answer.member_epoch, assigned(&answer)), (2, Some(Partitions::new())));
-        let kept = assigned(&world.ask(beat("a", 1))).expect("it must give back two");
+        let response = world.request(join("b", &["t"]));
+        assert_eq!((response.member_epoch, assigned(&response)), (2, Some(Partitions::new())));
+        let kept = assigned(&world.request(heartbeat("a", 1))).expect("it must give back two");
         assert_eq!(kept.values().next().unwrap().len(), 2);
-        let waits = world.ask(beat("b", 2));
+        let waits = world.request(heartbeat("b", 2));
         assert_eq!(assigned(&waits), None, "a may still read everything");
-        let answer = world.ask(has("a", 1, &kept));
-        assert_eq!((answer.member_epoch, assigned(&answer)), (2, None));
-        let rest = assigned(&world.ask(beat("b", 2))).expect("the others");
+        let response = world.request(has("a", 1, &kept));
+        assert_eq!((response.member_epoch, assigned(&response)), (2, None));
+        let rest = assigned(&world.request(heartbeat("b", 2))).expect("the others");
         assert_eq!(rest.values().next().unwrap().len(), 2);
         assert_eq!(world.state(), ConsumerState::Stable);
         world
@@ -70,11 +70,11 @@ impl World {
             metadata: Str::EMPTY,
         };
         self.last_request += 1;
-        let (who, at) = (self.last_request, now(self.now_ms));
-        let out = self.coordinator.commit(&committer, &[partition], who, at);
-        self.carry_out(out);
+        let (waiter, at) = (self.last_request, now(self.now_ms));
+        let out = self.coordinator.commit(&committer, &[partition], waiter, at);
+        self.execute(out);
         self.commit_log();
-        match self.answers.remove(&who) {
+        match self.responses.remove(&waiter) {
             Some(Answer::Written(result)) => result.err().unwrap_or(ErrorCode::NONE),
             other => panic!("{other:?}"),
         }
@@ -97,15 +97,15 @@ fn revokes_partitions_before_reassigning() {
 fn resends_lost_response() {
     let mut world = World::with_two();
     // A lost join response.
-    let again = world.ask(join("a", &["t"]));
+    let again = world.request(join("a", &["t"]));
     assert_eq!((again.member_epoch, assigned(&again)), (2, Some(world.reads("a"))));
     // A lost epoch bump: the member retries with the previous epoch.
     world.put_topic("t", 6);
     let (a, b) = (world.reads("a"), world.reads("b"));
-    assert_eq!(world.ask(beat("a", 2)).member_epoch, 3);
-    let again = world.ask(has("a", 2, &a));
+    assert_eq!(world.request(heartbeat("a", 2)).member_epoch, 3);
+    let again = world.request(has("a", 2, &a));
     assert_eq!((again.member_epoch, assigned(&again)), (3, Some(world.reads("a"))));
-    for lie in [beat("a", 2), has("a", 2, &b), beat("a", 1), beat("a", 4)] {
+    for lie in [heartbeat("a", 2), has("a", 2, &b), heartbeat("a", 1), heartbeat("a", 4)] {
         let before = (world.group().cloned(), world.log.len());
         assert_eq!(world.error(lie), ErrorCode::FENCED_MEMBER_EPOCH);
         assert_eq!((world.group().cloned(), world.log.len()), before);
@@ -116,20 +116,20 @@ fn resends_lost_response() {
 fn removes_members_on_session_or_rebalance_timeout() {
     let mut world = World::with_two();
     world.pass(900);
-    world.ask(beat("a", 2));
+    world.request(heartbeat("a", 2));
     world.pass(200);
     world.commit_log();
-    assert_eq!(world.error(beat("b", 2)), ErrorCode::UNKNOWN_MEMBER_ID);
-    assert_eq!(world.ask(beat("a", 2)).member_epoch, 3);
+    assert_eq!(world.error(heartbeat("b", 2)), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(world.request(heartbeat("a", 2)).member_epoch, 3);
     assert_eq!(world.reads("a"), world.parts("t", &[0, 1, 2, 3]));
     // The member heartbeats but never acknowledges the revocation.
-    world.ask(join("c", &["t"]));
-    world.ask(beat("a", 3));
+    world.request(join("c", &["t"]));
+    world.request(heartbeat("a", 3));
     world.pass(400);
-    world.ask(beat("a", 3));
+    world.request(heartbeat("a", 3));
     world.pass(200);
-    assert_eq!(world.error(beat("a", 3)), ErrorCode::UNKNOWN_MEMBER_ID);
-    world.ask(beat("c", 4));
+    assert_eq!(world.error(heartbeat("a", 3)), ErrorCode::UNKNOWN_MEMBER_ID);
+    world.request(heartbeat("c", 4));
     assert_eq!(world.reads("c"), world.parts("t", &[0, 1, 2, 3]));
 }
 
@@ -140,45 +140,45 @@ fn pending_request_keeps_session_alive() {
     let request = world.send(join("a", &["t"]));
     world.pass(5_000);
     world.commit_log();
-    assert_eq!(world.answer(request).unwrap().error_code, 0);
+    assert_eq!(world.response(request).unwrap().error_code, 0);
     world.pass(900);
-    assert_eq!(world.error(beat("a", 1)), ErrorCode::NONE);
+    assert_eq!(world.error(heartbeat("a", 1)), ErrorCode::NONE);
     world.pass(1_100);
-    assert_eq!(world.error(beat("a", 1)), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(world.error(heartbeat("a", 1)), ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
 #[test]
-fn static_members_keep_their_partitions_over_a_restart() {
+fn static_members_keep_partitions_across_restart() {
     let mut world = World::with_two();
     let with = |instance: &'static str, mut request: ConsumerGroupHeartbeatRequest| {
         request.instance_id = Some(instance.into());
         request
     };
-    world.ask(beat("b", LEAVING));
+    world.request(heartbeat("b", LEAVING));
     assert_eq!(world.error(with("i", join("c", &["t"]))), ErrorCode::NONE);
-    assert_eq!(assigned(&world.ask(beat("a", 2))), None);
-    let epoch = world.ask(with("i", beat("c", 4))).member_epoch;
+    assert_eq!(assigned(&world.request(heartbeat("a", 2))), None);
+    let epoch = world.request(with("i", heartbeat("c", 4))).member_epoch;
     let reads = world.reads("c");
     assert_eq!(reads.len(), 1);
 
     // The same member retries after a lost response.
     assert_eq!(world.error(with("i", join("c", &["t"]))), ErrorCode::NONE);
     assert_eq!(world.error(with("i", join("d", &["t"]))), ErrorCode::UNRELEASED_INSTANCE_ID);
-    assert_eq!(world.error(with("j", beat("c", epoch))), ErrorCode::UNKNOWN_MEMBER_ID);
-    assert_eq!(world.error(with("i", beat("c", AWAY))), ErrorCode::NONE);
-    assert_eq!(assigned(&world.ask(beat("a", 4))), None, "its partitions wait for it");
-    let back = world.ask(with("i", join("d", &["t"])));
+    assert_eq!(world.error(with("j", heartbeat("c", epoch))), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(world.error(with("i", heartbeat("c", AWAY))), ErrorCode::NONE);
+    assert_eq!(assigned(&world.request(heartbeat("a", 4))), None, "its partitions wait for it");
+    let back = world.request(with("i", join("d", &["t"])));
     assert_eq!((back.member_epoch, assigned(&back)), (epoch, Some(reads)));
     assert_eq!(world.group().unwrap().epoch, epoch, "other members are unaffected");
-    assert_eq!(world.error(with("i", beat("c", epoch))), ErrorCode::FENCED_INSTANCE_ID);
+    assert_eq!(world.error(with("i", heartbeat("c", epoch))), ErrorCode::FENCED_INSTANCE_ID);
     let partition = world.reads("d").into_values().flatten().next().unwrap();
     assert_eq!(world.commit(("d", epoch), partition, 9), ErrorCode::NONE);
 
-    world.ask(with("i", beat("d", AWAY)));
+    world.request(with("i", heartbeat("d", AWAY)));
     world.pass(600);
-    world.ask(beat("a", epoch));
+    world.request(heartbeat("a", epoch));
     world.pass(600);
-    world.ask(beat("a", epoch));
+    world.request(heartbeat("a", epoch));
     assert_eq!(world.reads("a"), world.parts("t", &[0, 1, 2, 3]), "it did not come back");
 }
 
@@ -187,30 +187,30 @@ fn responds_only_after_commit() {
     let mut world = World::new(&[("t", 2)]);
     let first = world.send(join("a", &["t"]));
     let again = world.send(join("a", &["t"]));
-    assert!(world.answers.is_empty());
+    assert!(world.responses.is_empty());
     assert_eq!(world.coordinator.describe_consumers(&GROUP.into()).error_code, 69);
     world.commit_log();
-    assert_eq!(world.answer(first).map(|answer| answer.member_epoch), Some(1));
-    assert_eq!(world.answer(again).map(|answer| answer.member_epoch), Some(1));
+    assert_eq!(world.response(first).map(|response| response.member_epoch), Some(1));
+    assert_eq!(world.response(again).map(|response| response.member_epoch), Some(1));
 
     // Unaffected members do not wait.
     let other = world.send(join("b", &["t"]));
     world.time_out();
-    assert_eq!(world.answer(other).unwrap().error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE.0);
+    assert_eq!(world.response(other).unwrap().error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE.0);
     let late = world.send(join("b", &["t"]));
-    assert_eq!(world.answer(late).unwrap().error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE.0);
+    assert_eq!(world.response(late).unwrap().error_code, ErrorCode::COORDINATOR_NOT_AVAILABLE.0);
 }
 
 #[test]
 fn rolls_back_failed_write() {
     let mut world = World::new(&[("t", 2)]);
-    world.refusal = Some(ErrorCode::NOT_COORDINATOR);
+    world.append_error = Some(ErrorCode::NOT_COORDINATOR);
     assert_eq!(world.error(join("a", &["t"])), ErrorCode::NOT_COORDINATOR);
     assert!(world.group().is_none());
-    world.ask(join("a", &["t"]));
+    world.request(join("a", &["t"]));
     let before = world.group().cloned();
-    world.refusal = Some(ErrorCode::NOT_COORDINATOR);
-    assert_eq!(world.error(beat("a", LEAVING)), ErrorCode::NOT_COORDINATOR);
+    world.append_error = Some(ErrorCode::NOT_COORDINATOR);
+    assert_eq!(world.error(heartbeat("a", LEAVING)), ErrorCode::NOT_COORDINATOR);
     assert_eq!(world.group(), before.as_ref());
     world.pass(1_100);
     world.commit_log();
@@ -223,7 +223,7 @@ fn group_survives_failover() {
     let before = world.group().cloned();
     world.fail_over(world.log.len());
     assert_eq!(world.group(), before.as_ref());
-    assert_eq!(world.ask(beat("a", 2)).member_epoch, 2);
+    assert_eq!(world.request(heartbeat("a", 2)).member_epoch, 2);
     world.pass(1_100);
     world.commit_log();
     assert_eq!(world.state(), ConsumerState::Empty, "sessions are kept from then on");
@@ -232,22 +232,26 @@ fn group_survives_failover() {
 #[test]
 fn topic_changes_update_assignment() {
     let mut world = World::new(&[("t", 1)]);
-    world.ask(join("a", &["t", "later"]));
+    world.request(join("a", &["t", "later"]));
     world.put_topic("other", 3);
-    assert_eq!(world.ask(beat("a", 1)).member_epoch, 1, "no member subscribes to that topic");
+    assert_eq!(
+        world.request(heartbeat("a", 1)).member_epoch,
+        1,
+        "no member subscribes to that topic"
+    );
     world.put_topic("t", 3);
-    assert_eq!(assigned(&world.ask(beat("a", 1))), Some(world.parts("t", &[0, 1, 2])));
+    assert_eq!(assigned(&world.request(heartbeat("a", 1))), Some(world.parts("t", &[0, 1, 2])));
     world.put_topic("later", 1);
-    assert_eq!(world.ask(beat("a", 2)).member_epoch, 3);
+    assert_eq!(world.request(heartbeat("a", 2)).member_epoch, 3);
     assert_eq!(world.reads("a").len(), 2);
     // Recreate the topic.
     let old = world.reads("a");
     world.put_topic("t", 0);
     world.put_topic("t", 1);
-    let kept = assigned(&world.ask(beat("a", 3))).unwrap();
+    let kept = assigned(&world.request(heartbeat("a", 3))).unwrap();
     assert_eq!(kept, world.parts("later", &[0]));
-    assert_eq!(assigned(&world.ask(has("a", 3, &old))), None);
-    world.ask(has("a", 3, &kept));
+    assert_eq!(assigned(&world.request(has("a", 3, &old))), None);
+    world.request(has("a", 3, &kept));
     assert!(world.reads("a").contains_key(&world.id_of("t")));
 }
 
@@ -256,14 +260,14 @@ fn coalesces_changes_into_one_target() {
     let mut world = World::new(&[("t", 4)]);
     world.configs.all.assignment_interval_ms = 500;
     world.fail_over(0);
-    world.ask(join("a", &["t"]));
+    world.request(join("a", &["t"]));
     for id in ["b", "c"] {
-        let answer = world.ask(join(id, &["t"]));
-        assert_eq!((answer.member_epoch, assigned(&answer)), (1, Some(Partitions::new())));
+        let response = world.request(join(id, &["t"]));
+        assert_eq!((response.member_epoch, assigned(&response)), (1, Some(Partitions::new())));
     }
     assert_eq!(world.state(), ConsumerState::Assigning);
     world.pass(500);
-    assert_eq!(world.ask(beat("b", 1)).member_epoch, 3);
+    assert_eq!(world.request(heartbeat("b", 1)).member_epoch, 3);
     assert_eq!(world.group().unwrap().assignment_epoch, 3);
 }
 
@@ -284,8 +288,12 @@ fn only_owners_commit() {
         (("c", 2), a, 9, ErrorCode::UNKNOWN_MEMBER_ID),
         (("", -1), a, 9, ErrorCode::UNKNOWN_MEMBER_ID),
     ];
-    for (who, partition, version, want) in table {
-        assert_eq!(world.commit(who, partition, version), want, "{who:?} commits {partition}");
+    for (waiter, partition, version, want) in table {
+        assert_eq!(
+            world.commit(waiter, partition, version),
+            want,
+            "{waiter:?} commits {partition}"
+        );
     }
     let fetch = |id, epoch| world.coordinator.check_fetch(GROUP, id, epoch);
     assert_eq!(fetch(None, -1), Ok(()));
@@ -318,13 +326,13 @@ fn rejects_invalid_requests() {
         assert_eq!(world.error(request), want);
         assert!(world.group().is_none() && world.log.is_empty());
     }
-    world.ask(join("a", &["t"]));
+    world.request(join("a", &["t"]));
     assert_eq!(world.error(join("b", &["t"])), ErrorCode::GROUP_MAX_SIZE_REACHED);
     assert_eq!(world.error(join("a", &["t"])), ErrorCode::NONE);
 }
 
 #[test]
-fn members_choose_the_assignor_and_groups_their_timeouts() {
+fn members_select_assignor_and_group_configs_set_timeouts() {
     let mut world = World::new(&[("t", 4)]);
     let configs = GroupConfigs {
         session_timeout_ms: Some(300),
@@ -333,34 +341,34 @@ fn members_choose_the_assignor_and_groups_their_timeouts() {
     };
     world.configs.groups.insert(GROUP.into(), configs);
     world.coordinator.set_configs(Arc::new(world.configs.clone()));
-    let answer = world.ask(join("a", &["t"]));
-    assert_eq!(answer.heartbeat_interval_ms, 5_000, "not less than all groups may have");
+    let response = world.request(join("a", &["t"]));
+    assert_eq!(response.heartbeat_interval_ms, 5_000, "not less than all groups may have");
     let mut range = has("a", 1, &world.reads("a"));
     range.server_assignor = Some("range".into());
-    assert_eq!(world.ask(range).member_epoch, 2);
+    assert_eq!(world.request(range).member_epoch, 2);
     assert_eq!(&*world.coordinator.describe_consumers(&GROUP.into()).assignor_name, "range");
     world.pass(301);
     assert_eq!(world.state(), ConsumerState::Empty);
 }
 
 #[test]
-fn a_group_is_deleted_with_its_records() {
+fn group_deletion_removes_its_records() {
     let mut world = World::with_two();
     assert_eq!(world.commit(("a", 2), 0, 9), ErrorCode::NONE);
     let out = world.coordinator.delete(&GROUP.into(), 1_000);
-    world.carry_out(out);
+    world.execute(out);
     let in_use = Answer::Written(Err(ErrorCode::NON_EMPTY_GROUP));
-    assert_eq!(world.answers.remove(&1_000), Some(in_use));
+    assert_eq!(world.responses.remove(&1_000), Some(in_use));
     let codes = world.coordinator.delete_offsets(&GROUP.into(), &[("t".into(), 0)], 1_001);
     assert_eq!(codes.unwrap().0, [ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC]);
-    world.ask(beat("a", LEAVING));
-    world.ask(beat("b", LEAVING));
+    world.request(heartbeat("a", LEAVING));
+    world.request(heartbeat("b", LEAVING));
     let tombstones = world.coordinator.expired(now(world.now_ms), 1_000).unwrap();
     assert!(tombstones.is_empty(), "its offset is young");
     world.pass(2_000);
     let tombstones = world.coordinator.expired(now(world.now_ms), 1_000).unwrap();
     let out = world.coordinator.forget(tombstones);
-    world.carry_out(out);
+    world.execute(out);
     assert!(world.group().is_none());
     world.commit_log();
     assert!(world.coordinator.cell(GROUP).is_none());
@@ -370,15 +378,15 @@ fn a_group_is_deleted_with_its_records() {
 
 /// An oversized batch would be rejected, and the group would never get an assignment.
 #[test]
-fn a_large_target_is_written_in_several_batches() {
+fn splits_large_target_assignment_into_batches() {
     let mut world = World::new(&[("t", 60_000)]);
     world.configs.all.session_timeout_ms = 10_000;
     world.fail_over(0);
-    world.ask(join("a", &["t"]));
+    world.request(join("a", &["t"]));
     let request = world.send(join("b", &["t"]));
-    assert!(world.answers.is_empty());
+    assert!(world.responses.is_empty());
     world.commit_log();
-    assert_eq!(world.answer(request).unwrap().member_epoch, 2);
+    assert_eq!(world.response(request).unwrap().member_epoch, 2);
     world.check_log();
 }
 
@@ -389,10 +397,10 @@ fn reassigns_after_partially_written_update() {
     // Three tombstones of each member.
     let others: Vec<String> = (0..12).map(|n| format!("{n}{}", "x".repeat(20_000))).collect();
     let first = ConsumerGroupHeartbeatRequest { rebalance_timeout_ms: 60_000, ..join("a", &["t"]) };
-    world.ask(first.clone());
-    others.iter().for_each(|id| drop(world.ask(join(id, &["t"]))));
+    world.request(first.clone());
+    others.iter().for_each(|id| drop(world.request(join(id, &["t"]))));
     world.pass(600);
-    world.ask(beat("a", 1));
+    world.request(heartbeat("a", 1));
     let before = world.log.len();
     world.pass(500);
     world.commit_log();
@@ -403,7 +411,7 @@ fn reassigns_after_partially_written_update() {
         world.fail_over(end);
         let mut request = first.clone();
         for _ in 0..6 {
-            let epoch = world.ask(request).member_epoch;
+            let epoch = world.request(request).member_epoch;
             world.pass(300);
             world.commit_log();
             request = has("a", epoch, &world.reads("a"));
@@ -417,11 +425,11 @@ fn reassigns_after_partially_written_update() {
 fn offline_static_member_survives_failover() {
     let mut world = World::new(&[("t", 4)]);
     let with = |request| ConsumerGroupHeartbeatRequest { instance_id: Some("i".into()), ..request };
-    world.ask(with(join("a", &["t"])));
-    world.ask(join("b", &["t"]));
-    world.ask(with(beat("a", 1)));
+    world.request(with(join("a", &["t"])));
+    world.request(join("b", &["t"]));
+    world.request(with(heartbeat("a", 1)));
     assert!(!world.group().unwrap().members["a"].progress.revoking.is_empty());
-    assert_eq!(world.error(with(beat("a", AWAY))), ErrorCode::NONE);
+    assert_eq!(world.error(with(heartbeat("a", AWAY))), ErrorCode::NONE);
     world.fail_over(world.log.len());
     world.pass(600);
     world.commit_log();

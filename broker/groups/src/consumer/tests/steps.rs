@@ -28,7 +28,7 @@ struct Case<'a> {
     /// Epoch and partitions.
     target: (i32, &'a [i32]),
     /// Partitions reported by the member.
-    says: Option<&'a [i32]>,
+    reported: Option<&'a [i32]>,
     /// Partitions still owned by other members.
     taken: &'a [i32],
     to: Option<At<'a>>,
@@ -41,7 +41,7 @@ const CASES: &[Case<'_>] = &[
         what: "a new member gets what is free",
         from: (0, Stable, &[], &[]),
         target: (1, &[0, 1]),
-        says: Some(&[]),
+        reported: Some(&[]),
         taken: &[],
         to: Some((1, Stable, &[(0, 1), (1, 1)], &[])),
     },
@@ -49,7 +49,7 @@ const CASES: &[Case<'_>] = &[
         what: "and waits for the rest",
         from: (0, Stable, &[], &[]),
         target: (2, &[0, 1]),
-        says: Some(&[]),
+        reported: Some(&[]),
         taken: &[1],
         to: Some((2, Unreleased, &[(0, 2)], &[])),
     },
@@ -57,7 +57,7 @@ const CASES: &[Case<'_>] = &[
         what: "it waits on",
         from: (2, Unreleased, &[(0, 2)], &[]),
         target: (2, &[0, 1]),
-        says: None,
+        reported: None,
         taken: &[1],
         to: None,
     },
@@ -65,7 +65,7 @@ const CASES: &[Case<'_>] = &[
         what: "until that is free",
         from: (2, Unreleased, &[(0, 2)], &[]),
         target: (2, &[0, 1]),
-        says: None,
+        reported: None,
         taken: &[],
         to: Some((2, Stable, &[(0, 2), (1, 2)], &[])),
     },
@@ -73,7 +73,7 @@ const CASES: &[Case<'_>] = &[
         what: "a target that changes meanwhile counts",
         from: (2, Unreleased, &[(0, 2)], &[]),
         target: (3, &[1]),
-        says: None,
+        reported: None,
         taken: &[1],
         to: Some((2, Unrevoked, &[], &[(0, 2)])),
     },
@@ -81,7 +81,7 @@ const CASES: &[Case<'_>] = &[
         what: "who is there stays",
         from: (2, Stable, &[(0, 2)], &[]),
         target: (2, &[0]),
-        says: Some(&[0]),
+        reported: Some(&[0]),
         taken: &[],
         to: None,
     },
@@ -89,7 +89,7 @@ const CASES: &[Case<'_>] = &[
         what: "a new epoch may leave everything as it is",
         from: (2, Stable, &[(0, 1)], &[]),
         target: (3, &[0]),
-        says: None,
+        reported: None,
         taken: &[],
         to: Some((3, Stable, &[(0, 1)], &[])),
     },
@@ -97,7 +97,7 @@ const CASES: &[Case<'_>] = &[
         what: "first it gives back, in its old epoch, and gets nothing",
         from: (2, Stable, &[(0, 1), (1, 2)], &[]),
         target: (3, &[1, 2]),
-        says: None,
+        reported: None,
         taken: &[],
         to: Some((2, Unrevoked, &[(1, 2)], &[(0, 1)])),
     },
@@ -105,7 +105,7 @@ const CASES: &[Case<'_>] = &[
         what: "silence is no consent",
         from: (2, Unrevoked, &[(1, 2)], &[(0, 1)]),
         target: (3, &[1, 2]),
-        says: None,
+        reported: None,
         taken: &[],
         to: None,
     },
@@ -113,7 +113,7 @@ const CASES: &[Case<'_>] = &[
         what: "nor is having it still",
         from: (2, Unrevoked, &[(1, 2)], &[(0, 1)]),
         target: (3, &[1, 2]),
-        says: Some(&[0, 1]),
+        reported: Some(&[0, 1]),
         taken: &[],
         to: None,
     },
@@ -121,7 +121,7 @@ const CASES: &[Case<'_>] = &[
         what: "then it gets its share",
         from: (2, Unrevoked, &[(1, 2)], &[(0, 1)]),
         target: (3, &[1, 2]),
-        says: Some(&[1]),
+        reported: Some(&[1]),
         taken: &[],
         to: Some((3, Stable, &[(1, 2), (2, 3)], &[])),
     },
@@ -129,7 +129,7 @@ const CASES: &[Case<'_>] = &[
         what: "what it gave back may come back with a newer target",
         from: (2, Unrevoked, &[(1, 2)], &[(0, 1)]),
         target: (4, &[0, 1]),
-        says: Some(&[1]),
+        reported: Some(&[1]),
         taken: &[],
         to: Some((4, Stable, &[(0, 4), (1, 2)], &[])),
     },
@@ -137,7 +137,7 @@ const CASES: &[Case<'_>] = &[
         what: "a newer target may want more back",
         from: (2, Unrevoked, &[(1, 2)], &[(0, 1)]),
         target: (4, &[2]),
-        says: Some(&[1]),
+        reported: Some(&[1]),
         taken: &[],
         to: Some((2, Unrevoked, &[], &[(1, 2)])),
     },
@@ -145,7 +145,7 @@ const CASES: &[Case<'_>] = &[
         what: "a member that revoked early advances immediately",
         from: (2, Stable, &[(0, 1), (1, 2)], &[]),
         target: (3, &[1]),
-        says: Some(&[1]),
+        reported: Some(&[1]),
         taken: &[],
         to: Some((3, Stable, &[(1, 2)], &[])),
     },
@@ -162,13 +162,13 @@ fn member_converges_on_target() {
             revoking: owned(revoking),
         };
         let progress = at(case.from, case.from.0);
-        let says = case.says.map(partitions);
+        let reported = case.reported.map(partitions);
         let taken: BTreeSet<i32> = case.taken.iter().copied().collect();
         let step = Step {
             progress: &progress,
             target_epoch: case.target.0,
             target: &partitions(case.target.1),
-            owned: says.as_ref(),
+            owned: reported.as_ref(),
             has_new_subscription: false,
             is_subscribed: &|_| true,
             is_free: &|_, partition| !taken.contains(&partition),
@@ -203,7 +203,7 @@ fn revokes_unsubscribed_topics_immediately() {
 
 /// After a downgrade of the broker.
 #[test]
-fn a_member_in_an_unknown_state_must_join_again() {
+fn member_in_unknown_state_must_rejoin() {
     let progress = Progress { epoch: 2, state: MemberState::Unknown, ..Progress::default() };
     let (has, none) = (partitions(&[0]), Partitions::new());
     let mut step = Step {

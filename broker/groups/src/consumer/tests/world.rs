@@ -57,9 +57,9 @@ pub(crate) struct World {
     pub(crate) ends: Vec<usize>,
     /// Pending writes and their end offsets.
     open: VecDeque<(WriteId, usize)>,
-    pub(crate) refusal: Option<ErrorCode>,
-    pub(crate) answers: BTreeMap<u32, Answer>,
-    pub(crate) questions: Vec<Vec<Str>>,
+    pub(crate) append_error: Option<ErrorCode>,
+    pub(crate) responses: BTreeMap<u32, Answer>,
+    pub(crate) regex_queries: Vec<Vec<Str>>,
     wakes: BTreeSet<(u64, Str)>,
     pub(crate) now_ms: u64,
     pub(crate) cluster: Cluster,
@@ -96,9 +96,9 @@ impl World {
             committed: 0,
             ends: Vec::new(),
             open: VecDeque::new(),
-            refusal: None,
-            answers: BTreeMap::new(),
-            questions: Vec::new(),
+            append_error: None,
+            responses: BTreeMap::new(),
+            regex_queries: Vec::new(),
             wakes: BTreeSet::new(),
             now_ms: 0,
             cluster: Cluster::default(),
@@ -149,22 +149,22 @@ impl World {
         self.committed = kept;
         self.ends.clear();
         self.open.clear();
-        self.questions.clear();
+        self.regex_queries.clear();
         let shard = replay(&self.log).finish(self.now());
         let topics = Arc::new(self.cluster.clone());
         let configs = (Arc::new(self.configs.clone()), Arc::new(self.streams_configs.clone()));
         let (coordinator, out) = Coordinator::with_configs(shard, CLASSIC, configs, topics);
         self.coordinator = coordinator;
         self.wakes.clear();
-        self.carry_out(out);
+        self.execute(out);
     }
 
-    pub(crate) fn carry_out(&mut self, out: Vec<Output<u32>>) {
+    pub(crate) fn execute(&mut self, out: Vec<Output<u32>>) {
         let mut out = VecDeque::from(out);
         while let Some(output) = out.pop_front() {
             match output {
                 Output::Append(write) => {
-                    let result = self.refusal.take().map_or(Ok(self.log.len() as i64), Err);
+                    let result = self.append_error.take().map_or(Ok(self.log.len() as i64), Err);
                     if result.is_ok() {
                         self.log.extend(write.records.iter().cloned());
                         self.ends.push(self.log.len());
@@ -172,11 +172,14 @@ impl World {
                     }
                     out.extend(self.coordinator.appended(&write, result, now(self.now_ms)));
                 }
-                Output::Answer(who, answer) => {
-                    assert!(self.answers.insert(who, answer).is_none(), "{who} has two answers");
+                Output::Answer(waiter, response) => {
+                    assert!(
+                        self.responses.insert(waiter, response).is_none(),
+                        "{waiter} has two answers"
+                    );
                 }
                 Output::WakeAt(group, at_ms) => drop(self.wakes.insert((at_ms, group))),
-                Output::Match(_, regexes) => self.questions.push(regexes),
+                Output::Match(_, regexes) => self.regex_queries.push(regexes),
             }
         }
     }
@@ -186,7 +189,7 @@ impl World {
             self.committed = end;
             self.coordinator.committed(end as i64, now(self.now_ms));
             let out = self.coordinator.written(write, Ok(()), now(self.now_ms));
-            self.carry_out(out);
+            self.execute(out);
         }
     }
 
@@ -195,7 +198,7 @@ impl World {
         if let Some((write, _)) = self.open.pop_front() {
             let late = Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
             let out = self.coordinator.written(write, late, now(self.now_ms));
-            self.carry_out(out);
+            self.execute(out);
         }
     }
 
@@ -207,7 +210,7 @@ impl World {
             self.wakes.pop_first();
             self.now_ms = self.now_ms.max(at_ms);
             let out = self.coordinator.wake(&group, at_ms, now(self.now_ms));
-            self.carry_out(out);
+            self.execute(out);
         }
         self.now_ms = until;
     }
@@ -215,37 +218,38 @@ impl World {
     /// Sends a heartbeat and returns its request number.
     pub(crate) fn send(&mut self, request: ConsumerGroupHeartbeatRequest) -> u32 {
         self.last_request += 1;
-        let beat = ConsumerHeartbeat {
+        let heartbeat = ConsumerHeartbeat {
             request,
             version: 1,
             fresh_member_id: "fresh".into(),
             client_id: "client".into(),
             client_host: "/127.0.0.1".into(),
         };
-        let out = self.coordinator.consumer_heartbeat(&beat, self.last_request, now(self.now_ms));
-        self.carry_out(out);
+        let out =
+            self.coordinator.consumer_heartbeat(&heartbeat, self.last_request, now(self.now_ms));
+        self.execute(out);
         self.last_request
     }
 
-    pub(crate) fn answer(&mut self, request: u32) -> Option<ConsumerGroupHeartbeatResponse> {
-        match self.answers.remove(&request)? {
-            Answer::Heartbeat(answer) => Some(answer),
+    pub(crate) fn response(&mut self, request: u32) -> Option<ConsumerGroupHeartbeatResponse> {
+        match self.responses.remove(&request)? {
+            Answer::Heartbeat(response) => Some(response),
             other => panic!("{other:?}"),
         }
     }
 
     /// Sends a heartbeat, and waits until it is answered.
-    pub(crate) fn ask(
+    pub(crate) fn request(
         &mut self,
         request: ConsumerGroupHeartbeatRequest,
     ) -> ConsumerGroupHeartbeatResponse {
         let request = self.send(request);
         self.commit_log();
-        self.answer(request).expect("an answer")
+        self.response(request).expect("an answer")
     }
 
     pub(crate) fn error(&mut self, request: ConsumerGroupHeartbeatRequest) -> ErrorCode {
-        ErrorCode(self.ask(request).error_code)
+        ErrorCode(self.request(request).error_code)
     }
 
     /// Returns the group's latest state.
@@ -284,7 +288,7 @@ pub(crate) fn join(id: &str, topics: &[&str]) -> ConsumerGroupHeartbeatRequest {
 }
 
 /// Builds a heartbeat without changes.
-pub(crate) fn beat(id: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
+pub(crate) fn heartbeat(id: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest {
         group_id: GROUP.into(),
         member_id: Str::copy(id),
@@ -300,10 +304,13 @@ pub(crate) fn has(id: &str, epoch: i32, owned: &Partitions) -> ConsumerGroupHear
         topic_id: *topic,
         partitions: of.iter().copied().collect(),
     });
-    ConsumerGroupHeartbeatRequest { topic_partitions: Some(topics.collect()), ..beat(id, epoch) }
+    ConsumerGroupHeartbeatRequest {
+        topic_partitions: Some(topics.collect()),
+        ..heartbeat(id, epoch)
+    }
 }
 
-pub(crate) fn assigned(answer: &ConsumerGroupHeartbeatResponse) -> Option<Partitions> {
-    let topics = answer.assignment.as_ref()?.topic_partitions.iter();
+pub(crate) fn assigned(response: &ConsumerGroupHeartbeatResponse) -> Option<Partitions> {
+    let topics = response.assignment.as_ref()?.topic_partitions.iter();
     Some(topics.map(|t| (t.topic_id, t.partitions.iter().copied().collect())).collect())
 }

@@ -42,11 +42,11 @@ impl World {
     fn take(&mut self, effects: Vec<Effect>) {
         for effect in effects {
             match effect {
-                Effect::Joined(id, answer) => {
-                    assert_eq!(self.joined.insert(id, answer), None, "join {id} answered twice");
+                Effect::Joined(id, response) => {
+                    assert_eq!(self.joined.insert(id, response), None, "join {id} answered twice");
                 }
-                Effect::Synced(id, answer) => {
-                    assert_eq!(self.synced.insert(id, answer), None, "sync {id} answered twice");
+                Effect::Synced(id, response) => {
+                    assert_eq!(self.synced.insert(id, response), None, "sync {id} answered twice");
                 }
                 Effect::Persist(persist) => self.writes.push(persist),
             }
@@ -143,7 +143,7 @@ impl World {
         self.now_ms = until;
     }
 
-    fn answer(&self, id: RequestId) -> &JoinAnswer {
+    fn response(&self, id: RequestId) -> &JoinAnswer {
         self.joined.get(&id).unwrap_or_else(|| panic!("join {id} waits"))
     }
 
@@ -157,8 +157,8 @@ impl World {
         let requests: Vec<_> =
             instances.iter().map(|i| world.join(Joining::new("").instance(i))).collect();
         world.pass(120);
-        let ids: Vec<Str> = requests.iter().map(|r| world.answer(*r).member_id.clone()).collect();
-        let leader = world.answer(requests[0]).leader.clone();
+        let ids: Vec<Str> = requests.iter().map(|r| world.response(*r).member_id.clone()).collect();
+        let leader = world.response(requests[0]).leader.clone();
         let assignments: Vec<(String, String)> =
             ids.iter().map(|id| (id.to_string(), format!("part of {id}"))).collect();
         let assignments: Vec<(&str, &str)> =

@@ -123,29 +123,30 @@ impl Run {
     /// Delivers responses to the clients.
     fn learn(&mut self) {
         for client in &mut self.clients {
-            if let Some(answer) = client.join.and_then(|id| self.world.joined.get(&id)) {
+            if let Some(response) = client.join.and_then(|id| self.world.joined.get(&id)) {
                 client.join = None;
-                match answer.error {
+                match response.error {
                     ErrorCode::NONE => {
-                        client.member_id = answer.member_id.to_string();
-                        client.generation = answer.generation;
-                        client.leads = answer.members.iter().map(|m| m.member_id.clone()).collect();
-                        if !answer.members.is_empty() && !answer.skip_assignment {
-                            let leader = self.leaders.entry(answer.generation);
-                            let leader = leader.or_insert_with(|| answer.member_id.clone());
-                            assert_eq!(*leader, answer.member_id, "two leaders of a generation");
+                        client.member_id = response.member_id.to_string();
+                        client.generation = response.generation;
+                        client.leads =
+                            response.members.iter().map(|m| m.member_id.clone()).collect();
+                        if !response.members.is_empty() && !response.skip_assignment {
+                            let leader = self.leaders.entry(response.generation);
+                            let leader = leader.or_insert_with(|| response.member_id.clone());
+                            assert_eq!(*leader, response.member_id, "two leaders of a generation");
                         }
                     }
                     ErrorCode::MEMBER_ID_REQUIRED => {
-                        client.member_id = answer.member_id.to_string();
+                        client.member_id = response.member_id.to_string();
                     }
                     _ => client.member_id.clear(),
                 }
             }
-            if let Some(answer) = client.sync.and_then(|id| self.world.synced.get(&id)) {
+            if let Some(response) = client.sync.and_then(|id| self.world.synced.get(&id)) {
                 client.sync = None;
-                if answer.error == ErrorCode::NONE && !answer.assignment.is_empty() {
-                    let text = String::from_utf8(answer.assignment.to_vec()).unwrap();
+                if response.error == ErrorCode::NONE && !response.assignment.is_empty() {
+                    let text = String::from_utf8(response.assignment.to_vec()).unwrap();
                     let (generation, _) = text.split_once(' ').unwrap();
                     assert_eq!(
                         generation,

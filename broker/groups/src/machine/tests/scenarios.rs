@@ -10,7 +10,7 @@ fn two_members_join_sync_and_become_stable() {
     world.pass(40);
     assert!(world.waits(a), "a newcomer prolongs the first rebalance");
     world.pass(100);
-    let (leader, follower) = (world.answer(a).clone(), world.answer(b).clone());
+    let (leader, follower) = (world.response(a).clone(), world.response(b).clone());
     assert_eq!((leader.generation, follower.generation), (1, 1));
     assert_eq!(leader.leader, leader.member_id);
     assert_eq!(follower.leader, leader.member_id);
@@ -36,18 +36,18 @@ fn two_members_join_sync_and_become_stable() {
 fn new_member_must_rejoin_with_its_id() {
     let mut world = World::new(0);
     let first = world.join(Joining { require_id: true, ..Joining::new("") });
-    let answer = world.answer(first).clone();
-    assert_eq!(answer.error, ErrorCode::MEMBER_ID_REQUIRED);
+    let response = world.response(first).clone();
+    assert_eq!(response.error, ErrorCode::MEMBER_ID_REQUIRED);
     assert_eq!(world.group.members().len(), 0);
-    let second = world.join(Joining { require_id: true, ..Joining::new(&answer.member_id) });
-    assert_eq!(world.answer(second).member_id, answer.member_id);
-    assert_eq!(world.answer(second).generation, 1);
+    let second = world.join(Joining { require_id: true, ..Joining::new(&response.member_id) });
+    assert_eq!(world.response(second).member_id, response.member_id);
+    assert_eq!(world.response(second).generation, 1);
 
     let forgotten = world.join(Joining { require_id: true, ..Joining::new("") });
-    let id = world.answer(forgotten).member_id.clone();
+    let id = world.response(forgotten).member_id.clone();
     world.pass(1001);
     let late = world.join(Joining::new(&id));
-    assert_eq!(world.answer(late).error, ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(world.response(late).error, ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
 #[test]
@@ -55,11 +55,11 @@ fn rebalance_waits_for_pending_members_until_session_timeout() {
     let (mut world, ids) = World::stable(&["a"]);
     let pending =
         world.join(Joining { require_id: true, session_timeout_ms: 50, ..Joining::new("") });
-    assert_eq!(world.answer(pending).error, ErrorCode::MEMBER_ID_REQUIRED);
+    assert_eq!(world.response(pending).error, ErrorCode::MEMBER_ID_REQUIRED);
     let again = world.join(Joining::new(&ids[0]).instance("a"));
     assert!(world.waits(again));
     world.pass(50);
-    assert_eq!(world.answer(again).generation, 2);
+    assert_eq!(world.response(again).generation, 2);
 }
 
 #[test]
@@ -85,24 +85,24 @@ fn rejects_invalid_joins() {
     for (joining, want) in table {
         let (mut world, _) = World::stable(&["a", "b"]);
         let id = world.join(joining);
-        assert_eq!(world.answer(id).error, want);
+        assert_eq!(world.response(id).error, want);
         assert_eq!(world.group.state(), State::Stable);
     }
     let mut world = World::new(0);
     let id = world.join(Joining { protocols: &[], ..Joining::new("") });
-    assert_eq!(world.answer(id).error, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+    assert_eq!(world.response(id).error, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
 }
 
 #[test]
 fn full_group_rejects_new_members() {
     let (mut world, ids) = World::stable(&["a", "b", "c", "d"]);
     let fifth = world.join(Joining::new(""));
-    assert_eq!(world.answer(fifth).error, ErrorCode::GROUP_MAX_SIZE_REACHED);
+    assert_eq!(world.response(fifth).error, ErrorCode::GROUP_MAX_SIZE_REACHED);
     let back = world.join(Joining::new("").instance("b"));
     assert!(world.waits(back), "its new id is being written");
     world.written(Ok(()));
-    assert_eq!(world.answer(back).error, ErrorCode::NONE);
-    assert_ne!(world.answer(back).member_id, ids[1]);
+    assert_eq!(world.response(back).error, ErrorCode::NONE);
+    assert_ne!(world.response(back).member_id, ids[1]);
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn selects_most_preferred_common_protocol() {
     ];
     world.pass(400);
     for id in ids {
-        assert_eq!(world.answer(id).protocol_name.as_deref(), Some("range"));
+        assert_eq!(world.response(id).protocol_name.as_deref(), Some("range"));
     }
 }
 
@@ -130,7 +130,7 @@ fn removes_member_on_session_timeout() {
     assert_eq!(world.group.state(), State::PreparingRebalance);
     assert_eq!(world.heartbeat(&ids[0], 1), ErrorCode::REBALANCE_IN_PROGRESS);
     let again = world.join(Joining::new(&ids[0]).instance("a"));
-    assert_eq!(world.answer(again).generation, 2);
+    assert_eq!(world.response(again).generation, 2);
     assert_eq!(world.heartbeat(&ids[1], 1), ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
@@ -138,23 +138,23 @@ fn removes_member_on_session_timeout() {
 fn rebalance_timeout_removes_only_dynamic_members() {
     let mut world = World::new(0);
     let a = world.join(Joining::new(""));
-    let a = world.answer(a).member_id.clone();
+    let a = world.response(a).member_id.clone();
     world.sync(&a, 1, &[]);
     world.written(Ok(()));
     let b = world.join(Joining { session_timeout_ms: 5000, ..Joining::new("").instance("b") });
     assert!(world.waits(b));
     world.pass(300);
-    assert_eq!(world.answer(b).generation, 2, "a did not rejoin within its rebalance timeout");
-    assert_eq!(world.answer(b).members.len(), 1);
+    assert_eq!(world.response(b).generation, 2, "a did not rejoin within its rebalance timeout");
+    assert_eq!(world.response(b).members.len(), 1);
     assert_eq!(world.heartbeat(&a, 1), ErrorCode::UNKNOWN_MEMBER_ID);
 
-    let b_id = world.answer(b).member_id.clone();
+    let b_id = world.response(b).member_id.clone();
     world.sync(&b_id, 2, &[]);
     world.written(Ok(()));
     let c = world.join(Joining { session_timeout_ms: 5000, ..Joining::new("") });
     world.pass(300);
-    assert_eq!(world.answer(c).members.len(), 2, "static b stays a member");
-    assert_eq!(world.answer(c).leader, world.answer(c).member_id, "but cannot lead");
+    assert_eq!(world.response(c).members.len(), 2, "static b stays a member");
+    assert_eq!(world.response(c).leader, world.response(c).member_id, "but cannot lead");
 }
 
 #[test]
@@ -163,7 +163,7 @@ fn removes_member_on_sync_timeout() {
     let a = world.join(Joining { session_timeout_ms: 5000, ..Joining::new("") });
     let b = world.join(Joining { session_timeout_ms: 5000, ..Joining::new("") });
     world.pass(60);
-    let (a, b) = (world.answer(a).member_id.clone(), world.answer(b).member_id.clone());
+    let (a, b) = (world.response(a).member_id.clone(), world.response(b).member_id.clone());
     let leader_sync = world.sync(&a, 1, &[(&a, "x"), (&b, "y")]);
     world.written(Ok(()));
     assert_eq!(world.synced[&leader_sync].assignment, "x");
@@ -177,7 +177,7 @@ fn removes_member_on_sync_timeout() {
 fn rejoin_rebalances_only_for_leader_or_changed_subscription() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     let missed = world.join(Joining::new(&ids[1]).instance("b"));
-    assert_eq!(world.answer(missed).generation, 1);
+    assert_eq!(world.response(missed).generation, 1);
     assert_eq!(world.group.state(), State::Stable);
     let changed = world.join(Joining { metadata: "other", ..Joining::new(&ids[1]).instance("b") });
     assert!(world.waits(changed));
@@ -187,7 +187,7 @@ fn rejoin_rebalances_only_for_leader_or_changed_subscription() {
     let leader = world.join(Joining::new(&ids[0]).instance("a"));
     assert!(world.waits(leader));
     let follower = world.join(Joining::new(&ids[1]).instance("b"));
-    assert_eq!((world.answer(leader).generation, world.answer(follower).generation), (2, 2));
+    assert_eq!((world.response(leader).generation, world.response(follower).generation), (2, 2));
 }
 
 #[test]
@@ -195,10 +195,10 @@ fn static_member_rejoins_without_rebalance() {
     let (mut world, ids) = World::stable(&["a", "b"]);
     let follower = world.join(Joining::new("").instance("b"));
     world.written(Ok(()));
-    let answer = world.answer(follower).clone();
-    assert_eq!((answer.generation, answer.skip_assignment), (1, false));
-    assert_eq!(answer.leader, ids[0]);
-    let sync = world.sync(&answer.member_id, 1, &[]);
+    let response = world.response(follower).clone();
+    assert_eq!((response.generation, response.skip_assignment), (1, false));
+    assert_eq!(response.leader, ids[0]);
+    let sync = world.sync(&response.member_id, 1, &[]);
     assert_eq!(world.synced[&sync].assignment, format!("part of {}", ids[1]));
     assert_eq!(world.heartbeat(&ids[1], 1), ErrorCode::UNKNOWN_MEMBER_ID);
     let now = world.now();
@@ -207,14 +207,14 @@ fn static_member_rejoins_without_rebalance() {
 
     let leader = world.join(Joining::new("").instance("a"));
     world.written(Ok(()));
-    let answer = world.answer(leader).clone();
-    assert!(answer.skip_assignment && answer.members.len() == 2, "{answer:?}");
-    assert_eq!(answer.leader, answer.member_id);
+    let response = world.response(leader).clone();
+    assert!(response.skip_assignment && response.members.len() == 2, "{response:?}");
+    assert_eq!(response.leader, response.member_id);
 
     let old_client = world.join(Joining { can_skip: false, ..Joining::new("").instance("a") });
     world.written(Ok(()));
-    let older = world.answer(old_client);
-    assert_eq!(older.leader, answer.member_id, "an old client must not think that it leads");
+    let older = world.response(old_client);
+    assert_eq!(older.leader, response.member_id, "an old client must not think that it leads");
     assert!(older.members.is_empty() && world.group.state() == State::Stable);
 }
 
@@ -225,7 +225,7 @@ fn static_rejoin_with_new_topics_triggers_rebalance() {
     let (one, other) = ("\0\0\0\0\0\x01\0\x01t\0\0\0\0", "\0\0\0\0\0\x01\0\x01u\0\0\0\0");
     let mut world = World::new(0);
     let first = world.join(with(one));
-    let leader = world.answer(first).member_id.clone();
+    let leader = world.response(first).member_id.clone();
     world.sync(&leader, 1, &[(&leader, "all of t")]);
     world.written(Ok(()));
     for (metadata, generation) in [(one, 1), (other, 2)] {
@@ -233,8 +233,8 @@ fn static_rejoin_with_new_topics_triggers_rebalance() {
         if generation == 1 {
             world.written(Ok(()));
         }
-        let answer = world.answer(back);
-        assert_eq!((answer.generation, answer.skip_assignment), (generation, generation == 1));
+        let response = world.response(back);
+        assert_eq!((response.generation, response.skip_assignment), (generation, generation == 1));
     }
     assert_eq!(world.group.state(), State::CompletingRebalance);
 }
@@ -251,14 +251,14 @@ fn static_rejoin_with_pending_revocation_triggers_rebalance() {
     for (owned, generation) in [(nothing, 1), (kept, 2)] {
         let mut world = World::new(0);
         let first = world.join(with(owned));
-        let leader = world.answer(first).member_id.clone();
+        let leader = world.response(first).member_id.clone();
         world.sync(&leader, 1, &[(&leader, assignment)]);
         world.written(Ok(()));
         let back = world.join(with(nothing));
         if generation == 1 {
             world.written(Ok(()));
         }
-        assert_eq!(world.answer(back).generation, generation);
+        assert_eq!(world.response(back).generation, generation);
     }
 }
 
@@ -285,25 +285,25 @@ fn sync_during_rebalance_requests_rejoin_regardless_of_protocol() {
 fn failed_write_triggers_rebalance() {
     let mut world = World::new(0);
     let a = world.join(Joining::new(""));
-    let a = world.answer(a).member_id.clone();
+    let a = world.response(a).member_id.clone();
     let sync = world.sync(&a, 1, &[(&a, "x")]);
     world.written(Err(ErrorCode::NOT_COORDINATOR));
     assert_eq!(world.synced[&sync].error, ErrorCode::NOT_COORDINATOR);
     assert_eq!(world.group.state(), State::PreparingRebalance);
     let again = world.join(Joining::new(&a));
-    assert_eq!(world.answer(again).generation, 2);
+    assert_eq!(world.response(again).generation, 2);
 }
 
 #[test]
 fn discards_assignment_persisted_too_late() {
     let mut world = World::new(0);
     let a = world.join(Joining::new(""));
-    let a = world.answer(a).member_id.clone();
+    let a = world.response(a).member_id.clone();
     let sync = world.sync(&a, 1, &[(&a, "x")]);
     let b = world.join(Joining::new(""));
     assert_eq!(world.synced[&sync].error, ErrorCode::REBALANCE_IN_PROGRESS);
     world.join(Joining::new(&a));
-    assert_eq!(world.answer(b).generation, 2);
+    assert_eq!(world.response(b).generation, 2);
     world.written(Ok(()));
     assert_eq!(world.group.state(), State::CompletingRebalance);
     assert!(world.group.members().all(|m| m.assignment.is_empty()));
@@ -332,7 +332,7 @@ fn handles_leave_group() {
         ..Joining::new("")
     });
     world.pass(1000);
-    assert_eq!(world.answer(again).generation, 3, "an empty group takes any protocol type");
+    assert_eq!(world.response(again).generation, 3, "an empty group takes any protocol type");
 }
 
 #[test]
@@ -390,17 +390,17 @@ fn new_member_join_times_out() {
     let mut world = World::new(0);
     let patient = Joining { rebalance_timeout_ms: 1_000_000, ..Joining::new("") };
     let a = world.join(patient);
-    let a = world.answer(a).member_id.clone();
+    let a = world.response(a).member_id.clone();
     world.sync(&a, 1, &[]);
     world.written(Ok(()));
-    let newcomer = world.join(patient);
+    let new_member = world.join(patient);
     for _ in 0..(NEW_MEMBER_JOIN_TIMEOUT_MS / 500) {
-        assert!(world.waits(newcomer));
+        assert!(world.waits(new_member));
         world.pass(500);
         // The member heartbeats but does not rejoin.
         assert_ne!(world.heartbeat(&a, 1), ErrorCode::UNKNOWN_MEMBER_ID);
     }
-    assert_eq!(world.answer(newcomer).error, ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(world.response(new_member).error, ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
 #[test]

@@ -40,7 +40,7 @@ impl Loads {
         self.members.get(thread.member).map_or(0, |(_, load)| *load)
     }
 
-    pub(super) fn least_in(&self, process: usize) -> Option<Thread> {
+    pub(super) fn least_loaded_in(&self, process: usize) -> Option<Thread> {
         self.processes.get(process)?.1.first().map(|(_, thread)| *thread)
     }
 

@@ -7,8 +7,8 @@
 //!   standby stays with its state unless its member is above quota and another is below. New
 //!   standbys go to the least loaded processes.
 
+mod capacity;
 mod loads;
-mod room;
 
 use std::collections::HashMap;
 
@@ -16,8 +16,8 @@ use protocol::Str;
 
 use super::layout::Stage;
 use super::task::{Role, TaskId, Tasks};
+use capacity::Capacity;
 use loads::Loads;
-use room::Room;
 
 #[derive(Debug)]
 pub(super) struct Candidate<'a> {
@@ -94,21 +94,26 @@ fn tasks(stages: &[Stage], members: &[Candidate<'_>], loads: &Loads) -> Vec<Plac
 }
 
 fn assign_active(tasks: &mut [Placed], loads: &mut Loads) {
-    let mut room = Room::new(tasks, loads);
+    let mut capacity = Capacity::new(tasks, loads);
     // Order by partition, so an overloaded member keeps tasks of every subtopology.
     let mut by_partition: Vec<&mut Placed> = tasks.iter_mut().collect();
     by_partition.sort_by_key(|task| task.id.partition);
     for task in by_partition {
-        task.copies.extend(task.was_active_at().filter(|thread| room.take(*thread)));
+        task.copies.extend(task.was_active_at().filter(|thread| capacity.take(*thread)));
     }
     for task in tasks.iter_mut().filter(|task| task.copies.is_empty()) {
         let mut before = task.before.iter().map(|(_, thread)| *thread);
-        let near =
-            |thread| if room.take(thread) { Some(thread) } else { room.take_in(thread.process) };
+        let near = |thread| {
+            if capacity.take(thread) {
+                Some(thread)
+            } else {
+                capacity.take_in_process(thread.process)
+            }
+        };
         task.copies.extend(before.find_map(near));
     }
     // Assign round-robin by subtopology, so every member gets tasks of each.
-    let mut open = room.in_turns();
+    let mut open = capacity.round_robin();
     for task in tasks.iter_mut() {
         if task.copies.is_empty() {
             task.copies.extend(open.next());
@@ -147,7 +152,7 @@ fn next_standby(task: &Placed, loads: &Loads, share: usize) -> Option<Thread> {
     let before = task.before.iter().map(|(_, thread)| *thread);
     let mut before = before.filter(|thread| !task.is_in(thread.process));
     let least = loads.order.iter().find(|(_, process)| !task.is_in(*process));
-    let least = least.and_then(|(_, process)| loads.least_in(*process));
-    let near = before.clone().filter_map(|thread| loads.least_in(thread.process));
+    let least = least.and_then(|(_, process)| loads.least_loaded_in(*process));
+    let near = before.clone().filter_map(|thread| loads.least_loaded_in(thread.process));
     near.chain(least).find(|thread| loads.of(*thread) < share).or(before.next()).or(least)
 }

@@ -45,8 +45,8 @@ fn reassign(stages: &[Stage], members: &mut Members, replicas: usize) -> usize {
     assert_eq!(copies.len(), stages.iter().map(|stage| stage.tasks as usize).sum());
     for (task, (active, holders)) in copies {
         let stage = stages.iter().find(|stage| stage.subtopology == task.subtopology).unwrap();
-        let wanted = if stage.is_stateful { processes.min(replicas + 1) } else { 1 };
-        assert_eq!((active, holders.len()), (1, wanted), "{task:?}");
+        let desired = if stage.is_stateful { processes.min(replicas + 1) } else { 1 };
+        assert_eq!((active, holders.len()), (1, desired), "{task:?}");
     }
     let counts = members.iter().map(|(_, tasks)| active(tasks));
     assert!(counts.clone().max().unwrap() - counts.min().unwrap() <= 1);
@@ -116,7 +116,7 @@ fn any_change_of_members_moves_few_tasks() {
 
 /// It would take minutes if each task looked at each member.
 #[test]
-fn the_largest_group_is_assigned() {
+fn assigns_group_of_maximum_size() {
     let stages = stages(&[(MAX_TASKS as i32 / 2, true), (MAX_TASKS as i32 / 2, false)]);
     let mut members = in_processes((0..5_000).map(|member| member / 2));
     reassign(&stages, &mut members, 2);

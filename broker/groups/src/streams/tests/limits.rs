@@ -19,7 +19,7 @@ fn join_with_id_of(bytes: usize) -> Request {
 #[test]
 fn rejects_topology_with_long_subtopology_id() {
     let mut world = ready(1);
-    assert_eq!(world.refuses(join_with_id_of(256)), ErrorCode::STREAMS_INVALID_TOPOLOGY);
+    assert_eq!(world.rejects(join_with_id_of(256)), ErrorCode::STREAMS_INVALID_TOPOLOGY);
     let joined = world.accepts(join_with_id_of(255));
     world.accepts(runs("a", joined.member_epoch, &assigned(&joined).unwrap()));
 }
@@ -36,7 +36,7 @@ fn rejects_tasks_with_long_subtopology_id() {
         Request { standby_tasks: long(vec![0, 1]), ..idle() },
         Request { warmup_tasks: long(Vec::new()), ..idle() },
     ] {
-        assert_eq!(world.refuses(request), ErrorCode::INVALID_REQUEST);
+        assert_eq!(world.rejects(request), ErrorCode::INVALID_REQUEST);
     }
 }
 
@@ -51,6 +51,6 @@ fn rejects_duplicate_input_topic() {
             of.subtopologies[count].repartition_source_topics.push(internal("words", 0));
         }),
     ] {
-        assert_eq!(ready(1).refuses(request), ErrorCode::STREAMS_INVALID_TOPOLOGY);
+        assert_eq!(ready(1).rejects(request), ErrorCode::STREAMS_INVALID_TOPOLOGY);
     }
 }

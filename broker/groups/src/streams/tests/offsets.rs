@@ -33,27 +33,27 @@ impl World {
             true => self.coordinator.commit_within(producer, &committer, &offsets, 0, now),
             false => self.coordinator.commit(&committer, &offsets, 0, now),
         };
-        self.carry_out(out);
+        self.execute(out);
         self.outcome()
     }
 
     /// Returns the result of request 0's write.
     fn outcome(&mut self) -> Result<(), ErrorCode> {
         self.commit_log();
-        let Some(Answer::Written(result)) = self.answers.remove(&0) else { panic!("no answer") };
+        let Some(Answer::Written(result)) = self.responses.remove(&0) else { panic!("no answer") };
         result
     }
 
     pub(super) fn deletes(&mut self) -> Result<(), ErrorCode> {
         let out = self.coordinator.delete(&GROUP.into(), 0);
-        self.carry_out(out);
+        self.execute(out);
         self.outcome()
     }
 
     fn sweeps(&mut self, retention_ms: i64) -> usize {
         let tombstones = self.coordinator.expired(self.now(), retention_ms).unwrap();
         let out = self.coordinator.forget(tombstones);
-        self.carry_out(out);
+        self.execute(out);
         self.commit_log();
         self.coordinator.cell(GROUP).map_or(0, |cell| cell.offsets.count())
     }
@@ -67,14 +67,14 @@ fn stale_epoch_commits_only_previously_owned_tasks() {
         let mut world = ready(2);
         let a = world.accepts(join("a")).member_epoch;
         world.accepts(join("b"));
-        let kept = assigned(&world.accepts(beat("a", a))).unwrap();
+        let kept = assigned(&world.accepts(heartbeat("a", a))).unwrap();
         assert_eq!(world.commits(("a", a), ("words", 1), within), Ok(()), "it gives it back");
         let newer = world.accepts(runs("a", a, &kept)).member_epoch;
         assert_eq!(world.commits(("a", a), ("words", 0), within), Ok(()));
         assert_eq!(world.commits(("a", a), ("words", 1), within), Err(stale));
         assert_eq!(world.commits(("a", newer + 1), ("words", 0), within), Err(stale));
-        world.accepts(beat("b", -1));
-        let newest = world.accepts(beat("a", newer)).member_epoch;
+        world.accepts(heartbeat("b", -1));
+        let newest = world.accepts(heartbeat("a", newer)).member_epoch;
         assert_eq!(world.commits(("a", newer), ("words", 1), within), Err(stale), "got it later");
         assert_eq!(world.commits(("a", newest), ("words", 1), within), Ok(()));
         assert_eq!(
@@ -103,7 +103,7 @@ fn input_offsets_expire_only_after_group_is_empty() {
     assert_eq!(world.deletes(), Err(ErrorCode::NON_EMPTY_GROUP));
     world.pass(900);
     assert_eq!(world.sweeps(500), 2);
-    world.accepts(beat("a", -1));
+    world.accepts(heartbeat("a", -1));
     world.pass(400);
     assert_eq!(world.sweeps(500), 2);
     world.pass(200);

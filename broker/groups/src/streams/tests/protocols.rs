@@ -40,17 +40,17 @@ fn visit(world: &mut World, meanwhile: impl FnOnce(&mut World)) -> ErrorCode {
         client_host: "/h".into(),
     };
     let out = world.coordinator.join(&GROUP.into(), join, 0, world.now());
-    world.carry_out(out);
+    world.execute(out);
     world.pass(1);
     world.commit_log();
-    let Some(Answer::Joined(answer)) = world.answers.remove(&0) else { panic!("no answer") };
+    let Some(Answer::Joined(response)) = world.responses.remove(&0) else { panic!("no answer") };
     meanwhile(world);
     let leaving = [Leaving { member_id: "m".into(), instance_id: None }];
     let out = world.coordinator.leave(&GROUP.into(), &leaving, 0, world.now());
-    world.carry_out(out);
+    world.execute(out);
     world.commit_log();
-    world.answers.remove(&0);
-    answer.error
+    world.responses.remove(&0);
+    response.error
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn empty_group_adopts_protocol_of_next_member() {
     let mut world = ready(1);
     world.commits(("", -1), ("lines", 0), false).unwrap();
     let is_rejected =
-        |world: &mut World| assert_eq!(world.refuses(join("a")), ErrorCode::GROUP_ID_NOT_FOUND);
+        |world: &mut World| assert_eq!(world.rejects(join("a")), ErrorCode::GROUP_ID_NOT_FOUND);
     assert_eq!(visit(&mut world, is_rejected), ErrorCode::NONE);
     assert_eq!(protocols(&world), ["classic"]);
 
@@ -66,19 +66,19 @@ fn empty_group_adopts_protocol_of_next_member() {
     assert_eq!(protocols(&world), ["streams"]);
     assert_eq!(visit(&mut world, |_| ()), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
     assert_eq!(world.error(consumers::join("c", &["lines"])), ErrorCode::GROUP_ID_NOT_FOUND);
-    world.accepts(beat("a", -1));
+    world.accepts(heartbeat("a", -1));
 
     assert_eq!(world.error(consumers::join("c", &["lines"])), ErrorCode::NONE);
     assert_eq!(protocols(&world), ["consumer"]);
     is_rejected(&mut world);
-    world.ask(consumers::beat("c", -1));
-    world.refusal = Some(ErrorCode::NOT_COORDINATOR);
-    assert_eq!(world.refuses(join("a")), ErrorCode::NOT_COORDINATOR);
+    world.request(consumers::heartbeat("c", -1));
+    world.append_error = Some(ErrorCode::NOT_COORDINATOR);
+    assert_eq!(world.rejects(join("a")), ErrorCode::NOT_COORDINATOR);
     assert_eq!(protocols(&world), ["consumer"]);
 
     world.accepts(join("a"));
     assert_eq!(protocols(&world), ["streams"]);
-    world.accepts(beat("a", -1));
+    world.accepts(heartbeat("a", -1));
     assert_eq!(visit(&mut world, |_| ()), ErrorCode::NONE);
     assert_eq!(protocols(&world), ["classic"]);
 }

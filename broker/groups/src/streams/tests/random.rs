@@ -29,7 +29,7 @@ impl Client {
     fn send(&mut self, world: &mut World) {
         let request = match self.epoch {
             0 => join(&self.id),
-            epoch if self.reported.as_ref() == Some(&self.running) => beat(&self.id, epoch),
+            epoch if self.reported.as_ref() == Some(&self.running) => heartbeat(&self.id, epoch),
             epoch => runs(&self.id, epoch, &self.running),
         };
         self.reported = Some(self.running.clone());
@@ -37,14 +37,15 @@ impl Client {
     }
 
     fn receive(&mut self, world: &mut World) {
-        let Some(answer) = self.waits_for.and_then(|number| world.streams_answer(number)) else {
+        let Some(response) = self.waits_for.and_then(|number| world.streams_response(number))
+        else {
             return;
         };
         self.waits_for = None;
-        match ErrorCode(answer.response.error_code) {
+        match ErrorCode(response.response.error_code) {
             ErrorCode::NONE => {
-                self.epoch = answer.response.member_epoch;
-                self.assigned = assigned(&answer.response).unwrap_or(self.assigned.clone());
+                self.epoch = response.response.member_epoch;
+                self.assigned = assigned(&response.response).unwrap_or(self.assigned.clone());
                 self.running.extend(self.assigned.clone());
             }
             ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID => {
@@ -94,12 +95,12 @@ fn step(world: &mut World, clients: &mut Vec<Client>, random: &mut Rng, number: 
         (50..58, Some(client)) => client.running = client.assigned.clone(),
         (58..60, Some(client)) => client.give_up(),
         (60, Some(_)) => drop(clients.remove(one)),
-        (61, Some(_)) => drop(world.send_streams(beat(&clients.remove(one).id, -1))),
+        (61, Some(_)) => drop(world.send_streams(heartbeat(&clients.remove(one).id, -1))),
         (62..66, _) if has_capacity => {
             let id = format!("{}{number}", random.char('a'..='c'));
             clients.push(Client { id, ..Client::default() });
         }
-        (66, _) => world.refusal = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+        (66, _) => world.append_error = Some(ErrorCode::COORDINATOR_NOT_AVAILABLE),
         (67, _) => world.time_out(),
         (68, _) => {
             let ends = world.ends.iter().copied().filter(|end| *end > world.committed);
@@ -127,14 +128,14 @@ fn tasks_are_exclusive_and_eventually_assigned() {
         world
             .configure(|of| (of.standby_replicas, of.assignment_interval_ms) = (1, seed % 2 * 100));
         for number in 0..STEPS {
-            let written = (world.log.len(), world.committed, world.refusal);
+            let written = (world.log.len(), world.committed, world.append_error);
             step(&mut world, &mut clients, &mut random, number);
             check_owners(&world, &clients);
-            if written != (world.log.len(), world.committed, world.refusal) {
+            if written != (world.log.len(), world.committed, world.append_error) {
                 world.check_streams_log();
             }
         }
-        world.refusal = None;
+        world.append_error = None;
         ["lines", "words", "counts"].into_iter().for_each(|topic| world.put_topic(topic, 5));
         clients.push(Client { id: "d".into(), ..Client::default() });
         for _ in 0..15 {

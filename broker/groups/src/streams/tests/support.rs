@@ -44,15 +44,16 @@ impl World {
     /// Sends a heartbeat and returns its request number.
     pub(super) fn send_streams(&mut self, request: Request) -> u32 {
         self.last_request += 1;
-        let beat = StreamsHeartbeat { request, client_id: "c".into(), client_host: "/h".into() };
-        let out = self.coordinator.streams_heartbeat(&beat, self.last_request, self.now());
-        self.carry_out(out);
+        let heartbeat =
+            StreamsHeartbeat { request, client_id: "c".into(), client_host: "/h".into() };
+        let out = self.coordinator.streams_heartbeat(&heartbeat, self.last_request, self.now());
+        self.execute(out);
         self.last_request
     }
 
-    pub(super) fn streams_answer(&mut self, request: u32) -> Option<StreamsAnswer> {
-        match self.answers.remove(&request)? {
-            Answer::Streams(answer) => Some(*answer),
+    pub(super) fn streams_response(&mut self, request: u32) -> Option<StreamsAnswer> {
+        match self.responses.remove(&request)? {
+            Answer::Streams(response) => Some(*response),
             other => panic!("{other:?}"),
         }
     }
@@ -62,7 +63,7 @@ impl World {
         let request = self.send_streams(request);
         self.commit_log();
         self.check_streams_log();
-        self.streams_answer(request).expect("an answer")
+        self.streams_response(request).expect("an answer")
     }
 
     /// Like [`World::exchange`], but expects success.
@@ -73,7 +74,7 @@ impl World {
     }
 
     /// Like [`World::exchange`], but expects a rejection with no effect.
-    pub(super) fn refuses(&mut self, request: Request) -> ErrorCode {
+    pub(super) fn rejects(&mut self, request: Request) -> ErrorCode {
         let before = self.log.len();
         let error = ErrorCode(self.exchange(request).response.error_code);
         assert_eq!(self.log.len(), before);
@@ -128,7 +129,7 @@ pub(super) fn join(id: &str) -> Request {
     }
 }
 
-pub(super) fn beat(id: &str, member_epoch: i32) -> Request {
+pub(super) fn heartbeat(id: &str, member_epoch: i32) -> Request {
     Request { group_id: GROUP.into(), member_id: Str::copy(id), member_epoch, ..Request::default() }
 }
 
@@ -138,7 +139,7 @@ pub(super) fn runs(id: &str, epoch: i32, tasks: &Tasks) -> Request {
         active_tasks: Some(by_subtopology(tasks, Role::Active, entry)),
         standby_tasks: Some(by_subtopology(tasks, Role::Standby, entry)),
         warmup_tasks: Some(Vec::new()),
-        ..beat(id, epoch)
+        ..heartbeat(id, epoch)
     }
 }
 

@@ -1,5 +1,5 @@
 use super::super::evacuate;
-use super::super::testing::{cluster, leaderless, roomy};
+use super::super::testing::{cluster, leaderless, with_ample_space};
 use super::*;
 use crate::record::{MetadataRecord, PartitionChange};
 
@@ -33,6 +33,6 @@ fn move_blocked_on_unclean_election_is_not_in_progress() {
 #[test]
 fn move_blocked_on_unclean_election_does_not_delay_others() {
     let lost = moving(leaderless(&cluster(&THREE, 6, 1), 0));
-    let plan = evacuate(&lost, &roomy(&lost), &[0], 1);
+    let plan = evacuate(&lost, &with_ample_space(&lost), &[0], 1);
     assert_eq!(plan.moves.iter().map(|m| m.partition).collect::<Vec<_>>(), [3]);
 }

@@ -1,4 +1,4 @@
-use super::super::testing::{carry_out, cluster, new_replicas, roomy};
+use super::super::testing::{cluster, execute, new_replicas, with_ample_space};
 use super::*;
 use crate::record::{MetadataRecord, PartitionChange};
 
@@ -26,9 +26,9 @@ fn begin(image: &MetadataImage, partition: i32, adding: &[i32], removing: &[i32]
 #[test]
 fn growing_copies_only_new_replicas_and_uses_every_rack() {
     let image = cluster(&RACKS, 8, 1);
-    let plan = resize(&image, &roomy(&image), "t", 3, 1_000).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 3, 1_000).unwrap();
     assert_eq!((plan.moves.len(), new_replicas(&image, &plan)), (8, 16));
-    let after = carry_out(&image, &plan);
+    let after = execute(&image, &plan);
     let mut led = [0; 5];
     for partition in 0..8 {
         let now = replicas(&after, partition);
@@ -38,16 +38,16 @@ fn growing_copies_only_new_replicas_and_uses_every_rack() {
         assert_eq!(racks.collect::<std::collections::BTreeSet<_>>().len(), 3, "{now:?}");
     }
     assert_eq!(led, [0, 2, 2, 2, 2]);
-    assert_eq!(resize(&after, &roomy(&after), "t", 3, 1_000), Some(Plan::default()));
+    assert_eq!(resize(&after, &with_ample_space(&after), "t", 3, 1_000), Some(Plan::default()));
     assert_eq!(misfits(&after, &Sizes::new(), "t", 3), Some(Misfits::default()));
 }
 
 #[test]
 fn shrinking_keeps_leaders_and_racks_and_copies_nothing() {
     let image = cluster(&RACKS, 8, 3);
-    let plan = resize(&image, &roomy(&image), "t", 2, 1_000).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 2, 1_000).unwrap();
     assert_eq!((plan.moves.len(), new_replicas(&image, &plan), plan.bytes), (8, 0, 0));
-    let after = carry_out(&image, &plan);
+    let after = execute(&image, &plan);
     for partition in 0..8 {
         let (was, now) = (replicas(&image, partition), replicas(&after, partition));
         assert_eq!(now[0], was[0]);
@@ -65,9 +65,9 @@ fn removes_lagging_replica_first_even_if_preferred() {
         ..PartitionChange::of(topic_id, 0)
     };
     let image = image.with(&[MetadataRecord::PartitionChange(isr)]).unwrap();
-    let plan = resize(&image, &roomy(&image), "t", 2, 10).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 2, 10).unwrap();
     assert_eq!(plan.moves[0].replicas, Some(vec![2, 3]));
-    let plan = resize(&image, &roomy(&image), "t", 1, 10).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 1, 10).unwrap();
     assert_eq!(plan.moves[0].replicas, Some(vec![2]));
 }
 
@@ -77,7 +77,7 @@ fn limits_concurrent_moves() {
     let image = begin(&image, 0, &[3, 4], &[]);
     let sizes: Sizes = (0..8).map(|p| ((image.topic("t").unwrap().id, p), 10)).collect();
     assert_eq!(
-        resize(&image, &roomy(&image), "t", 3, 3).unwrap().moves.len(),
+        resize(&image, &with_ample_space(&image), "t", 3, 3).unwrap().moves.len(),
         2,
         "one moves already"
     );
@@ -88,21 +88,21 @@ fn limits_concurrent_moves() {
 #[test]
 fn new_factor_overrides_moves_in_progress() {
     let image = begin(&cluster(&RACKS, 1, 1), 0, &[3, 4], &[]);
-    let plan = resize(&image, &roomy(&image), "t", 1, 0).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 1, 0).unwrap();
     assert_eq!(plan.moves[0].replicas, Some(vec![1]), "those that have caught up least go");
-    let plan = resize(&image, &roomy(&image), "t", 2, 0).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 2, 0).unwrap();
     assert_eq!(plan.moves[0].replicas.as_ref().unwrap().len(), 2);
     let shrinking = begin(&cluster(&RACKS, 1, 3), 0, &[], &[2, 3]);
-    let plan = resize(&shrinking, &roomy(&shrinking), "t", 3, 0).unwrap();
+    let plan = resize(&shrinking, &with_ample_space(&shrinking), "t", 3, 0).unwrap();
     assert_eq!(plan.moves[0].replicas.as_ref().unwrap().len(), 3);
 }
 
 #[test]
 fn reports_too_few_brokers_and_unknown_topic() {
     let image = cluster(&[(1, None), (2, None)], 3, 1);
-    let plan = resize(&image, &roomy(&image), "t", 3, 10).unwrap();
+    let plan = resize(&image, &with_ample_space(&image), "t", 3, 10).unwrap();
     assert!(plan.moves.is_empty());
     assert_eq!(plan.blocked.len(), 1);
     assert!(plan.blocked[0].why.contains("there are 2"), "{}", plan.blocked[0].why);
-    assert_eq!(resize(&image, &roomy(&image), "other", 3, 10), None);
+    assert_eq!(resize(&image, &with_ample_space(&image), "other", 3, 10), None);
 }

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 
-use super::super::board::Board;
 use super::super::even::{Resource, above_limits};
-use super::super::testing::{carry_out, cluster, fence, measured};
+use super::super::placement::Placement;
+use super::super::testing::{cluster, execute, fence, measured};
 use super::super::{Disk, Survey, evacuate};
 use super::*;
 
 const RACKS: [Option<&str>; 4] = [Some("a"), Some("b"), Some("c"), None];
 
 /// A partition's placement seeds, size, bytes in and bytes out.
-type Drawn = ([u8; 3], (u64, u64, u64));
+type Generated = ([u8; 3], (u64, u64, u64));
 
 /// Brokers, where each partition's replicas are, its weight, and a broker that is down.
 #[derive(Debug, Clone)]
@@ -51,7 +51,7 @@ fn scatter(
     image: &MetadataImage,
     brokers: &[(i32, Option<&str>)],
     factor: usize,
-    partitions: &[Drawn],
+    partitions: &[Generated],
 ) -> MetadataImage {
     let mut plan = Plan::default();
     for (index, (seed, _)) in (0..).zip(partitions) {
@@ -65,21 +65,21 @@ fn scatter(
             replicas: Some(replicas.collect()),
         });
     }
-    carry_out(image, &plan)
+    execute(image, &plan)
 }
 
 /// Returns the cost that plans must lower, compared lexicographically.
 fn measure(world: &World) -> [u128; 5] {
-    let board = Board::of(&world.image, &world.survey, 0);
+    let placement = Placement::of(&world.image, &world.survey, 0);
     let squares = |of: fn(&super::super::load::Load) -> usize| {
-        board.loads.brokers.values().map(|load| (of(load) as u128).pow(2)).sum()
+        placement.loads.brokers.values().map(|load| (of(load) as u128).pow(2)).sum()
     };
     [
         squares(|load| load.replicas),
-        above_limits(&board, Resource::Disk),
-        above_limits(&board, Resource::BytesIn),
+        above_limits(&placement, Resource::Disk),
+        above_limits(&placement, Resource::BytesIn),
         squares(|load| load.preferred),
-        above_limits(&board, Resource::BytesOut),
+        above_limits(&placement, Resource::BytesOut),
     ]
 }
 
@@ -89,22 +89,22 @@ fn racks(image: &MetadataImage, partition: i32) -> usize {
     racks.collect::<BTreeSet<_>>().len()
 }
 
-fn carried_out(world: &World, plan: &Plan) -> World {
-    World { image: carry_out(&world.image, plan), survey: world.survey.clone() }
+fn applied(world: &World, plan: &Plan) -> World {
+    World { image: execute(&world.image, plan), survey: world.survey.clone() }
 }
 
 /// Returns the bytes that a plan copies to each broker.
-fn brought(world: &World, plan: &Plan) -> BTreeMap<i32, u64> {
+fn copied_bytes(world: &World, plan: &Plan) -> BTreeMap<i32, u64> {
     let id = world.image.topic("t").unwrap().id;
-    let mut brought = BTreeMap::new();
+    let mut copied_bytes = BTreeMap::new();
     for planned in &plan.moves {
         let bytes = world.survey.sizes.get(&(id, planned.partition)).copied().unwrap_or(0);
         let before = &world.image.partition("t", planned.partition).unwrap().replicas;
         for new in planned.replicas.iter().flatten().filter(|id| !before.contains(id)) {
-            *brought.entry(*new).or_default() += bytes;
+            *copied_bytes.entry(*new).or_default() += bytes;
         }
     }
-    brought
+    copied_bytes
 }
 
 proptest! {
@@ -113,7 +113,7 @@ proptest! {
     #[test]
     fn replanning_after_complete_plan_is_empty(world in world()) {
         let plan = spread(&world.image, &world.survey, 10_000);
-        let after = carried_out(&world, &plan);
+        let after = applied(&world, &plan);
         prop_assert_eq!(spread(&after.image, &after.survey, 10_000), Plan::default());
     }
 
@@ -129,7 +129,7 @@ proptest! {
             if plan.moves.is_empty() {
                 break;
             }
-            let after = carried_out(&world, &plan);
+            let after = applied(&world, &plan);
             prop_assert!(measure(&after) < measure(&world), "{plan:?}");
             world = after;
         }
@@ -138,7 +138,7 @@ proptest! {
     #[test]
     fn preserves_rack_count_and_replication_factor(world in world()) {
         let plan = spread(&world.image, &world.survey, 10_000);
-        let after = carried_out(&world, &plan);
+        let after = applied(&world, &plan);
         for planned in &plan.moves {
             let partition = planned.partition;
             prop_assert!(racks(&after.image, partition) >= racks(&world.image, partition));
@@ -160,9 +160,9 @@ proptest! {
             spread(&world.image, &world.survey, 10_000),
             evacuate(&world.image, &world.survey, &[0], 10_000),
         ] {
-            let brought = brought(&world, &plan);
-            prop_assert_eq!(brought.values().sum::<u64>(), plan.bytes);
-            for (broker, bytes) in brought {
+            let copied_bytes = copied_bytes(&world, &plan);
+            prop_assert_eq!(copied_bytes.values().sum::<u64>(), plan.bytes);
+            for (broker, bytes) in copied_bytes {
                 let disk = world.survey.disks[&broker];
                 prop_assert!(disk.usable - bytes >= disk.headroom(), "broker {broker}: {bytes} of {disk:?}");
             }

@@ -1,13 +1,13 @@
 use super::super::load::Loads;
 use super::super::testing::{
-    carry_out, cluster, fence, join, leaderless, measured, new_replicas, roomy, with_isr,
+    cluster, execute, fence, join, leaderless, measured, new_replicas, with_ample_space, with_isr,
 };
 use super::super::{Sizes, evacuate, remaining};
 use super::*;
 use crate::record::{MetadataRecord, PartitionChange};
 
 fn counts(image: &MetadataImage) -> Vec<(i32, usize, usize)> {
-    let loads = Loads::of(image, &roomy(image), &[]);
+    let loads = Loads::of(image, &with_ample_space(image), &[]);
     loads.brokers.iter().map(|(id, load)| (*id, load.replicas, load.preferred)).collect()
 }
 
@@ -18,8 +18,8 @@ fn fills_new_brokers_with_minimal_moves() {
     let mut image = join(&join(&cluster(&THREE, 30, 3), 3, None), 4, None);
     let (mut moved, start) = (0, image.clone());
     loop {
-        let plan = spread(&image, &roomy(&image), 1_000);
-        let after = carry_out(&image, &plan);
+        let plan = spread(&image, &with_ample_space(&image), 1_000);
+        let after = execute(&image, &plan);
         moved += new_replicas(&image, &plan);
         image = after;
         if plan.moves.is_empty() {
@@ -36,12 +36,12 @@ fn repeated_planning_converges() {
     let mut image = join(&cluster(&THREE, 30, 2), 7, None);
     for round in 0.. {
         assert!(round < 50, "it does not end");
-        let plan = spread(&image, &roomy(&image), 4);
+        let plan = spread(&image, &with_ample_space(&image), 4);
         assert!(plan.moves.len() <= 4);
         if plan.moves.is_empty() {
             break;
         }
-        image = carry_out(&image, &plan);
+        image = execute(&image, &plan);
     }
     for (_, replicas, preferred) in counts(&image) {
         assert_eq!(replicas, 15);
@@ -62,7 +62,7 @@ fn preserves_rack_diversity() {
     let racks = [(0, Some("a")), (1, Some("b")), (2, Some("a"))];
     let image = cluster(&racks[..2], 8, 2);
     let image = join(&image, 2, Some("a"));
-    let after = carry_out(&image, &spread(&image, &roomy(&image), 100));
+    let after = execute(&image, &spread(&image, &with_ample_space(&image), 100));
     for (_, partition) in after.topic("t").unwrap().iter() {
         assert!(partition.replicas.contains(&1), "1 alone is in rack b: {partition:?}");
     }
@@ -73,15 +73,15 @@ fn evacuates_brokers_and_reports_blocked_partitions() {
     let five: Vec<(i32, Option<&str>)> = (0..5).map(|id| (id, None)).collect();
     let image = cluster(&five, 25, 3);
     let sizes = Sizes::new();
-    let plan = evacuate(&image, &roomy(&image), &[1, 3], 1_000);
+    let plan = evacuate(&image, &with_ample_space(&image), &[1, 3], 1_000);
     assert_eq!(plan.blocked, []);
-    let after = carry_out(&image, &plan);
+    let after = execute(&image, &plan);
     assert_eq!(remaining(&after, &sizes, &[1, 3]).replicas, 0);
     let before = counts(&image);
     let off =
         before.iter().filter(|(id, ..)| [1, 3].contains(id)).map(|(_, n, _)| n).sum::<usize>();
     assert_eq!(new_replicas(&image, &plan), off, "nothing moves that need not");
-    let plan = evacuate(&image, &roomy(&image), &[1, 2, 3], 1_000);
+    let plan = evacuate(&image, &with_ample_space(&image), &[1, 2, 3], 1_000);
     assert_eq!(plan.blocked.len(), 25);
     assert!(plan.blocked[0].why.contains("add brokers"), "{:?}", plan.blocked[0]);
 }
@@ -127,7 +127,7 @@ fn unelectable_replicas_do_not_count_as_lagging() {
 fn limits_concurrent_moves() {
     let five: Vec<(i32, Option<&str>)> = (0..5).map(|id| (id, None)).collect();
     let image = cluster(&five, 25, 3);
-    assert_eq!(evacuate(&image, &roomy(&image), &[4], 3).moves.len(), 3);
+    assert_eq!(evacuate(&image, &with_ample_space(&image), &[4], 3).moves.len(), 3);
 }
 
 const MIB: u64 = 1024 * 1024;
@@ -147,7 +147,7 @@ fn swaps_busy_and_idle_partitions() {
     let survey =
         measured(&image, &[busy(3 * GIB), (3 * GIB, 0, 0), busy(2 * GIB), (2 * GIB, 0, 0)]);
     let plan = spread(&image, &survey, 10);
-    let after = carry_out(&image, &plan);
+    let after = execute(&image, &plan);
     assert_eq!(plan.moves.len(), 2, "{plan:?}");
     // The smaller busy partition is swapped with the smaller idle one.
     assert_eq!(plan.bytes, 4 * GIB);
@@ -160,7 +160,7 @@ fn swaps_busy_and_idle_partitions() {
 fn balances_disk_usage_with_equal_replica_counts() {
     let image = cluster(&[(0, None), (1, None)], 4, 1);
     let survey = measured(&image, &[(90 * GIB, 0, 0), (GIB, 0, 0), (80 * GIB, 0, 0), (GIB, 0, 0)]);
-    let after = carry_out(&image, &spread(&image, &survey, 10));
+    let after = execute(&image, &spread(&image, &survey, 10));
     assert_eq!(has(&after, &survey).iter().map(|l| l.0 / GIB).collect::<Vec<_>>(), [91, 81]);
 }
 
@@ -183,7 +183,7 @@ fn swaps_busy_leaders_without_copying() {
     let survey = measured(&image, &[out(60 * MIB), out(0), out(50 * MIB), out(0)]);
     let plan = spread(&image, &survey, 10);
     assert_eq!((plan.moves.len(), plan.bytes, new_replicas(&image, &plan)), (2, 0, 0));
-    let after = carry_out(&image, &plan);
+    let after = execute(&image, &plan);
     assert_eq!(counts(&after), counts(&image));
     let sent: Vec<u64> = has(&after, &survey).iter().map(|load| load.2 / MIB).collect();
     assert_eq!(sent.iter().max(), Some(&60), "{sent:?}");
@@ -232,7 +232,7 @@ fn balances_small_partitions_with_minimal_moves() {
     let weights: Vec<_> = (0..400).map(|p| (GIB, if p % 2 == 0 { MIB } else { 0 }, 0)).collect();
     let survey = measured(&image, &weights);
     let plan = spread(&image, &survey, 1_000);
-    let after = carry_out(&image, &plan);
+    let after = execute(&image, &plan);
     let taken: Vec<u64> = has(&after, &survey).iter().map(|load| load.1 / MIB).collect();
     // Balancing stops at 20% above the mean of 100.
     assert_eq!(taken, [120, 80]);

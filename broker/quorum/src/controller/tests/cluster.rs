@@ -1,11 +1,11 @@
 //! Tests for broker lifecycle and reassignment.
 
 mod emptied;
-mod forgetful;
 mod last_known;
 mod log_dir_offline;
 mod minimum;
 mod starting;
+mod unknown_epoch;
 mod unregistered;
 mod withdrawal;
 
@@ -30,13 +30,13 @@ impl World {
         self.now_ms += SESSION_MS / 2;
         self.run(FenceSilentBrokers { now_ms: self.now_ms });
         self.now_ms += SESSION_MS / 2;
-        self.hear_all_but(silent);
+        self.heartbeat_all_except(silent);
         self.now_ms += SESSION_MS / 2;
-        self.hear_all_but(silent);
+        self.heartbeat_all_except(silent);
         self.run(FenceSilentBrokers { now_ms: self.now_ms });
     }
 
-    fn hear_all_but(&mut self, silent: &[i32]) {
+    fn heartbeat_all_except(&mut self, silent: &[i32]) {
         let ids: Vec<i32> = self.controller.image().brokers().map(|b| b.id).collect();
         for id in ids {
             if !silent.contains(&id) && !self.controller.image().broker(id).unwrap().fenced {
@@ -45,12 +45,12 @@ impl World {
         }
     }
 
-    fn come_back(&mut self, broker_id: i32, previous_broker_epoch: i64, disk: u8) {
-        self.register_again(broker_id, previous_broker_epoch, disk);
+    fn rejoin(&mut self, broker_id: i32, previous_broker_epoch: i64, disk: u8) {
+        self.reregister(broker_id, previous_broker_epoch, disk);
         self.heartbeat(broker_id, false);
     }
 
-    fn register_again(&mut self, broker_id: i32, previous_broker_epoch: i64, disk: u8) {
+    fn reregister(&mut self, broker_id: i32, previous_broker_epoch: i64, disk: u8) {
         let incarnation_id = self.entropy.uuid();
         let command = RegisterBroker {
             broker_id,
@@ -137,9 +137,9 @@ fn unclean_shutdown_removes_eligibility() {
     world.silence(&[2]);
     world.silence(&[1, 2]);
     world.silence(&[0, 1, 2]);
-    world.come_back(1, epochs[1] - 1, 2);
+    world.rejoin(1, epochs[1] - 1, 2);
     assert_eq!(world.roles("t"), (-1, vec![], vec![0]), "its folder is an old copy");
-    world.come_back(0, epochs[0], 1);
+    world.rejoin(0, epochs[0], 1);
     assert_eq!(world.roles("t").0, 0);
 }
 
@@ -180,7 +180,7 @@ fn never_unfenced_registration_implies_no_data_loss() {
 fn empty_replica_is_not_elected_automatically() {
     let mut world = world_with(1, &[0], 1);
     world.silence(&[0]);
-    world.come_back(0, -1, 77);
+    world.rejoin(0, -1, 77);
     assert_eq!(world.roles("t"), (-1, vec![], vec![]));
     assert!(world.at("t").last_known_elr.is_empty());
     let elect = ElectLeaders { unclean: true, partitions: Some(vec![("t".into(), 0)]) };
@@ -191,18 +191,18 @@ fn empty_replica_is_not_elected_automatically() {
 #[test]
 fn elects_last_known_eligible_replica() {
     let mut world = world_with(1, &[0], 1);
-    world.come_back(0, -1, 1);
+    world.rejoin(0, -1, 1);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
 }
 
 #[test]
-fn a_lone_broker_keeps_its_leaderships_over_a_restart() {
+fn sole_broker_keeps_leadership_across_restart() {
     let mut world = world_with(1, &[0], 1);
     let epoch = world.at("t").leader_epoch;
     assert!(!world.heartbeat(0, true).should_shut_down, "first what it leads is looked at");
     assert!(world.heartbeat(0, true).should_shut_down);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
-    world.come_back(0, world.epoch_of(0), 1);
+    world.rejoin(0, world.epoch_of(0), 1);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
     assert_eq!(world.at("t").leader_epoch, epoch + 1);
 }
@@ -263,9 +263,9 @@ fn rejects_broker_without_finalized_feature() {
         now_ms: 0,
     };
     let name = "metadata.version".to_owned();
-    let refused = Err(RegisterError::Unsupported { broker_id: 7, name, level: 27 });
-    assert_eq!(world.run(register(&[("group.version", 1)])), refused);
-    assert_eq!(world.run(register(&[("metadata.version", 26)])), refused);
+    let rejected = Err(RegisterError::Unsupported { broker_id: 7, name, level: 27 });
+    assert_eq!(world.run(register(&[("group.version", 1)])), rejected);
+    assert_eq!(world.run(register(&[("metadata.version", 26)])), rejected);
     assert!(world.run(register(&[("metadata.version", 30), ("group.version", 1)])).is_ok());
 }
 
@@ -305,7 +305,7 @@ fn isr_changes_are_fenced() {
 }
 
 #[test]
-fn a_reassignment_is_complete_when_the_new_replicas_are_in_sync() {
+fn reassignment_completes_when_new_replicas_are_in_sync() {
     let mut world = world_with(4, &[0, 1], 1);
     world.reassign("t", Some(&[2, 3])).unwrap();
     assert_eq!(*world.at("t").replicas, [2, 3, 0, 1]);
@@ -326,7 +326,7 @@ fn reassignment_preserves_min_isr() {
     world.silence(&[1]);
     world.set_isr("t", &[0, 2]).unwrap();
     assert!(world.at("t").is_reassigning(), "2 alone is not enough");
-    world.come_back(1, world.epoch_of(1), 2);
+    world.rejoin(1, world.epoch_of(1), 2);
     world.set_isr("t", &[0, 2, 1]).unwrap();
     assert_eq!(*world.at("t").replicas, [2, 1]);
 }
@@ -407,17 +407,17 @@ fn restores_preferred_leaders() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.silence(&[0]);
     world.heartbeat(0, false);
-    let ask = || ElectLeaders { unclean: false, partitions: Some(vec![("t".into(), 0)]) };
-    assert_eq!(world.run(ask())[0].2, Err(ElectError::PreferredNotAvailable));
+    let command = || ElectLeaders { unclean: false, partitions: Some(vec![("t".into(), 0)]) };
+    assert_eq!(world.run(command())[0].2, Err(ElectError::PreferredNotAvailable));
     world.set_isr("t", &[1, 2, 0]).unwrap();
     assert_eq!(world.run(BalanceLeaders), 1);
     assert_eq!(world.at("t").leader, 0);
-    assert_eq!(world.run(ask())[0].2, Err(ElectError::NotNeeded));
+    assert_eq!(world.run(command())[0].2, Err(ElectError::NotNeeded));
     assert_eq!(world.run(BalanceLeaders), 0);
 }
 
 #[test]
-fn an_unregistered_broker_is_in_no_isr() {
+fn unregistered_broker_leaves_all_isrs() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.run(UnregisterBroker { broker_id: 0 }).unwrap();
     assert_eq!(world.roles("t"), (1, vec![1, 2], vec![]));
@@ -466,19 +466,19 @@ fn step(world: &mut World, random: &mut fastrand::Rng) {
     match random.u8(0..10) {
         0 => world.silence(&[broker]),
         1 if !fenced => _ = world.heartbeat(broker, true),
-        2 => world.come_back(broker, world.epoch_of(broker), broker as u8 + 1),
+        2 => world.rejoin(broker, world.epoch_of(broker), broker as u8 + 1),
         3 if random.bool() => {
-            world.register_again(broker, world.epoch_of(broker), broker as u8 + 1);
+            world.reregister(broker, world.epoch_of(broker), broker as u8 + 1);
         }
-        3 => world.come_back(broker, -1, broker as u8 + 1),
+        3 => world.rejoin(broker, -1, broker as u8 + 1),
         4 => {
             let mut ids: Vec<i32> = (0..5).collect();
             random.shuffle(&mut ids);
             _ = world.reassign("t", Some(&ids[..random.usize(1..4)]));
         }
         5 => _ = world.reassign("t", None),
-        6 if !fenced => _ = world.says(broker, false),
-        7 if !fenced => _ = world.says(broker, true),
+        6 if !fenced => _ = world.report_writable(broker, false),
+        7 if !fenced => _ = world.report_writable(broker, true),
         8 => {
             let minimum = ConfigOp::Set(random.u8(1..4).to_string());
             let topic = ConfigResource::Topic("t".into());

@@ -44,14 +44,14 @@ fn level(name: &str, level: i16, allow_downgrade: bool) -> UpdateFeatures {
 fn levels_change_within_supported_range() {
     let mut world = begun_with(&[(VERSION, 30)]);
     let mut update = |command: UpdateFeatures| world.run(command).map_err(|e| e.code());
-    let refused = Err(ErrorCode::INVALID_UPDATE_VERSION);
+    let rejected = Err(ErrorCode::INVALID_UPDATE_VERSION);
     assert_eq!(update(level(VERSION, 30, false)), Ok(()));
-    assert_eq!(update(level(VERSION, 29, false)), refused);
+    assert_eq!(update(level(VERSION, 29, false)), rejected);
     assert_eq!(update(level(VERSION, 29, true)), Ok(()));
-    assert_eq!(update(level(VERSION, 30, true)), refused, "that is no downgrade");
-    assert_eq!(update(level(VERSION, 31, false)), refused);
-    assert_eq!(update(level(VERSION, 0, true)), refused);
-    assert_eq!(update(level("none", 1, false)), refused);
+    assert_eq!(update(level(VERSION, 30, true)), rejected, "that is no downgrade");
+    assert_eq!(update(level(VERSION, 31, false)), rejected);
+    assert_eq!(update(level(VERSION, 0, true)), rejected);
+    assert_eq!(update(level("none", 1, false)), rejected);
     let mut twice = level(VERSION, 30, false);
     twice.updates.extend(twice.updates.clone());
     assert_eq!(update(twice), Err(ErrorCode::INVALID_REQUEST));
@@ -66,9 +66,9 @@ fn safe_downgrade_requires_unused_transactions() {
     assert_eq!(world.run(level(TRANSACTIONS, 2, false)), Ok(()));
     world.create(vec![topic("__transaction_state", 1, 1)]);
     assert_eq!(world.run(level(TRANSACTIONS, 1, true)), Ok(()));
-    let refused = world.run(level(TRANSACTIONS, 0, true)).unwrap_err();
-    assert_eq!(refused, FeatureError::TransactionsUsed);
-    assert!(refused.to_string().contains("--unsafe"), "{refused}");
+    let rejected = world.run(level(TRANSACTIONS, 0, true)).unwrap_err();
+    assert_eq!(rejected, FeatureError::TransactionsUsed);
+    assert!(rejected.to_string().contains("--unsafe"), "{rejected}");
     assert_eq!(world.controller.image().feature_level(TRANSACTIONS), 1);
     assert_eq!(world.run(UpdateFeaturesUnsafely(level(TRANSACTIONS, 0, true))), Ok(()));
     assert_eq!(world.controller.image().feature_level(TRANSACTIONS), 0);
@@ -81,16 +81,16 @@ fn newly_registered_broker_blocks_unsupported_level() {
     let mut world = begun_with(&[(VERSION, 30), (TRANSACTIONS, 2)]);
     assert_eq!(world.run(level(TRANSACTIONS, 0, true)), Ok(()));
     register(&mut world, 1, &[(VERSION, 30)]).unwrap();
-    let refused = world.run(level(TRANSACTIONS, 2, false));
+    let rejected = world.run(level(TRANSACTIONS, 2, false));
     let name = TRANSACTIONS.to_owned();
-    assert_eq!(refused, Err(FeatureError::Unsupported { broker_id: 1, name, level: 2 }));
+    assert_eq!(rejected, Err(FeatureError::Unsupported { broker_id: 1, name, level: 2 }));
 
     // Once it is gone it does not count, and cannot come back.
     world.now_ms += world.controller.settings.session_timeout_ms;
     world.heartbeat(0, false);
     assert_eq!(world.run(level(TRANSACTIONS, 2, false)), Ok(()));
-    let refused = register(&mut world, 1, &[(VERSION, 30)]);
-    assert!(matches!(refused, Err(RegisterError::Unsupported { .. })), "{refused:?}");
+    let rejected = register(&mut world, 1, &[(VERSION, 30)]);
+    assert!(matches!(rejected, Err(RegisterError::Unsupported { .. })), "{rejected:?}");
 }
 
 /// A broker that was disconnected or loading during the upgrade still has its old registration.
@@ -122,8 +122,8 @@ fn offline_broker_must_reregister_after_feature_upgrade() {
             offline_log_dirs: Vec::new(),
             now_ms: world.now_ms,
         });
-        let refusal = (!supports).then_some(ErrorCode::STALE_BROKER_EPOCH);
-        assert_eq!(back.err().map(|error| error.code()), refusal, "{known:?}");
+        let rejection = (!supports).then_some(ErrorCode::STALE_BROKER_EPOCH);
+        assert_eq!(back.err().map(|error| error.code()), rejection, "{known:?}");
         assert_eq!(world.controller.image().broker(1).unwrap().fenced, !supports);
         assert_eq!(register(&mut world, 1, known).is_ok(), supports, "{known:?}");
     }

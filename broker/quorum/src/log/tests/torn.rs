@@ -140,7 +140,7 @@ fn corrupt_frame_within_last_write_is_not_torn() {
 }
 
 /// Returns three frames in the released format, without write markers, and their positions.
-fn of_an_older_version() -> (Vec<u8>, Vec<usize>) {
+fn legacy_frames() -> (Vec<u8>, Vec<usize>) {
     let (mut bytes, mut begins) = (Vec::new(), Vec::new());
     for n in 0..3 {
         begins.push(bytes.len());
@@ -153,7 +153,7 @@ fn of_an_older_version() -> (Vec<u8>, Vec<usize>) {
 /// Earlier damage may affect synced data, so an administrator must decide.
 #[test]
 fn legacy_log_is_truncated_only_at_its_end() {
-    let (bytes, begins) = of_an_older_version();
+    let (bytes, begins) = legacy_frames();
     let log = write(&[vec![0]]);
     assert_eq!(log.reopen(&bytes).unwrap().0.next_offset(), 63);
     let torn = &bytes[..bytes.len() - 1];
@@ -180,7 +180,7 @@ fn rewrites_unsynced_legacy_frames() {
     let disk = sim_disk::SimDisk::new(1);
     open(&disk).unwrap();
     let file = disk.open(Path::new(FILE), OpenMode::Write).unwrap();
-    file.write_at(&mut [IoSlice::new(&of_an_older_version().0)], 0).unwrap();
+    file.write_at(&mut [IoSlice::new(&legacy_frames().0)], 0).unwrap();
     disk.fail_syncs(1);
     file.sync().unwrap_err();
     // Restart while the data is still in the page cache.

@@ -87,7 +87,7 @@ fn recovered_state_is_durable() {
 
 /// One of three voters has an emptied metadata directory but still has `meta.properties`.
 #[test]
-fn an_emptied_voter_does_not_start() {
+fn wiped_voter_does_not_start() {
     let (disk, at) = (SimDisk::new(1), Path::new("/data"));
     let establish = || Identity::establish(&disk, at, 0, Some(CLUSTER), &mut Count(0));
     let first = establish().unwrap();
@@ -104,7 +104,7 @@ fn an_emptied_voter_does_not_start() {
     assert!(matches!(establish(), Err(IdentityError::MetadataGone(_))));
 }
 
-fn refused(disk: &SimDisk) -> String {
+fn rejected(disk: &SimDisk) -> String {
     let shared: Arc<dyn Disk> = Arc::new(disk.clone());
     let opened =
         QuorumNode::open(config(0, &[0]), Arc::new(NoConfigs), shared, Path::new("/data/m"), 0);
@@ -115,7 +115,7 @@ fn refused(disk: &SimDisk) -> String {
 }
 
 #[test]
-fn a_replica_without_its_log_or_its_vote_is_not_opened() {
+fn open_fails_without_log_or_vote() {
     let begun = || {
         let disk = disk();
         open(&disk, config(0, &[0])).handle(0, Input::Tick, &mut Count(0)).unwrap();
@@ -123,10 +123,10 @@ fn a_replica_without_its_log_or_its_vote_is_not_opened() {
     };
     let without_log = begun();
     without_log.remove(Path::new("/data/m/00000000000000000000.log")).unwrap();
-    assert!(refused(&without_log).contains("log is missing"));
+    assert!(rejected(&without_log).contains("log is missing"));
     let without_vote = begun();
     without_vote.remove(&Path::new("/data/m").join(STATE_FILE_NAME)).unwrap();
-    assert!(refused(&without_vote).contains("quorum-state is missing"));
+    assert!(rejected(&without_vote).contains("quorum-state is missing"));
     // A restart persists the committed offset, so a restored older log is detected.
     let with_older_log = begun();
     let mut node = open(&with_older_log, config(0, &[0]));
@@ -136,7 +136,7 @@ fn a_replica_without_its_log_or_its_vote_is_not_opened() {
     let log = Path::new("/data/m/00000000000000000000.log");
     let file = with_older_log.open(log, storage::disk::OpenMode::Write).unwrap();
     file.truncate(0).unwrap();
-    assert!(refused(&with_older_log).contains("was committed"));
+    assert!(rejected(&with_older_log).contains("was committed"));
 }
 
 /// The fixture is a data directory from release 02ad08d with two topics.

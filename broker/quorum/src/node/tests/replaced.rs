@@ -18,9 +18,9 @@ fn read_barrier_fails_on_deposed_leader() {
     assert_eq!(answer.recv().unwrap(), Ok(0));
 
     let (sender, confirmed) = mpsc::channel();
-    let question = Proposal::new(ReadBarrier, move |answer| drop(sender.send(answer)));
+    let barrier = Proposal::new(ReadBarrier, move |answer| drop(sender.send(answer)));
     let known = nodes[old].image().next_producer_id();
-    drop(nodes[old].handle(now, Input::Propose(question), &mut Count(0)).unwrap());
+    drop(nodes[old].handle(now, Input::Propose(barrier), &mut Count(0)).unwrap());
     assert_eq!((known, confirmed.recv().unwrap()), (0, Err(ProposeError::Lost)));
 }
 
@@ -28,9 +28,9 @@ fn read_barrier_fails_on_deposed_leader() {
 fn read_barrier_completes_on_majority() {
     let (mut nodes, now, leader) = three();
     let (sender, confirmed) = mpsc::channel();
-    let question = Proposal::new(ReadBarrier, move |answer| drop(sender.send(answer)));
+    let barrier = Proposal::new(ReadBarrier, move |answer| drop(sender.send(answer)));
     let before = nodes[leader].image().as_ref().clone();
-    settle(&mut nodes, now, vec![(leader, Input::Propose(question))]);
+    settle(&mut nodes, now, vec![(leader, Input::Propose(barrier))]);
     assert_eq!(confirmed.recv().unwrap(), Ok(()));
     let after = nodes[leader].image();
     assert_eq!(after.offset(), before.offset() + 1);

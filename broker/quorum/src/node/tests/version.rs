@@ -55,10 +55,12 @@ fn start(disk: &SimDisk) -> Result<QuorumNode, String> {
 /// Starts a single node with the feature, disables it and re-enables it.
 fn live(disk: &SimDisk) -> Result<(), String> {
     let mut node = start(disk)?;
-    for (input, is_on) in [(register(), true), (set_level(0), false), (set_level(2), true)] {
+    for (input, has_enabled_feature) in
+        [(register(), true), (set_level(0), false), (set_level(2), true)]
+    {
         node.handle(0, input, &mut Count(0)).map_err(|error| error.to_string())?;
-        assert_eq!(node.image().feature_level(FEATURE) > 0, is_on);
-        assert_eq!(disk.look(|| released_version_opens(disk)), !is_on);
+        assert_eq!(node.image().feature_level(FEATURE) > 0, has_enabled_feature);
+        assert_eq!(disk.look(|| released_version_opens(disk)), !has_enabled_feature);
     }
     Ok(())
 }
@@ -84,9 +86,13 @@ fn directory_version_covers_enabled_features_after_any_crash() {
         let opens = released_version_opens(&disk);
         let mut node = start(&disk).unwrap();
         node.handle(0, Input::Tick, &mut Count(0)).unwrap();
-        let is_on = node.image().feature_level(FEATURE) > 0;
-        assert!(!(opens && is_on), "after {calls} calls, power fails: {power_fails}");
-        assert_eq!(released_version_opens(&disk), !is_on, "the next start corrects it");
+        let has_enabled_feature = node.image().feature_level(FEATURE) > 0;
+        assert!(!(opens && has_enabled_feature), "after {calls} calls, power fails: {power_fails}");
+        assert_eq!(
+            released_version_opens(&disk),
+            !has_enabled_feature,
+            "the next start corrects it"
+        );
     }
 }
 

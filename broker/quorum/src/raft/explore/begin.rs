@@ -2,7 +2,7 @@
 
 use super::super::message::Call;
 use super::bounds::Bounds;
-use super::replica::Said;
+use super::replica::Payload;
 use super::step::Step;
 use super::world::{Message, World};
 
@@ -32,7 +32,7 @@ impl World {
         let mut world = World::new(bounds);
         if bounds.led {
             world.time_out(0)?;
-            world.tidy();
+            world.normalize();
             world.run(bounds)?;
         }
         for begun in bounds.begun {
@@ -49,7 +49,7 @@ impl World {
                 }
                 Begun::Loses(node) => world.time_out(node)?,
             }
-            world.tidy();
+            world.normalize();
         }
         Ok(world)
     }
@@ -69,7 +69,7 @@ impl World {
                 return Ok(());
             }
             self.time_out(node)?;
-            self.tidy();
+            self.normalize();
             self.deliver_from(bounds, Some(node), by, |call| matches!(call, Call::Vote { .. }))?;
         }
         Err(format!("{node} cannot be elected by {by}"))
@@ -83,12 +83,12 @@ impl World {
         to: i32,
         which: impl Fn(&Call) -> bool,
     ) -> Result<(), String> {
-        let is_meant = |message: &Message| {
-            let Said::Request(request) = &message.said else { return false };
+        let is_requested = |message: &Message| {
+            let Payload::Request(request) = &message.payload else { return false };
             (Some(message.from), message.to) == (from, to) && which(&request.call)
         };
-        while let Some(index) = self.network.iter().position(is_meant) {
-            *self = self.after(bounds, Step::Deliver { index, late_answer: false })?;
+        while let Some(index) = self.network.iter().position(is_requested) {
+            *self = self.after(bounds, Step::Deliver { index, late_response: false })?;
         }
         Ok(())
     }

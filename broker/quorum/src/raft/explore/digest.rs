@@ -2,12 +2,12 @@
 
 use protocol::Uuid;
 
-use super::replica::{Replica, Said};
+use super::replica::{Payload, Replica};
 use super::world::{Message, World};
 use crate::log::Frame;
 use crate::node::VoterChange;
 use crate::raft::message::{Answer, Call, Fetched, Request, Response};
-use crate::raft::reconfigure::Ability;
+use crate::raft::reconfigure::VoterCapability;
 use crate::raft::state::Role;
 use crate::raft::{Raft, Voter};
 use crate::record::MetadataRecord;
@@ -129,24 +129,24 @@ impl<'a> Digest<'a> {
             Role::Leader(leadership) => {
                 self.add(4).add(leadership.epoch_start).add(u64::from(leadership.active));
                 self.set(&leadership.replicas, |digest, (of, progress)| {
-                    let ability = match progress.ability {
-                        Ability::Unknown => 0,
-                        Ability::Asked { .. } => 1,
-                        Ability::Votes => 2,
-                        Ability::NeverVotes => 3,
+                    let capability = match progress.capability {
+                        VoterCapability::Unknown => 0,
+                        VoterCapability::Probing { .. } => 1,
+                        VoterCapability::Votes => 2,
+                        VoterCapability::NeverVotes => 3,
                     };
-                    digest.voter(*of).add(progress.offset).add(ability);
+                    digest.voter(*of).add(progress.offset).add(capability);
                 });
                 self.set(&leadership.parked, |digest, (of, parked)| {
                     digest.voter(*of).add(parked.offset).add(parked.id).add(parked.high_watermark);
                 });
                 self.known_node(leadership.transfer.map(|(to, _)| to));
-                self.set(&leadership.change, |digest, asked| {
-                    let (kind, voter) = match asked.change {
+                self.set(&leadership.change, |digest, requested| {
+                    let (kind, voter) = match requested.change {
                         VoterChange::Add(voter) => (1, voter),
                         VoterChange::Remove(voter) => (2, voter),
                     };
-                    digest.add(kind).voter(voter).set(&asked.present, |digest, voter| {
+                    digest.add(kind).voter(voter).set(&requested.present, |digest, voter| {
                         digest.voter(*voter);
                     });
                 })
@@ -156,9 +156,9 @@ impl<'a> Digest<'a> {
 
     fn message(&mut self, message: &Message) {
         self.node(message.from).node(message.to).add(message.id).add(u64::from(message.late));
-        match &message.said {
-            Said::Request(request) => self.request(request),
-            Said::Response(response) => self.response(response),
+        match &message.payload {
+            Payload::Request(request) => self.request(request),
+            Payload::Response(response) => self.response(response),
         }
     }
 
@@ -207,8 +207,8 @@ impl<'a> Digest<'a> {
             Answer::Snapshot { offset, .. } => {
                 self.add(5).add(*offset);
             }
-            Answer::Refused(refusal) => {
-                self.add(6).add(*refusal as u64);
+            Answer::Refused(rejection) => {
+                self.add(6).add(*rejection as u64);
             }
         }
     }

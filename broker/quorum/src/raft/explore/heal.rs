@@ -11,23 +11,23 @@ use crate::record::MetadataRecord;
 /// Timeouts per node before the cluster is considered stuck.
 const ROUNDS: usize = 12;
 /// Leader discovery attempts between timeouts.
-const ASKS: u64 = 4;
+const MAX_RETRIES: u64 = 4;
 /// Maximum messages between timeouts.
 const MAX_MESSAGES: usize = 500;
 
 impl World {
     /// Checks that, without further faults, a leader commits an entry and all nodes replicate it.
-    pub(super) fn gets_on(&self, bounds: &Bounds) -> Result<(), String> {
+    pub(super) fn check_liveness(&self, bounds: &Bounds) -> Result<(), String> {
         let mut world = self.clone();
         for _ in 0..ROUNDS {
             for node in self.nodes() {
                 world.run(bounds)?;
-                if world.is_well(bounds)? {
+                if world.is_healthy(bounds)? {
                     return Ok(());
                 }
                 if !world.has_leader(node) {
                     world.time_out(node)?;
-                    world.tidy();
+                    world.normalize();
                 }
             }
         }
@@ -48,14 +48,15 @@ impl World {
 
     /// Delivers messages until none is in flight.
     pub(super) fn run(&mut self, bounds: &Bounds) -> Result<(), String> {
-        for attempt in 0..ASKS {
+        for attempt in 0..MAX_RETRIES {
             for _ in 0..MAX_MESSAGES {
                 if self.network.is_empty() {
                     break;
                 }
-                *self = self.after(bounds, Step::Deliver { index: 0, late_answer: false })?;
+                *self = self.after(bounds, Step::Deliver { index: 0, late_response: false })?;
             }
-            let waiting: Vec<i32> = self.nodes().filter(|of| self.waits_in_vain(*of)).collect();
+            let waiting: Vec<i32> =
+                self.nodes().filter(|of| self.awaits_lost_response(*of)).collect();
             if waiting.is_empty() {
                 break;
             }
@@ -63,13 +64,13 @@ impl World {
                 // With a frozen clock, the random choice would always pick the same contact.
                 let replica = Rc::make_mut(&mut self.replicas[node as usize]);
                 replica.raft.random = Random::new(attempt);
-                *self = self.after(bounds, Step::AskAgain(node))?;
+                *self = self.after(bounds, Step::Retry(node))?;
             }
         }
         Ok(())
     }
 
-    fn is_well(&mut self, bounds: &Bounds) -> Result<bool, String> {
+    fn is_healthy(&mut self, bounds: &Bounds) -> Result<bool, String> {
         let leaders = self.nodes().filter(|node| self.raft(*node).is_active());
         let newest = leaders.max_by_key(|node| self.raft(*node).epoch());
         let Some(leader) = newest else { return Ok(false) };
@@ -78,7 +79,7 @@ impl World {
             let appended = raft.append(vec![record]);
             debug_assert!(appended.is_ok());
         })?;
-        self.tidy();
+        self.normalize();
         self.run(bounds)?;
         let end = self.raft(leader).log().end();
         Ok(self.replicas.iter().map(Rc::as_ref).all(|of| of.raft.high_watermark() == end))

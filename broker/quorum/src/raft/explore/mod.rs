@@ -14,7 +14,7 @@
 //! | [`check`] | safety invariants |
 //! | [`heal`] | liveness check |
 //! | [`digest`] | state hashing |
-//! | [`timeless`] | the engine without its clock |
+//! | [`clock`] | the engine without its clock |
 //! | [`scopes`] | the searches that are run |
 //!
 //! # Coverage
@@ -53,12 +53,12 @@
 mod begin;
 mod bounds;
 mod check;
+mod clock;
 mod digest;
 mod heal;
 mod replica;
 mod scopes;
 mod step;
-mod timeless;
 mod world;
 
 use std::collections::{HashSet, VecDeque};
@@ -135,7 +135,7 @@ pub fn explore(bounds: &Bounds) -> Result<Explored, Box<Broken>> {
                 let new = seen.insert(after.digest(&symmetries));
                 let heals = new && bounds.heal_every > 0 && seen.len() % bounds.heal_every == 0;
                 if heals {
-                    after.gets_on(bounds)?;
+                    after.check_liveness(bounds)?;
                 }
                 Ok(new.then_some(after))
             });
@@ -147,7 +147,7 @@ pub fn explore(bounds: &Bounds) -> Result<Explored, Box<Broken>> {
                 }
                 Err(what) => {
                     reached.push(Reached { from: at, step, depth: depth + 1 });
-                    let steps = retell(bounds, first, &reached);
+                    let steps = describe_trace(bounds, first, &reached);
                     return Err(Box::new(Broken { what, steps, states: seen.len() }));
                 }
             }
@@ -160,7 +160,7 @@ pub fn explore(bounds: &Bounds) -> Result<Explored, Box<Broken>> {
 }
 
 /// Describes the trace to the last state reached.
-fn retell(bounds: &Bounds, first: World, reached: &[Reached]) -> Vec<String> {
+fn describe_trace(bounds: &Bounds, first: World, reached: &[Reached]) -> Vec<String> {
     let mut way = Vec::new();
     let mut at = reached.len();
     while let Some(index) = at.checked_sub(1) {
@@ -168,13 +168,13 @@ fn retell(bounds: &Bounds, first: World, reached: &[Reached]) -> Vec<String> {
         at = reached[index].from;
     }
     let mut world = first;
-    let mut told = Vec::new();
+    let mut trace = Vec::new();
     for step in way.into_iter().rev() {
-        told.push(world.describe(step));
+        trace.push(world.describe(step));
         match world.after(bounds, step) {
             Ok(after) => world = after,
             Err(_) => break,
         }
     }
-    told
+    trace
 }

@@ -24,7 +24,7 @@ const TIMING: Timing = Timing {
 
 /// An outgoing message.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Said {
+pub(super) enum Payload {
     Request(Request),
     Response(Response),
 }
@@ -33,7 +33,7 @@ pub(super) enum Said {
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
     /// Destination, id and message.
-    pub(super) said: Vec<(i32, u64, Said)>,
+    pub(super) messages: Vec<(i32, u64, Payload)>,
     /// The committed offset exposed to a state machine or client.
     pub(super) committed: Option<u64>,
 }
@@ -127,19 +127,19 @@ impl Replica {
                 self.raft.installed(0, Some((id, voters)));
             }
             Effect::Request { to, id, request } => {
-                outcome.said.push((to, id, Said::Request(request)));
+                outcome.messages.push((to, id, Payload::Request(request)));
             }
             Effect::Response { to, id, response } => {
-                outcome.said.push((to, id, Said::Response(response)));
+                outcome.messages.push((to, id, Payload::Response(response)));
             }
             Effect::ServeFrames { to, id, response, offset, .. } => {
                 // Send one frame per response, so that followers can stop at any point.
                 let frame = self.frames.iter().find(|frame| frame.first_offset() == offset);
                 let response = with_frame(response, frame.cloned());
-                outcome.said.push((to, id, Said::Response(response)));
+                outcome.messages.push((to, id, Payload::Response(response)));
             }
             Effect::ServeSnapshot { to, id, response, .. } => {
-                outcome.said.push((to, id, Said::Response(with_snapshot(response))));
+                outcome.messages.push((to, id, Payload::Response(with_snapshot(response))));
             }
             Effect::Committed(offset) => outcome.committed = outcome.committed.max(Some(offset)),
             Effect::Deposed if planted_bugs::is_active("DeposedLeaderResponds") => {

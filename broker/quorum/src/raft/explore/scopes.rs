@@ -28,17 +28,18 @@ const NOTHING: Budget = Budget {
 };
 
 /// The followers have lost contact with a leader that is still running.
-const DESERTED: &[Begun] = &[Begun::Loses(1), Begun::Loses(2)];
+const LEADER_ISOLATED: &[Begun] = &[Begun::Loses(1), Begun::Loses(2)];
 /// Node 1 leads, 2 follows it, and 0 is a stale leader.
 const REPLACED: &[Begun] = &[Begun::Elected { node: 1, by: 2 }, Begun::Hears(2)];
 /// Nodes 0 and 1 bootstrapped. Node 2 never started, so its directory id is unknown.
 const INCOMPLETE: &[Begun] =
     &[Begun::Elected { node: 0, by: 1 }, Begun::Hears(1), Begun::Fetches(1)];
 /// Nodes 1 and 2 led in turn, and neither replicated its writes.
-const RIVALS: &[Begun] = &[Begun::Elected { node: 1, by: 2 }, Begun::Elected { node: 2, by: 0 }];
+const TWO_LEADERS: &[Begun] =
+    &[Begun::Elected { node: 1, by: 2 }, Begun::Elected { node: 2, by: 0 }];
 /// Node 1 leads again and 0 follows. Node 2 has lost its leader and has a frame newer than node 1's
 /// first ones.
-const RIVALS_AGAIN: &[Begun] = &[
+const LEADER_REELECTED: &[Begun] = &[
     Begun::Elected { node: 1, by: 2 },
     Begun::Elected { node: 2, by: 0 },
     Begun::Elected { node: 1, by: 0 },
@@ -105,21 +106,21 @@ pub fn small() -> Vec<Bounds> {
         },
         Bounds {
             name: "two leaders in turn, and a late message",
-            begun: RIVALS_AGAIN,
+            begun: LEADER_REELECTED,
             budget: Budget { late: 1, ..timeouts(1) },
             ..THREE
         },
         Bounds {
             name: "a leader without followers, an observer and an entry",
             observers: 1,
-            begun: DESERTED,
+            begun: LEADER_ISOLATED,
             budget: Budget { entries: 1, ..timeouts(1) },
             ..THREE
         },
         Bounds {
             name: "a leader without followers changes the voters",
             observers: 1,
-            begun: DESERTED,
+            begun: LEADER_ISOLATED,
             budget: Budget { changes: 2, ..timeouts(1) },
             ..THREE
         },
@@ -147,10 +148,10 @@ pub fn for_bug(bug: &str) -> Bounds {
     let (begun, budget): (&[Begun], Budget) = match bug {
         "VoteNotDurable" => (&[], Budget { crashes: 1, ..timeouts(2) }),
         // The follower must not immediately receive the newer frame too.
-        "CommitOfOlderEpoch" => (RIVALS_AGAIN, Budget { late: 1, ..timeouts(1) }),
-        "TruncateCommitted" => (RIVALS, NOTHING),
-        "ObserverCounted" => (DESERTED, Budget { entries: 1, ..NOTHING }),
-        "OverlappingVoterChanges" => (DESERTED, Budget { changes: 2, ..NOTHING }),
+        "CommitOfOlderEpoch" => (LEADER_REELECTED, Budget { late: 1, ..timeouts(1) }),
+        "TruncateCommitted" => (TWO_LEADERS, NOTHING),
+        "ObserverCounted" => (LEADER_ISOLATED, Budget { entries: 1, ..NOTHING }),
+        "OverlappingVoterChanges" => (LEADER_ISOLATED, Budget { changes: 2, ..NOTHING }),
         "DirectoryIdIgnored" => (&[], Budget { lost_disks: 1, entries: 2, ..timeouts(1) }),
         "LeaderTruncates" => (REPLACED, Budget { entries: 1, ..NOTHING }),
         _ => (&[], Budget { entries: 2, ..timeouts(2) }),

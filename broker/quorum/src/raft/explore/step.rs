@@ -5,8 +5,8 @@ use std::rc::Rc;
 use super::super::Voter;
 use super::super::message::{Call, Request};
 use super::bounds::{Bounds, Budget};
-use super::replica::{Replica, Said, voter};
-use super::timeless::REQUEST_TIMEOUT;
+use super::clock::REQUEST_TIMEOUT;
+use super::replica::{Payload, Replica, voter};
 use super::world::World;
 use crate::node::VoterChange;
 use crate::record::MetadataRecord;
@@ -17,7 +17,7 @@ pub(super) enum Step {
     /// Delivers a message, with an immediate or delayed response.
     Deliver {
         index: usize,
-        late_answer: bool,
+        late_response: bool,
     },
     /// Delays a message.
     Delay {
@@ -28,13 +28,13 @@ pub(super) enum Step {
         index: usize,
     },
     /// A node retries a request whose response was lost.
-    AskAgain(i32),
+    Retry(i32),
     TimeOut(i32),
     Append(i32),
     Restart(i32),
     LoseDisk(i32),
     Change(i32, VoterChange),
-    HandOver(i32),
+    Resign(i32),
     Compact(i32),
 }
 
@@ -44,9 +44,9 @@ impl World {
         let left = &self.left;
         let mut steps = Vec::new();
         for (index, message) in self.network.iter().enumerate() {
-            steps.push(Step::Deliver { index, late_answer: false });
-            if left.late > 0 && matches!(message.said, Said::Request(_)) {
-                steps.push(Step::Deliver { index, late_answer: true });
+            steps.push(Step::Deliver { index, late_response: false });
+            if left.late > 0 && matches!(message.payload, Payload::Request(_)) {
+                steps.push(Step::Deliver { index, late_response: true });
             }
             if left.late > 0 && !message.late {
                 steps.push(Step::Delay { index });
@@ -69,12 +69,12 @@ impl World {
                 steps.push(step);
             }
         };
-        may(1, self.waits_in_vain(node), Step::AskAgain(node));
+        may(1, self.awaits_lost_response(node), Step::Retry(node));
         may(left.timeouts, leads || raft.can_campaign(), Step::TimeOut(node));
         may(left.entries, raft.is_active(), Step::Append(node));
         may(left.crashes, true, Step::Restart(node));
         may(left.lost_disks, true, Step::LoseDisk(node));
-        may(left.handovers, leads, Step::HandOver(node));
+        may(left.handovers, leads, Step::Resign(node));
         let compacts = raft.high_watermark() > raft.log().snapshot().offset;
         may(left.snapshots, compacts, Step::Compact(node));
         if !raft.is_active() {
@@ -93,14 +93,16 @@ impl World {
     pub(super) fn describe(&self, step: Step) -> String {
         let message = |index: usize| {
             let message = &self.network[index];
-            let what = match &message.said {
-                Said::Request(request) => format!("{:?} in epoch {}", request.call, request.epoch),
-                Said::Response(response) => format!("{:?}", response.answer),
+            let what = match &message.payload {
+                Payload::Request(request) => {
+                    format!("{:?} in epoch {}", request.call, request.epoch)
+                }
+                Payload::Response(response) => format!("{:?}", response.answer),
             };
             format!("from {} to {}: {what}", message.from, message.to)
         };
         match step {
-            Step::Deliver { index, late_answer: false } => format!("arrives {}", message(index)),
+            Step::Deliver { index, late_response: false } => format!("arrives {}", message(index)),
             Step::Deliver { index, .. } => format!("is answered late {}", message(index)),
             Step::Delay { index } => format!("is late {}", message(index)),
             Step::FailAt { index } => format!("the power fails at what comes {}", message(index)),
@@ -112,26 +114,26 @@ impl World {
         let mut world = self.clone();
         spend(&mut world.left, step);
         world.take(bounds, step)?;
-        world.tidy();
+        world.normalize();
         Ok(world)
     }
 
     fn take(&mut self, bounds: &Bounds, step: Step) -> Result<(), String> {
         match step {
-            Step::Deliver { index, late_answer } => {
+            Step::Deliver { index, late_response } => {
                 let message = self.network.remove(index);
                 let (from, id) = (message.from, message.id);
-                self.act(message.to, late_answer, |raft| match message.said {
-                    Said::Request(request) => raft.request(0, from, id, &request),
-                    Said::Response(response) => raft.response(0, from, id, response),
+                self.act(message.to, late_response, |raft| match message.payload {
+                    Payload::Request(request) => raft.request(0, from, id, &request),
+                    Payload::Response(response) => raft.response(0, from, id, response),
                 })
             }
             Step::Delay { index } => {
                 self.network[index].late = true;
-                self.ask_again_for(index)
+                self.retry_request(index)
             }
             Step::FailAt { index } => self.fail_at(bounds, index),
-            Step::AskAgain(node) => self.act(node, false, |raft| raft.tick(REQUEST_TIMEOUT)),
+            Step::Retry(node) => self.act(node, false, |raft| raft.tick(REQUEST_TIMEOUT)),
             Step::TimeOut(node) => self.time_out(node),
             Step::Append(node) => {
                 // Make each entry unique.
@@ -154,9 +156,9 @@ impl World {
             }
             Step::Change(node, change) => self.act(node, false, |raft| {
                 // A rejection is a valid outcome.
-                let _refused = raft.change_voters(0, change).is_err();
+                let _rejected = raft.change_voters(0, change).is_err();
             }),
-            Step::HandOver(node) => self.act(node, false, |raft| raft.resign(0)),
+            Step::Resign(node) => self.act(node, false, |raft| raft.resign(0)),
             Step::Compact(node) => {
                 Rc::make_mut(&mut self.replicas[node as usize]).compact();
                 Ok(())
@@ -165,10 +167,10 @@ impl World {
     }
 
     /// Makes the sender abandon a delayed fetch.
-    fn ask_again_for(&mut self, index: usize) -> Result<(), String> {
+    fn retry_request(&mut self, index: usize) -> Result<(), String> {
         let message = &self.network[index];
-        match &message.said {
-            Said::Request(Request {
+        match &message.payload {
+            Payload::Request(Request {
                 call: Call::Fetch { .. } | Call::FetchSnapshot { .. },
                 ..
             }) if message.id == 1 => {
@@ -186,9 +188,9 @@ impl World {
         let before = Replica::clone(&self.replicas[node]);
         let mut replica = before.clone();
         let (from, id) = (message.from, message.id);
-        let outcome = replica.handle(&[], |raft| match message.said {
-            Said::Request(request) => raft.request(0, from, id, &request),
-            Said::Response(response) => raft.response(0, from, id, response),
+        let outcome = replica.handle(&[], |raft| match message.payload {
+            Payload::Request(request) => raft.request(0, from, id, &request),
+            Payload::Response(response) => raft.response(0, from, id, response),
         })?;
         drop(outcome);
         let mut after = Replica { saved: replica.saved, voted: replica.voted, ..before };
@@ -200,7 +202,7 @@ impl World {
 
 fn spend(left: &mut Budget, step: Step) {
     let from = match step {
-        Step::Deliver { late_answer: false, .. } | Step::AskAgain(_) => return,
+        Step::Deliver { late_response: false, .. } | Step::Retry(_) => return,
         Step::Deliver { .. } | Step::Delay { .. } => &mut left.late,
         Step::FailAt { .. } => &mut left.power_losses,
         Step::TimeOut(_) => &mut left.timeouts,
@@ -208,7 +210,7 @@ fn spend(left: &mut Budget, step: Step) {
         Step::Restart(_) => &mut left.crashes,
         Step::LoseDisk(_) => &mut left.lost_disks,
         Step::Change(..) => &mut left.changes,
-        Step::HandOver(_) => &mut left.handovers,
+        Step::Resign(_) => &mut left.handovers,
         Step::Compact(_) => &mut left.snapshots,
     };
     *from = from.saturating_sub(1);

@@ -7,8 +7,8 @@ use super::super::message::{Answer, Call, Request};
 use super::super::state::Role;
 use super::super::{Raft, Voter};
 use super::bounds::{Bounds, Budget};
-use super::replica::{Replica, Said, voter};
-use super::timeless::ROLE_TIMEOUT;
+use super::clock::ROLE_TIMEOUT;
+use super::replica::{Payload, Replica, voter};
 use crate::log::Frame;
 
 /// Maximum messages per step. More would indicate an infinite exchange.
@@ -20,7 +20,7 @@ pub(super) struct Message {
     pub(super) from: i32,
     pub(super) to: i32,
     pub(super) id: u64,
-    pub(super) said: Said,
+    pub(super) payload: Payload,
     /// Whether it may arrive at any time, even after the request was abandoned.
     pub(super) late: bool,
 }
@@ -47,7 +47,7 @@ impl World {
             leaders: BTreeMap::new(),
             left: bounds.budget,
         };
-        world.tidy();
+        world.normalize();
         world
     }
 
@@ -63,7 +63,7 @@ impl World {
         self.handle(node, input, &mut arriving)?;
         for _ in 0..MAX_CONCURRENT {
             let Some(message) = arriving.pop_front() else { return Ok(()) };
-            if late && matches!(message.said, Said::Response(_)) {
+            if late && matches!(message.payload, Payload::Response(_)) {
                 late = false;
                 self.network.push(Message { late: true, ..message });
                 continue;
@@ -78,12 +78,12 @@ impl World {
         message: Message,
         arriving: &mut VecDeque<Message>,
     ) -> Result<(), String> {
-        let Message { from, to, id, said, .. } = message;
+        let Message { from, to, id, payload, .. } = message;
         self.handle(
             to,
-            |raft| match said {
-                Said::Request(request) => raft.request(0, from, id, &request),
-                Said::Response(response) => raft.response(0, from, id, response),
+            |raft| match payload {
+                Payload::Request(request) => raft.request(0, from, id, &request),
+                Payload::Response(response) => raft.response(0, from, id, response),
             },
             arriving,
         )
@@ -99,8 +99,8 @@ impl World {
         let replica = Rc::make_mut(&mut self.replicas[node as usize]);
         let outcome = replica.handle(&history, input)?;
         self.check(node, outcome.committed)?;
-        for (to, id, said) in outcome.said {
-            let message = Message { from: node, to, id, said, late: false };
+        for (to, id, payload) in outcome.messages {
+            let message = Message { from: node, to, id, payload, late: false };
             if self.is_immediate(&message) {
                 arriving.push_back(message);
             } else {
@@ -112,9 +112,9 @@ impl World {
 
     /// Returns `true` for responses and for a leader's probes of observers.
     fn is_immediate(&self, message: &Message) -> bool {
-        match &message.said {
-            Said::Response(_) => true,
-            Said::Request(request) => {
+        match &message.payload {
+            Payload::Response(_) => true,
+            Payload::Request(request) => {
                 let pre_vote = matches!(request.call, Call::Vote { pre_vote: true, .. });
                 pre_vote && self.raft(message.from).leadership().is_some()
             }
@@ -130,7 +130,7 @@ impl World {
     }
 
     /// Normalizes the clocks and drops messages that can have no effect.
-    pub(super) fn tidy(&mut self) {
+    pub(super) fn normalize(&mut self) {
         for replica in &mut self.replicas {
             // Only a replica that has changed has a clock that moved or new requests.
             if Rc::get_mut(replica).is_some() || replica.raft.now != 0 {
@@ -141,7 +141,7 @@ impl World {
             self.rename_requests(node);
         }
         let network = std::mem::take(&mut self.network);
-        self.network = network.into_iter().filter(|message| self.matters(message)).collect();
+        self.network = network.into_iter().filter(|message| self.has_effect(message)).collect();
     }
 
     /// The fetch that a node waits for gets the id 1, all its others get 0.
@@ -156,8 +156,8 @@ impl World {
             }
         }
         for message in &mut self.network {
-            let asks = matches!(message.said, Said::Request(_));
-            if (if asks { message.from } else { message.to }) == node {
+            let is_request = matches!(message.payload, Payload::Request(_));
+            if (if is_request { message.from } else { message.to }) == node {
                 message.id = renamed(message.id);
             }
         }
@@ -176,8 +176,8 @@ impl World {
 
     /// Returns whether a message can still have an effect or was budgeted as late. Dropping others
     /// is ordinary message loss.
-    fn matters(&self, message: &Message) -> bool {
-        let Said::Request(request) = &message.said else { return true };
+    fn has_effect(&self, message: &Message) -> bool {
+        let Payload::Request(request) = &message.payload else { return true };
         let (sender, receiver) = (self.raft(message.from), self.raft(message.to));
         if message.late {
             return request.epoch >= receiver.epoch();
@@ -187,8 +187,8 @@ impl World {
         }
         let same_epoch = request.epoch == sender.epoch();
         match &request.call {
-            Call::Vote { pre_vote: asked, .. } => {
-                matches!(&sender.role, Role::Campaign { pre_vote, .. } if pre_vote == asked)
+            Call::Vote { pre_vote: requested, .. } => {
+                matches!(&sender.role, Role::Campaign { pre_vote, .. } if pre_vote == requested)
                     && same_epoch
             }
             Call::BeginEpoch => {
@@ -206,7 +206,7 @@ impl World {
 
     /// Returns whether a follower awaits a lost response or has no contact, or a leader is unknown
     /// to some voters.
-    pub(super) fn waits_in_vain(&self, node: i32) -> bool {
+    pub(super) fn awaits_lost_response(&self, node: i32) -> bool {
         let raft = self.raft(node);
         if raft.leadership().is_some() {
             let announced = |to: i32| {
@@ -227,18 +227,18 @@ impl World {
         let Some(outstanding) = raft.fetcher.outstanding.filter(|_| fetches) else {
             return fetches;
         };
-        let on_its_way = self.network.iter().any(|message| match &message.said {
-            Said::Request(Request { call, .. }) => {
+        let on_its_way = self.network.iter().any(|message| match &message.payload {
+            Payload::Request(Request { call, .. }) => {
                 let fetch = matches!(call, Call::Fetch { .. } | Call::FetchSnapshot { .. });
                 fetch && message.from == node && message.id == 1
             }
-            Said::Response(response) => {
+            Payload::Response(response) => {
                 let fetch = !matches!(response.answer, Answer::Vote { .. } | Answer::Noted);
                 fetch && message.to == node && message.id == 1
             }
         });
-        let asked = self.raft(outstanding.to).leadership();
-        let parked = asked.and_then(|of| of.parked.get(&raft.me()));
+        let requested = self.raft(outstanding.to).leadership();
+        let parked = requested.and_then(|of| of.parked.get(&raft.me()));
         !on_its_way && parked.is_none_or(|parked| parked.id != 1)
     }
 

@@ -13,73 +13,73 @@ fn remove(id: i32) -> VoterChange {
 }
 
 /// Requests a change and returns its result, if already known.
-fn change(one: &mut One, change: VoterChange) -> Option<Changed> {
-    one.effects.clear();
-    match one.raft.change_voters(one.now, change) {
+fn change(replica: &mut TestReplica, change: VoterChange) -> Option<Changed> {
+    replica.effects.clear();
+    match replica.raft.change_voters(replica.now, change) {
         Err(error) => Some(Err(error)),
         Ok(()) => {
-            one.run();
-            result(one)
+            replica.run();
+            result(replica)
         }
     }
 }
 
-fn result(one: &One) -> Option<Changed> {
-    one.effects.iter().find_map(|effect| match effect {
+fn result(replica: &TestReplica) -> Option<Changed> {
+    replica.effects.iter().find_map(|effect| match effect {
         Effect::VotersChanged(result) => Some(result.clone()),
         _ => None,
     })
 }
 
 /// An active leader with an observer, which answers whether it votes.
-fn with_observer(answer: Option<Answer>) -> One {
-    let mut one = One::active(&ALL);
-    one.fetched(7);
-    let asked = one.effects.iter().find_map(|effect| match effect {
+fn with_observer(answer: Option<Answer>) -> TestReplica {
+    let mut replica = TestReplica::active(&ALL);
+    replica.fetched(7);
+    let requested = replica.effects.iter().find_map(|effect| match effect {
         Effect::Request { to: 7, id, request } if request.call == pre_vote(1, 2) => Some(*id),
         _ => None,
     });
     if let Some(answer) = answer {
         let response = Response { from: voter(7), epoch: 1, leader: Some(0), answer };
-        one.raft.response(one.now, 7, asked.unwrap(), response);
-        one.run();
+        replica.raft.response(replica.now, 7, requested.unwrap(), response);
+        replica.run();
     }
-    one
+    replica
 }
 
-fn ids(one: &One) -> Vec<i32> {
-    one.raft.voters().current().iter().map(|voter| voter.id).collect()
+fn ids(replica: &TestReplica) -> Vec<i32> {
+    replica.raft.voters().current().iter().map(|voter| voter.id).collect()
 }
 
 #[test]
 fn adds_voter_once_new_majority_is_online() {
-    let mut one = with_observer(Some(no(true)));
-    assert_eq!(change(&mut one, ADD), None);
-    one.fetched(1);
-    assert_eq!((result(&one), ids(&one)), (None, vec![0, 1, 2]), "two of four");
-    one.fetched(7);
-    assert_eq!((result(&one), ids(&one)), (Some(Ok(3)), vec![0, 1, 2, 7]));
-    assert_eq!(one.raft.high_watermark(), 2);
-    one.fetched(7);
-    assert_eq!(one.raft.high_watermark(), 2, "two of four");
-    one.fetched(1);
-    assert_eq!(one.raft.high_watermark(), 3);
+    let mut replica = with_observer(Some(no(true)));
+    assert_eq!(change(&mut replica, ADD), None);
+    replica.fetched(1);
+    assert_eq!((result(&replica), ids(&replica)), (None, vec![0, 1, 2]), "two of four");
+    replica.fetched(7);
+    assert_eq!((result(&replica), ids(&replica)), (Some(Ok(3)), vec![0, 1, 2, 7]));
+    assert_eq!(replica.raft.high_watermark(), 2);
+    replica.fetched(7);
+    assert_eq!(replica.raft.high_watermark(), 2, "two of four");
+    replica.fetched(1);
+    assert_eq!(replica.raft.high_watermark(), 3);
 }
 
 #[test]
 fn new_voter_counts_for_check_quorum_immediately() {
-    let mut one = with_observer(Some(no(true)));
+    let mut replica = with_observer(Some(no(true)));
     // Voter 2 stays silent, so the new majority needs the observer.
     for _ in 0..4 {
-        one.wait(one.raft.timing.fetch_timeout_ms / 2);
-        one.fetched(1);
-        one.fetched(7);
+        replica.wait(replica.raft.timing.fetch_timeout_ms / 2);
+        replica.fetched(1);
+        replica.fetched(7);
     }
-    assert_eq!(change(&mut one, ADD), None);
-    one.fetched(1);
-    one.fetched(7);
-    one.wait(1);
-    assert_eq!((one.raft.leader(), ids(&one)), (Some(0), vec![0, 1, 2, 7]));
+    assert_eq!(change(&mut replica, ADD), None);
+    replica.fetched(1);
+    replica.fetched(7);
+    replica.wait(1);
+    assert_eq!((replica.raft.leader(), ids(&replica)), (Some(0), vec![0, 1, 2, 7]));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn rejects_invalid_changes_immediately() {
     use ChangeVotersError as Error;
     let other_disk = Voter { id: 1, directory_id: Uuid([99; 16]) };
     let no_disk = Voter { id: 7, directory_id: Uuid::ZERO };
-    for (asked, error) in [
+    for (requested, error) in [
         (VoterChange::Add(voter(1)), Error::Duplicate(1)),
         (VoterChange::Add(other_disk), Error::Duplicate(1)),
         (VoterChange::Add(voter(8)), Error::NotCaughtUp(8)),
@@ -95,55 +95,55 @@ fn rejects_invalid_changes_immediately() {
         (remove(7), Error::Unknown(7)),
         (VoterChange::Remove(other_disk), Error::Unknown(1)),
     ] {
-        let mut one = with_observer(Some(no(true)));
-        assert_eq!(change(&mut one, asked), Some(Err(error)), "{asked:?}");
+        let mut replica = with_observer(Some(no(true)));
+        assert_eq!(change(&mut replica, requested), Some(Err(error)), "{requested:?}");
     }
-    assert_eq!(change(&mut One::active(&[0]), remove(0)), Some(Err(Error::Size)));
-    let mut follower = One::following(&ALL, 2, 5);
+    assert_eq!(change(&mut TestReplica::active(&[0]), remove(0)), Some(Err(Error::Size)));
+    let mut follower = TestReplica::following(&ALL, 2, 5);
     assert_eq!(change(&mut follower, ADD), Some(Err(Error::NotLeader { leader: Some(2) })));
-    let mut new = One::leading(&ALL);
+    let mut new = TestReplica::leading(&ALL);
     assert_eq!(change(&mut new, remove(1)), Some(Err(Error::Busy)), "nothing committed yet");
 }
 
 #[test]
-fn an_observer_becomes_a_voter_only_when_it_would_vote() {
+fn promotes_observer_only_if_it_can_vote() {
     let never = Answer::Refused(Refusal::OtherReplica);
-    let mut one = with_observer(Some(never));
-    let refused = Some(Err(ChangeVotersError::NeverVotes(7)));
-    assert_eq!(change(&mut one, ADD), refused);
+    let mut replica = with_observer(Some(never));
+    let rejected = Some(Err(ChangeVotersError::NeverVotes(7)));
+    assert_eq!(change(&mut replica, ADD), rejected);
     // It is probed again, since it may have restarted as a controller.
-    one.fetched(7);
-    assert_eq!(one.campaigned(), [(7, true)]);
+    replica.fetched(7);
+    assert_eq!(replica.campaigned(), [(7, true)]);
     let mut silent = with_observer(None);
     assert_eq!(change(&mut silent, ADD), Some(Err(ChangeVotersError::NotCaughtUp(7))));
 }
 
 #[test]
-fn an_observer_that_is_far_behind_does_not_become_a_voter() {
-    let mut one = with_observer(Some(no(true)));
+fn does_not_promote_lagging_observer() {
+    let mut replica = with_observer(Some(no(true)));
     for _ in 0..=crate::raft::MAX_NEW_VOTER_LAG {
-        one.raft.append(vec![MetadataRecord::ProducerIds { next_producer_id: 0 }]).unwrap();
+        replica.raft.append(vec![MetadataRecord::ProducerIds { next_producer_id: 0 }]).unwrap();
     }
-    one.run();
-    assert_eq!(change(&mut one, ADD), Some(Err(ChangeVotersError::NotCaughtUp(7))));
+    replica.run();
+    assert_eq!(change(&mut replica, ADD), Some(Err(ChangeVotersError::NotCaughtUp(7))));
 }
 
 /// One of three voters has died undetected. Removing another would lose the quorum.
 #[test]
-fn a_voter_that_the_quorum_needs_is_not_removed() {
-    let mut one = One::active(&ALL);
-    assert_eq!(change(&mut one, remove(1)), None);
-    one.fetched(1);
-    one.wait(1000);
-    one.fetched(1);
-    assert_eq!(result(&one), None);
-    one.wait(1000);
-    let refused = ChangeVotersError::NoMajority { live: 1, needed: 2 };
-    assert_eq!((result(&one), ids(&one)), (Some(Err(refused)), vec![0, 1, 2]));
+fn rejects_removal_that_breaks_quorum() {
+    let mut replica = TestReplica::active(&ALL);
+    assert_eq!(change(&mut replica, remove(1)), None);
+    replica.fetched(1);
+    replica.wait(1000);
+    replica.fetched(1);
+    assert_eq!(result(&replica), None);
+    replica.wait(1000);
+    let rejected = ChangeVotersError::NoMajority { live: 1, needed: 2 };
+    assert_eq!((result(&replica), ids(&replica)), (Some(Err(rejected)), vec![0, 1, 2]));
     // The dead voter can be removed.
-    assert_eq!(change(&mut one, remove(2)), None);
-    one.fetched(1);
-    assert_eq!((result(&one), ids(&one)), (Some(Ok(3)), vec![0, 1]));
+    assert_eq!(change(&mut replica, remove(2)), None);
+    replica.fetched(1);
+    assert_eq!((result(&replica), ids(&replica)), (Some(Ok(3)), vec![0, 1]));
 }
 
 /// Nodes 3 and 4 never started and have no directory ids. Either can be removed first.
@@ -151,79 +151,79 @@ fn a_voter_that_the_quorum_needs_is_not_removed() {
 fn never_started_voter_counts_as_absent() {
     let unnamed = |id| Voter { id, directory_id: Uuid::ZERO };
     let set = VoterSet::new([voter(0)].into_iter().chain((1..5).map(unnamed)));
-    let mut one = One::among(set, HardState::default(), &[]);
-    one.wait(2000);
+    let mut replica = TestReplica::among(set, HardState::default(), &[]);
+    replica.wait(2000);
     for pre_vote in [true, false] {
-        [1, 2].into_iter().for_each(|from| one.reply(from, None, yes(pre_vote)));
+        [1, 2].into_iter().for_each(|from| replica.reply(from, None, yes(pre_vote)));
     }
-    let all_fetch = |one: &mut One| {
-        [1, 2, 1, 2].into_iter().for_each(|from| drop(one.fetched(from)));
+    let all_fetch = |replica: &mut TestReplica| {
+        [1, 2, 1, 2].into_iter().for_each(|from| drop(replica.fetched(from)));
     };
-    all_fetch(&mut one);
-    assert!(one.raft.is_active());
-    let named = one.raft.voters().current().iter().filter(|of| !of.directory_id.is_zero());
+    all_fetch(&mut replica);
+    assert!(replica.raft.is_active());
+    let named = replica.raft.voters().current().iter().filter(|of| !of.directory_id.is_zero());
     assert_eq!(named.map(|of| of.id).collect::<Vec<_>>(), ALL);
 
-    assert_eq!(change(&mut one, VoterChange::Remove(unnamed(4))), None);
-    one.fetched(1);
-    assert_eq!((result(&one), ids(&one).len()), (None, 5), "two of four");
-    all_fetch(&mut one);
-    assert_eq!((result(&one), ids(&one)), (Some(Ok(3)), vec![0, 1, 2, 3]));
-    assert_eq!(change(&mut one, VoterChange::Remove(unnamed(3))), None);
-    one.fetched(1);
-    assert_eq!((result(&one), ids(&one)), (Some(Ok(4)), vec![0, 1, 2]));
+    assert_eq!(change(&mut replica, VoterChange::Remove(unnamed(4))), None);
+    replica.fetched(1);
+    assert_eq!((result(&replica), ids(&replica).len()), (None, 5), "two of four");
+    all_fetch(&mut replica);
+    assert_eq!((result(&replica), ids(&replica)), (Some(Ok(3)), vec![0, 1, 2, 3]));
+    assert_eq!(change(&mut replica, VoterChange::Remove(unnamed(3))), None);
+    replica.fetched(1);
+    assert_eq!((result(&replica), ids(&replica)), (Some(Ok(4)), vec![0, 1, 2]));
 }
 
 /// Node 1 has a new disk, but the voter set names the lost one.
 #[test]
 fn new_directory_does_not_count_as_old_voter() {
     let new_disk = Voter { id: 1, directory_id: Uuid([99; 16]) };
-    let mut one = One::active(&ALL);
-    assert_eq!(change(&mut one, remove(2)), None);
-    one.ask_as(new_disk, 1, fetch(2, 1));
-    assert_eq!((result(&one), ids(&one)), (None, vec![0, 1, 2]));
-    one.wait(2000);
-    let refused = ChangeVotersError::NoMajority { live: 1, needed: 2 };
-    assert_eq!(result(&one), Some(Err(refused)));
+    let mut replica = TestReplica::active(&ALL);
+    assert_eq!(change(&mut replica, remove(2)), None);
+    replica.request_as(new_disk, 1, fetch(2, 1));
+    assert_eq!((result(&replica), ids(&replica)), (None, vec![0, 1, 2]));
+    replica.wait(2000);
+    let rejected = ChangeVotersError::NoMajority { live: 1, needed: 2 };
+    assert_eq!(result(&replica), Some(Err(rejected)));
 }
 
 #[test]
-fn one_change_at_a_time() {
-    let mut one = One::active(&[0, 1, 2, 3]);
+fn rejects_concurrent_voter_changes() {
+    let mut replica = TestReplica::active(&[0, 1, 2, 3]);
     let busy = Some(Err(ChangeVotersError::Busy));
-    assert_eq!(change(&mut one, remove(3)), None);
-    assert_eq!(change(&mut one, remove(2)), busy, "the first waits for voters");
-    one.fetched(1);
-    assert_eq!(result(&one), Some(Ok(3)));
-    assert_eq!(change(&mut one, remove(2)), busy, "the first is not committed");
-    one.fetched(1);
-    assert_eq!(change(&mut one, remove(2)), None);
+    assert_eq!(change(&mut replica, remove(3)), None);
+    assert_eq!(change(&mut replica, remove(2)), busy, "the first waits for voters");
+    replica.fetched(1);
+    assert_eq!(result(&replica), Some(Ok(3)));
+    assert_eq!(change(&mut replica, remove(2)), busy, "the first is not committed");
+    replica.fetched(1);
+    assert_eq!(change(&mut replica, remove(2)), None);
 }
 
 #[test]
-fn a_leader_that_removes_itself_leads_until_that_is_committed() {
-    let mut one = One::active(&ALL);
-    assert_eq!(change(&mut one, remove(0)), None);
-    one.fetched(1);
-    one.fetched(2);
-    assert_eq!(result(&one), Some(Ok(3)));
-    one.fetched(1);
-    assert_eq!((one.raft.high_watermark(), one.raft.leader()), (2, Some(0)), "one of two");
-    one.fetched(2);
-    assert_eq!((one.raft.high_watermark(), one.raft.leader()), (3, None));
-    one.effects.clear();
-    one.wait(10_000);
-    assert_eq!(one.campaigned(), [], "it is no voter any more");
+fn removed_leader_leads_until_removal_commits() {
+    let mut replica = TestReplica::active(&ALL);
+    assert_eq!(change(&mut replica, remove(0)), None);
+    replica.fetched(1);
+    replica.fetched(2);
+    assert_eq!(result(&replica), Some(Ok(3)));
+    replica.fetched(1);
+    assert_eq!((replica.raft.high_watermark(), replica.raft.leader()), (2, Some(0)), "one of two");
+    replica.fetched(2);
+    assert_eq!((replica.raft.high_watermark(), replica.raft.leader()), (3, None));
+    replica.effects.clear();
+    replica.wait(10_000);
+    assert_eq!(replica.campaigned(), [], "it is no voter any more");
 }
 
 #[test]
-fn a_change_ends_with_the_leadership() {
-    let mut one = One::active(&ALL);
-    assert_eq!(change(&mut one, remove(1)), None);
-    one.ask(2, 9, Call::BeginEpoch);
-    one.wait(3000);
-    assert_eq!((result(&one), ids(&one)), (None, vec![0, 1, 2]));
-    assert!(one.effects.iter().any(|effect| matches!(effect, Effect::Deposed)));
+fn voter_change_fails_on_leadership_loss() {
+    let mut replica = TestReplica::active(&ALL);
+    assert_eq!(change(&mut replica, remove(1)), None);
+    replica.request(2, 9, Call::BeginEpoch);
+    replica.wait(3000);
+    assert_eq!((result(&replica), ids(&replica)), (None, vec![0, 1, 2]));
+    assert!(replica.effects.iter().any(|effect| matches!(effect, Effect::Deposed)));
 }
 
 /// The voter set tracks appends, truncation and compaction.

@@ -24,26 +24,26 @@ pub(super) fn entry(offset: u64, epoch: i32) -> Frame {
 }
 
 /// A replica with a disk that never fails and a clock that the test moves.
-pub(super) struct One {
+pub(super) struct TestReplica {
     pub(super) raft: Raft,
     pub(super) now: u64,
     /// Emitted effects, excluding log operations.
     pub(super) effects: Vec<Effect>,
-    asked: u64,
+    requested: u64,
 }
 
-impl One {
+impl TestReplica {
     /// Node 0 of these voters with an empty log.
     pub(super) fn new(voters: &[i32]) -> Self {
         Self::opened(voters, HardState::default(), &[])
     }
 
-    /// As [`One::new`], with a state and one frame of each of these epochs.
+    /// As [`TestReplica::new`], with a state and one frame of each of these epochs.
     pub(super) fn opened(voters: &[i32], state: HardState, epochs: &[i32]) -> Self {
         Self::among(VoterSet::new(voters.iter().map(|id| voter(*id))), state, epochs)
     }
 
-    /// As [`One::opened`], among voters whose disks need not be known.
+    /// As [`TestReplica::opened`], among voters whose disks need not be known.
     pub(super) fn among(set: VoterSet, state: HardState, epochs: &[i32]) -> Self {
         let frames = (0..).zip(epochs.iter().copied());
         let log = LogView::new(0, SnapshotId::default(), frames, epochs.len() as u64);
@@ -57,14 +57,14 @@ impl One {
             seed: 1,
         };
         let raft = Raft::new(config, state, log, VoterHistory::new(None, set), 0);
-        Self { raft, now: 0, effects: Vec::new(), asked: 0 }
+        Self { raft, now: 0, effects: Vec::new(), requested: 0 }
     }
 
     /// Creates a leader of epoch 1 from which no follower has fetched.
     pub(super) fn leading(voters: &[i32]) -> Self {
-        let mut one = Self::new(voters);
-        one.lead();
-        one
+        let mut replica = Self::new(voters);
+        replica.lead();
+        replica
     }
 
     /// Asks for votes, and gets them all.
@@ -80,22 +80,22 @@ impl One {
 
     /// Creates a leader whose followers have caught up.
     pub(super) fn active(voters: &[i32]) -> Self {
-        let mut one = Self::leading(voters);
+        let mut replica = Self::leading(voters);
         for _ in 0..2 {
-            for peer in one.raft.peers() {
-                one.fetched(peer);
+            for peer in replica.raft.peers() {
+                replica.fetched(peer);
             }
         }
-        assert!(one.raft.is_active());
-        one.effects.clear();
-        one
+        assert!(replica.raft.is_active());
+        replica.effects.clear();
+        replica
     }
 
     pub(super) fn following(voters: &[i32], leader: i32, epoch: i32) -> Self {
-        let mut one = Self::new(voters);
-        assert_eq!(one.ask(leader, epoch, Call::BeginEpoch), Some(Answer::Noted));
-        assert_eq!(one.raft.leader(), Some(leader));
-        one
+        let mut replica = Self::new(voters);
+        assert_eq!(replica.request(leader, epoch, Call::BeginEpoch), Some(Answer::Noted));
+        assert_eq!(replica.raft.leader(), Some(leader));
+        replica
     }
 
     fn run(&mut self) {
@@ -119,23 +119,23 @@ impl One {
     }
 
     /// Sends a voter's request and returns the immediate response, if any.
-    pub(super) fn ask(&mut self, from: i32, epoch: i32, call: Call) -> Option<Answer> {
-        self.ask_as(voter(from), epoch, call).map(|response| response.answer)
+    pub(super) fn request(&mut self, from: i32, epoch: i32, call: Call) -> Option<Answer> {
+        self.request_as(voter(from), epoch, call).map(|response| response.answer)
     }
 
-    pub(super) fn ask_as(&mut self, from: Voter, epoch: i32, call: Call) -> Option<Response> {
+    pub(super) fn request_as(&mut self, from: Voter, epoch: i32, call: Call) -> Option<Response> {
         let to_directory = voter(0).directory_id;
         let request = Request { cluster_id: "c".into(), from, to_directory, epoch, call };
         let before = self.effects.len();
-        self.asked += 1;
-        let asked = self.asked;
-        self.raft.request(self.now, from.id, asked, &request);
+        self.requested += 1;
+        let requested = self.requested;
+        self.raft.request(self.now, from.id, requested, &request);
         self.run();
         self.effects[before..].iter().find_map(|effect| match effect {
             Effect::Response { to, id, response }
             | Effect::ServeFrames { to, id, response, .. }
             | Effect::ServeSnapshot { to, id, response, .. }
-                if (*to, *id) == (from.id, asked) =>
+                if (*to, *id) == (from.id, requested) =>
             {
                 Some(response.clone())
             }
@@ -171,7 +171,7 @@ impl One {
     /// Sends a fetch at the log end.
     pub(super) fn fetched(&mut self, from: i32) -> Option<Answer> {
         let (offset, last_epoch) = (self.raft.log().end(), self.raft.log().last_epoch());
-        self.ask(from, self.raft.epoch(), fetch(offset, last_epoch))
+        self.request(from, self.raft.epoch(), fetch(offset, last_epoch))
     }
 
     /// Returns the requests sent since the last call.

@@ -5,19 +5,19 @@ use super::*;
 const ALL: [i32; 3] = [0, 1, 2];
 
 /// Creates a replica in epoch 5 with frames of epochs 1 and 3.
-fn of_epoch_5(voted_for: Option<i32>) -> One {
-    One::opened(&ALL, HardState { epoch: 5, voted_for: voted_for.map(voter) }, &[1, 3])
+fn of_epoch_5(voted_for: Option<i32>) -> TestReplica {
+    TestReplica::opened(&ALL, HardState { epoch: 5, voted_for: voted_for.map(voter) }, &[1, 3])
 }
 
 #[test]
-fn the_log_of_a_candidate_must_not_be_behind() {
+fn rejects_candidate_with_stale_log() {
     for (last_epoch, end_offset, granted) in
         [(3, 2, true), (3, 3, true), (4, 1, true), (3, 1, false), (2, 9, false), (0, 0, false)]
     {
-        for asked in [true, false] {
-            let call = Call::Vote { pre_vote: asked, last_epoch, end_offset };
-            let answer = of_epoch_5(None).ask(1, 5, call);
-            assert_eq!(answer, Some(Answer::Vote { pre_vote: asked, granted }), "{last_epoch}");
+        for requested in [true, false] {
+            let call = Call::Vote { pre_vote: requested, last_epoch, end_offset };
+            let answer = of_epoch_5(None).request(1, 5, call);
+            assert_eq!(answer, Some(Answer::Vote { pre_vote: requested, granted }), "{last_epoch}");
         }
     }
 }
@@ -32,8 +32,8 @@ fn grants_one_vote_per_epoch() {
         (Some(2), 6, true),
         (None, 4, false),
     ] {
-        let mut one = of_epoch_5(voted_for);
-        let answer = one.ask_as(voter(1), epoch, vote(3, 2)).unwrap();
+        let mut replica = of_epoch_5(voted_for);
+        let answer = replica.request_as(voter(1), epoch, vote(3, 2)).unwrap();
         assert_eq!(
             answer.answer,
             Answer::Vote { pre_vote: false, granted },
@@ -41,71 +41,75 @@ fn grants_one_vote_per_epoch() {
         );
         assert_eq!(answer.epoch, epoch.max(5), "an old candidate learns the epoch");
         let voted_for = if granted { Some(voter(1)) } else { voted_for.map(voter) };
-        assert_eq!(one.raft.hard_state(), HardState { epoch: epoch.max(5), voted_for });
+        assert_eq!(replica.raft.hard_state(), HardState { epoch: epoch.max(5), voted_for });
     }
 }
 
 #[test]
-fn the_same_node_on_another_disk_is_another_candidate() {
-    let mut one = of_epoch_5(Some(1));
+fn distinguishes_candidates_by_directory_id() {
+    let mut replica = of_epoch_5(Some(1));
     let other = Voter { id: 1, directory_id: Uuid([99; 16]) };
-    assert_eq!(one.ask_as(other, 5, vote(3, 2)).unwrap().answer, no(false));
+    assert_eq!(replica.request_as(other, 5, vote(3, 2)).unwrap().answer, no(false));
 }
 
 #[test]
-fn a_pre_vote_changes_nothing_and_needs_a_voter_without_a_leader() {
-    let mut one = of_epoch_5(Some(2));
-    assert_eq!(one.ask(1, 5, pre_vote(3, 2)), Some(yes(true)), "regardless of the earlier vote");
-    assert_eq!(one.raft.hard_state(), HardState { epoch: 5, voted_for: Some(voter(2)) });
+fn pre_vote_is_stateless_and_requires_leaderless_voter() {
+    let mut replica = of_epoch_5(Some(2));
+    assert_eq!(
+        replica.request(1, 5, pre_vote(3, 2)),
+        Some(yes(true)),
+        "regardless of the earlier vote"
+    );
+    assert_eq!(replica.raft.hard_state(), HardState { epoch: 5, voted_for: Some(voter(2)) });
 
-    let mut follower = One::following(&ALL, 2, 5);
-    assert_eq!(follower.ask(1, 5, pre_vote(9, 9)), Some(no(true)));
+    let mut follower = TestReplica::following(&ALL, 2, 5);
+    assert_eq!(follower.request(1, 5, pre_vote(9, 9)), Some(no(true)));
     assert_eq!(follower.raft.leader(), Some(2));
     follower.wait(Timing::default().fetch_timeout_ms);
-    assert_eq!(follower.ask(1, 5, pre_vote(9, 9)), Some(yes(true)), "its leader is silent");
+    assert_eq!(follower.request(1, 5, pre_vote(9, 9)), Some(yes(true)), "its leader is silent");
 
-    let mut leader = One::active(&ALL);
-    assert_eq!(leader.ask(1, 1, pre_vote(9, 9)), Some(no(true)));
+    let mut leader = TestReplica::active(&ALL);
+    assert_eq!(leader.request(1, 1, pre_vote(9, 9)), Some(no(true)));
     assert!(leader.raft.is_active());
 }
 
 #[test]
 fn follower_rejects_votes_in_its_epoch() {
-    let mut follower = One::following(&ALL, 2, 5);
-    assert_eq!(follower.ask(1, 5, vote(9, 9)), Some(no(false)));
+    let mut follower = TestReplica::following(&ALL, 2, 5);
+    assert_eq!(follower.request(1, 5, vote(9, 9)), Some(no(false)));
     assert_eq!(follower.raft.leader(), Some(2));
-    assert_eq!(follower.ask(1, 6, vote(9, 9)), Some(yes(false)));
+    assert_eq!(follower.request(1, 6, vote(9, 9)), Some(yes(false)));
     assert_eq!(follower.raft.leader(), None);
 
-    let mut leader = One::active(&ALL);
-    assert_eq!(leader.ask(1, 1, vote(9, 9)), Some(no(false)));
+    let mut leader = TestReplica::active(&ALL);
+    assert_eq!(leader.request(1, 1, vote(9, 9)), Some(no(false)));
     assert!(leader.raft.is_active());
-    assert_eq!(leader.ask(1, 2, vote(0, 0)), Some(no(false)), "its log is behind");
+    assert_eq!(leader.request(1, 2, vote(0, 0)), Some(no(false)), "its log is behind");
     assert_eq!(leader.raft.leader(), None, "but there is a newer epoch");
 }
 
 #[test]
 fn former_leader_or_candidate_keeps_its_vote() {
-    let mut resigned = One::active(&ALL);
+    let mut resigned = TestReplica::active(&ALL);
     resigned.raft.resign(resigned.now);
-    assert_eq!(resigned.ask(1, 1, vote(9, 9)), Some(no(false)));
-    assert_eq!(resigned.ask(1, 2, vote(9, 9)), Some(yes(false)));
+    assert_eq!(resigned.request(1, 1, vote(9, 9)), Some(no(false)));
+    assert_eq!(resigned.request(1, 2, vote(9, 9)), Some(yes(false)));
 
     let state = HardState { epoch: 3, voted_for: Some(voter(0)) };
-    let mut restarted = One::opened(&ALL, state, &[]);
+    let mut restarted = TestReplica::opened(&ALL, state, &[]);
     assert_eq!(restarted.raft.leader(), None, "it does not resume leadership after a restart");
-    assert_eq!(restarted.ask(1, 3, vote(9, 9)), Some(no(false)));
+    assert_eq!(restarted.request(1, 3, vote(9, 9)), Some(no(false)));
 }
 
 #[test]
 fn rejects_vote_request_for_other_directory() {
-    let mut one = One::new(&ALL);
+    let mut replica = TestReplica::new(&ALL);
     let to_directory = Uuid([42; 16]);
     let cluster_id = "c".into();
     let request = Request { cluster_id, from: voter(1), to_directory, epoch: 9, call: vote(9, 9) };
-    one.raft.request(0, 1, 1, &request);
-    assert_eq!(one.raft.epoch(), 0);
-    let effects = one.raft.take_effects();
+    replica.raft.request(0, 1, 1, &request);
+    assert_eq!(replica.raft.epoch(), 0);
+    let effects = replica.raft.take_effects();
     assert!(
         matches!(&effects[..], [Effect::Response { response, .. }]
             if response.answer == Answer::Refused(Refusal::OtherReplica)),
@@ -122,24 +126,24 @@ fn unrecorded_directory_cannot_vote() {
         _ => voter,
     };
     for (named, granted) in [(true, true), (false, false)] {
-        let mut one = One::following(&[1, 2], 2, 1);
+        let mut replica = TestReplica::following(&[1, 2], 2, 1);
         let of = |voter: Voter| if named { voter } else { unnamed(voter) };
         let voters = voters.map(of).to_vec();
         let frame = Frame::new(0, 1, vec![MetadataRecord::Voters { voters }]).unwrap();
-        one.receive_fetched(2, 0, Fetched::Frames(vec![frame]));
+        replica.receive_fetched(2, 0, Fetched::Frames(vec![frame]));
         let to_directory = if named { voter(0).directory_id } else { Uuid::ZERO };
         let cluster_id = "c".into();
         let request =
             Request { cluster_id, from: voter(1), to_directory, epoch: 2, call: vote(1, 1) };
-        one.effects.clear();
-        one.raft.request(one.now, 1, 1, &request);
+        replica.effects.clear();
+        replica.raft.request(replica.now, 1, 1, &request);
         let granted = Answer::Vote { pre_vote: false, granted };
-        let effects = one.raft.take_effects();
+        let effects = replica.raft.take_effects();
         assert!(
             effects.iter().any(|effect| matches!(effect,
                 Effect::Response { response, .. } if response.answer == granted)),
             "{effects:?}"
         );
-        assert_eq!(one.raft.can_campaign(), named);
+        assert_eq!(replica.raft.can_campaign(), named);
     }
 }

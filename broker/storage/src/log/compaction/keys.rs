@@ -34,7 +34,7 @@ pub struct KeyOffsets {
     first: i64,
     end: i64,
     /// The offset after the last inserted record. Exceeds `end` if the table filled mid-batch.
-    noted_to: i64,
+    inserted_end: i64,
     seed: u64,
 }
 
@@ -47,17 +47,17 @@ impl KeyOffsets {
             used: 0,
             first: 0,
             end: 0,
-            noted_to: 0,
+            inserted_end: 0,
             seed: RandomState::new().hash_one(0),
         }
     }
 
     /// Resets the table for up to `records` records from offset `first`.
     pub(super) fn begin(&mut self, first: i64, records: u64) {
-        let wanted = usize::try_from(records).unwrap_or(usize::MAX) / LOAD.0;
-        let slots = wanted.saturating_mul(LOAD.1).saturating_add(MIN_SLOTS).min(self.max_slots);
+        let needed = usize::try_from(records).unwrap_or(usize::MAX) / LOAD.0;
+        let slots = needed.saturating_mul(LOAD.1).saturating_add(MIN_SLOTS).min(self.max_slots);
         self.slots = vec![Slot::default(); slots];
-        (self.used, self.first, self.end, self.noted_to) = (0, first, first, first);
+        (self.used, self.first, self.end, self.inserted_end) = (0, first, first, first);
     }
 
     /// Returns the offset before which all records are indexed.
@@ -66,8 +66,8 @@ impl KeyOffsets {
     }
 
     /// Returns the offset after the last inserted record.
-    pub(super) fn noted_to(&self) -> i64 {
-        self.noted_to
+    pub(super) fn inserted_end(&self) -> i64 {
+        self.inserted_end
     }
 
     /// Marks all records before `end` as indexed.
@@ -86,7 +86,7 @@ impl KeyOffsets {
             self.used += 1;
         }
         self.slots[at] = Slot { print, offset: relative };
-        self.noted_to = offset + 1;
+        self.inserted_end = offset + 1;
         true
     }
 

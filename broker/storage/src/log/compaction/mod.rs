@@ -130,13 +130,13 @@ impl Log {
         let ends = self.segments.iter().skip(1).map(|next| next.base_offset());
         let closed = self.segments.iter().zip(ends);
         let closed = closed.map(|(segment, end)| Closed { segment: Arc::clone(segment), end });
-        let may_go = |of: &Closed| {
+        let is_compactable = |of: &Closed| {
             of.end <= stable.offset
                 && of.segment.base_offset() < stable.segment_base
                 && of.end <= self.recovery_point()
                 && (rules.min_lag_ms <= 0 || is_older(&of.segment, now_ms, rules.min_lag_ms))
         };
-        let segments: Vec<_> = closed.take_while(may_go).collect();
+        let segments: Vec<_> = closed.take_while(is_compactable).collect();
         let dirty_from = self.shared.compacted().to;
         let first_dirty = segments.iter().position(|of| of.end > dirty_from)?;
         let bytes = |of: &[Closed]| of.iter().map(|of| of.segment.len()).sum::<u64>();
@@ -170,24 +170,24 @@ impl Log {
     /// transient error ([`DiskError::is_transient`]) changes nothing.
     pub fn take_compacted(&mut self, compacted: &Compacted) -> Result<bool, OpenError> {
         let shared = Arc::clone(&self.shared);
-        let Some(folder) = self.writable_dir(&shared) else { return Ok(false) };
-        let Some(range) = self.place_of(compacted) else {
-            swap::drop_work(&*self.disk, &self.dir)?;
+        let Some(dir_guard) = self.writable_dir(&shared) else { return Ok(false) };
+        let Some(range) = self.locate_segments(compacted) else {
+            swap::remove_work_dir(&*self.disk, &self.dir)?;
             return Ok(false);
         };
         let (end, flushed) = (compacted.end, self.recovery_point());
         if !invariant!(self, end <= flushed, "compacted up to {end}, but flushed up to {flushed}") {
             return Ok(false);
         }
-        if let Err(error) = self.prepare_for(compacted) {
+        if let Err(error) = self.prepare_swap(compacted) {
             let error = self.disk_failed(error);
             // Free the space in case the disk is full.
-            swap::drop_work(&*self.disk, &self.dir)?;
+            swap::remove_work_dir(&*self.disk, &self.dir)?;
             return Err(error.into());
         }
-        let files = folder.files();
+        let files = dir_guard.files();
         let new = match shared.failure().check(&self.dir) {
-            Ok(()) => self.put_in_place(compacted),
+            Ok(()) => self.swap_in(compacted),
             Err(error) => Err(error.into()),
         };
         drop(files);
@@ -195,7 +195,7 @@ impl Log {
             Ok(new) => {
                 self.segments.splice(range, [Arc::new(new)]);
                 // Cached aborted records would appear committed once their index entry is gone.
-                self.hot.forget_before(compacted.end);
+                self.hot.evict_before(compacted.end);
                 Ok(true)
             }
             Err(error) => {
@@ -207,28 +207,29 @@ impl Log {
 
     /// Locates the old segments if they and their successor still exist. A truncated one may have
     /// been refilled to the same offset.
-    fn place_of(&self, compacted: &Compacted) -> Option<Range<usize>> {
+    fn locate_segments(&self, compacted: &Compacted) -> Option<Range<usize>> {
         let old = &compacted.old;
         let at = self.segments.iter().position(|of| Arc::ptr_eq(of, &old[0]))?;
         let range = at..at + old.len();
         let present = self.segments.get(range.clone())?;
-        let are_there = present.iter().zip(old).all(|(one, old)| Arc::ptr_eq(one, old));
+        let are_present = present.iter().zip(old).all(|(one, old)| Arc::ptr_eq(one, old));
         let next = self.segments.get(range.end)?;
         let is_as_planned = self.truncations == compacted.truncations;
-        (is_as_planned && are_there && next.base_offset() == compacted.end).then_some(range)
+        (is_as_planned && are_present && next.base_offset() == compacted.end).then_some(range)
     }
 
     /// Performs the writes that must precede the swap or could fail on a full disk.
-    fn prepare_for(&mut self, compacted: &Compacted) -> Result<(), DiskError> {
+    fn prepare_swap(&mut self, compacted: &Compacted) -> Result<(), DiskError> {
         if !compacted.has_snapshot {
-            self.keep_producers(compacted.end)?;
+            self.persist_producers(compacted.end)?;
         }
-        self.lists_from = self.note_list(compacted.old[0].base_offset(), compacted.has_list)?;
+        self.first_txn_index_base =
+            self.record_txn_index(compacted.old[0].base_offset(), compacted.has_txn_index)?;
         Ok(())
     }
 
     /// Swaps the files and returns the new segment.
-    fn put_in_place(&self, compacted: &Compacted) -> Result<Segment, OpenError> {
+    fn swap_in(&self, compacted: &Compacted) -> Result<Segment, OpenError> {
         let Compacted { old, end, progress: reached, .. } = compacted;
         // Persist this first, since a key's older records may be gone after a crash.
         let superseding = Progress { to: 0, ..*reached };

@@ -35,7 +35,7 @@ impl Outcomes {
         Self { aborted, ..Self::default() }
     }
 
-    fn reach(&mut self, offset: i64) {
+    fn advance_to(&mut self, offset: i64) {
         while let Some(next) = self.aborted.pop_if(|next| next.first_offset <= offset) {
             self.aborting.insert(next.producer_id, (next, false));
         }
@@ -46,7 +46,7 @@ impl Outcomes {
         if !header.is_transactional() {
             return false;
         }
-        self.reach(header.last_offset());
+        self.advance_to(header.last_offset());
         if let Some((_, is_seen)) = self.aborting.get_mut(&header.producer_id) {
             *is_seen = true;
             return true;
@@ -58,7 +58,7 @@ impl Outcomes {
     /// Observes a control batch.
     pub(super) fn marker(&mut self, batch: &Batch) -> Marker {
         let header = batch.header();
-        self.reach(header.last_offset());
+        self.advance_to(header.last_offset());
         let needed = match TransactionMarker::of(batch) {
             Some(marker) if marker.is_commit => {
                 self.committing.remove(&header.producer_id).then_some(None)

@@ -25,7 +25,7 @@ const WRITE_BYTES: usize = 1024 * 1024;
 pub struct Compacted {
     pub(super) old: Vec<Arc<Segment>>,
     /// Whether the new segment has a transaction index.
-    pub(super) has_list: bool,
+    pub(super) has_txn_index: bool,
     /// The end offset of the group.
     pub(super) end: i64,
     /// Whether a producer snapshot at `end` is on disk.
@@ -105,17 +105,17 @@ impl Compaction {
             return Ok(None);
         }
         let shared = Arc::clone(&self.shared);
-        let Some(_folder) = shared.in_dir() else { return Ok(None) };
+        let Some(_guard) = shared.lock_dir() else { return Ok(None) };
         let mut outcomes = match self.outcomes.take() {
             Some(outcomes) => outcomes,
             None => Outcomes::new(self.aborted()?.to_vec()),
         };
-        let is_stopped = || is_stopped() || shared.has_left();
+        let is_stopped = || is_stopped() || shared.is_released();
         let written = self.write_group(group, keys, &mut outcomes, &is_stopped);
         self.outcomes = Some(outcomes);
         if !matches!(written, Ok(Some(_))) {
             // Free the space in case the disk is full.
-            swap::drop_work(&*self.disk, &self.dir)?;
+            swap::remove_work_dir(&*self.disk, &self.dir)?;
         }
         written
     }
@@ -140,7 +140,7 @@ impl Compaction {
         let new = Segment::create(&self.disk, &swap::begin(&*self.disk, &self.dir)?, range.start)?;
         let mut output = Output::new(&new, self.config.index_interval_bytes);
         if group.iter().any(|old| old.segment.aborted(|list| list.has_file())) {
-            new.aborted(AbortedIndex::want_file);
+            new.aborted(AbortedIndex::require_file);
         }
         for old in &group {
             let mut batches = SegmentBatches::new(&old.segment);
@@ -153,11 +153,11 @@ impl Compaction {
                     if let Marker::Needed(Some(aborted)) = marker {
                         new.add_aborted(aborted)?;
                     }
-                    self.left_of_marker(&batch, marker)
+                    self.retained_marker(&batch, marker)
                 } else if outcomes.is_aborted(batch.header()) {
-                    Ok(self.left_of_nothing(&batch))
+                    Ok(self.retained_empty_batch(&batch))
                 } else {
-                    self.left_of(&batch, keys)
+                    self.retained_bytes(&batch, keys)
                 };
                 let left = left.map_err(|reason| batches.corrupt(reason))?;
                 let moved = batch.bytes().len() + left.as_ref().map_or(0, Bytes::len);
@@ -169,7 +169,7 @@ impl Compaction {
         sync_and_seal(&new)?;
         // Sync here to avoid holding the log's lock. The next step syncs the directory entry.
         let has_snapshot = Producers::sync_snapshot(&*self.disk, &self.dir, range.end)?;
-        swap::announce(&*self.disk, &self.dir, &range)?;
+        swap::write_range_file(&*self.disk, &self.dir, &range)?;
         let before = group.iter().map(|old| old.segment.len()).sum();
         Ok(Some(Compacted {
             old: group.into_iter().map(|old| old.segment).collect(),
@@ -177,11 +177,11 @@ impl Compaction {
             has_snapshot,
             progress: Progress {
                 to: range.end.min(keys.end()),
-                superseded_by: keys.noted_to().max(keys.end()),
+                superseded_by: keys.inserted_end().max(keys.end()),
             },
             truncations: self.truncations,
             bytes: (before, new.len()),
-            has_list: new.aborted(|list| list.has_file()),
+            has_txn_index: new.aborted(|list| list.has_file()),
         }))
     }
 
@@ -202,7 +202,11 @@ impl Compaction {
     }
 
     /// Returns the retained part of a batch, if any.
-    fn left_of(&self, batch: &Batch, keys: &KeyOffsets) -> Result<Option<Bytes>, RecordsError> {
+    fn retained_bytes(
+        &self,
+        batch: &Batch,
+        keys: &KeyOffsets,
+    ) -> Result<Option<Bytes>, RecordsError> {
         let header = batch.header();
         if header.base_offset >= keys.end() {
             return Ok(Some(batch.bytes().clone()));
@@ -221,12 +225,12 @@ impl Compaction {
         Ok(match retained {
             Retained::All => Some(batch.bytes().clone()),
             Retained::Some(left) => Some(left),
-            Retained::None => self.left_of_nothing(batch),
+            Retained::None => self.retained_empty_batch(batch),
         })
     }
 
     /// Retains an emptied batch's header if it is its producer's last.
-    fn left_of_nothing(&self, batch: &Batch) -> Option<Bytes> {
+    fn retained_empty_batch(&self, batch: &Batch) -> Option<Bytes> {
         let header = batch.header();
         let last = self.producers.get(&header.producer_id).filter(|_| header.has_producer());
         let is_last = last.is_some_and(|last| match last {
@@ -237,13 +241,19 @@ impl Compaction {
     }
 
     /// Retains an obsolete marker for as long as a tombstone.
-    fn left_of_marker(&self, batch: &Batch, marker: Marker) -> Result<Option<Bytes>, RecordsError> {
+    fn retained_marker(
+        &self,
+        batch: &Batch,
+        marker: Marker,
+    ) -> Result<Option<Bytes>, RecordsError> {
         let header = batch.header();
         Ok(match (marker, header.delete_horizon()) {
-            (Marker::Superfluous, _) if header.record_count == 0 => self.left_of_nothing(batch),
+            (Marker::Superfluous, _) if header.record_count == 0 => {
+                self.retained_empty_batch(batch)
+            }
             (Marker::Superfluous, None) => Some(batch.with_horizon(self.horizon_ms)?),
             (Marker::Superfluous, Some(at_ms)) if at_ms <= self.now_ms => {
-                self.left_of_nothing(batch)
+                self.retained_empty_batch(batch)
             }
             _ => Some(batch.bytes().clone()),
         })

@@ -1,6 +1,6 @@
 //! Crash-safe segment replacement, which leaves either the old segments or the new one.
 //!
-//! 1. The new segment and a file with its offset range are synced in the [`WORK`] directory.
+//! 1. The new segment and a file with its offset range are synced in the [`WORK_DIR`] directory.
 //! 2. Its log file is renamed over the first old segment. This is the commit point.
 //! 3. The other old segments, producer snapshots before the new end, and the directory are deleted.
 //!
@@ -19,20 +19,20 @@ use crate::producers::Producers;
 use crate::{Disk, DiskError, OpenMode};
 
 /// The work directory inside the log's directory.
-const WORK: &str = "compacting";
+const WORK_DIR: &str = "compacting";
 /// The file with the first and end offsets.
 const RANGE: &str = "range";
 
 /// Creates an empty work directory.
 pub(super) fn begin(disk: &dyn Disk, dir: &Path) -> Result<PathBuf, DiskError> {
-    drop_work(disk, dir)?;
-    let work = dir.join(WORK);
+    remove_work_dir(disk, dir)?;
+    let work = dir.join(WORK_DIR);
     disk.create_dir(&work)?;
     Ok(work)
 }
 
-pub(super) fn drop_work(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
-    let work = dir.join(WORK);
+pub(super) fn remove_work_dir(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
+    let work = dir.join(WORK_DIR);
     if disk.exists(&work.join(RANGE))? {
         // Durably remove this first. Without the log file, it would indicate a committed swap.
         disk.remove(&work.join(RANGE))?;
@@ -42,8 +42,12 @@ pub(super) fn drop_work(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
 }
 
 /// Writes the range file once the new segment is durable.
-pub(super) fn announce(disk: &dyn Disk, dir: &Path, range: &Range<i64>) -> Result<(), DiskError> {
-    let work = dir.join(WORK);
+pub(super) fn write_range_file(
+    disk: &dyn Disk,
+    dir: &Path,
+    range: &Range<i64>,
+) -> Result<(), DiskError> {
+    let work = dir.join(WORK_DIR);
     // Sync the segment's entries first, so the range file never exists without them.
     disk.sync_dir(&work)?;
     let file = disk.open(&work.join(RANGE), OpenMode::Create)?;
@@ -61,10 +65,10 @@ pub(in crate::log) fn finish(
     dir: &Path,
     names: &[String],
 ) -> Result<bool, DiskError> {
-    if !names.iter().any(|name| name == WORK) {
+    if !names.iter().any(|name| name == WORK_DIR) {
         return Ok(false);
     }
-    let work = dir.join(WORK);
+    let work = dir.join(WORK_DIR);
     let covered = disk.read_file(&work.join(RANGE))?.and_then(|text| range(&text));
     if let Some(covered) = covered
         && !disk.exists(&work.join(file_name(covered.start, LOG_SUFFIX)))?
@@ -82,7 +86,7 @@ pub(in crate::log) fn finish(
         }
         disk.sync_dir(dir)?;
     }
-    drop_work(disk, dir)?;
+    remove_work_dir(disk, dir)?;
     Ok(true)
 }
 
@@ -99,9 +103,9 @@ pub(super) fn replace(
     old: &[Arc<Segment>],
     end: i64,
 ) -> Result<(), DiskError> {
-    let (work, base_offset) = (dir.join(WORK), old[0].base_offset());
+    let (work, base_offset) = (dir.join(WORK_DIR), old[0].base_offset());
     for old in old {
-        old.leave_indexes(disk)?;
+        old.detach_indexes(disk)?;
     }
     let log = file_name(base_offset, LOG_SUFFIX);
     disk.rename(&work.join(&log), &dir.join(&log))?;
@@ -119,5 +123,5 @@ pub(super) fn replace(
     }
     Producers::remove_snapshots(disk, dir, end)?;
     disk.sync_dir(dir)?;
-    drop_work(disk, dir)
+    remove_work_dir(disk, dir)
 }

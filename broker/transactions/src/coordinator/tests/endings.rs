@@ -9,12 +9,12 @@ fn next_transaction_waits_for_all_markers() {
         let offsets = ("__consumer_offsets".into(), 7);
         let (id, now) = ("a".into(), partition.now);
         let out = partition.coordinator.add_partitions(&id, producer, &[offsets], V0, 1, now);
-        partition.carry_out(out);
+        partition.execute(out);
         partition.commit();
-        partition.answers.clear();
+        partition.responses.clear();
         partition.end(2, producer, true, version);
         partition.commit();
-        let (2, Answer::Ended(Ok(next))) = partition.answer() else { panic!("not ended") };
+        let (2, Answer::Ended(Ok(next))) = partition.response() else { panic!("not ended") };
         let next = next.unwrap_or(producer);
         let markers = partition.markers.pop().unwrap();
         // In version 2, partitions reject a marker unless its epoch exceeds that of the records.
@@ -38,19 +38,19 @@ fn next_transaction_waits_for_all_markers() {
 
         let wait = (3, Answer::Added(Err(ErrorCode::CONCURRENT_TRANSACTIONS)));
         partition.add(3, next, 0);
-        assert_eq!(partition.answer(), wait);
+        assert_eq!(partition.response(), wait);
         let first = [(markers.partitions[0].clone(), ErrorCode::NONE)];
         let out = partition.coordinator.marked(&markers, first, partition.now);
-        partition.carry_out(out);
+        partition.execute(out);
         partition.add(3, next, 0);
-        assert_eq!(partition.answer(), wait);
+        assert_eq!(partition.response(), wait);
         partition.mark(&markers, ErrorCode::NONE);
         partition.add(3, next, 0);
-        assert_eq!(partition.answer(), wait, "the record of that state may be lost");
+        assert_eq!(partition.response(), wait, "the record of that state may be lost");
         partition.commit();
         partition.add(3, next, 0);
         partition.commit();
-        assert_eq!(partition.answer(), (3, Answer::Added(Ok(()))));
+        assert_eq!(partition.response(), (3, Answer::Added(Ok(()))));
     }
 }
 
@@ -62,35 +62,35 @@ fn late_replicated_commit_still_takes_effect() {
     partition.end(1, producer, true, V2);
     partition.time_out();
     let unknown = Answer::Ended(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-    assert_eq!(partition.answer(), (1, unknown));
+    assert_eq!(partition.response(), (1, unknown));
     let records = partition.log.len();
-    partition.pass(10 * TIMEOUT_MS as u64);
+    partition.advance_time(10 * TIMEOUT_MS as u64);
     partition.end(2, producer, false, V2);
     let wait = Answer::Ended(Err(ErrorCode::CONCURRENT_TRANSACTIONS));
-    assert_eq!(partition.answer(), (2, wait));
+    assert_eq!(partition.response(), (2, wait));
     assert_eq!(partition.log.len(), records, "the commit is in the log");
     partition.settle();
-    assert_eq!((partition.state(), partition.answers.len()), (Some(State::CompleteCommit), 0));
+    assert_eq!((partition.state(), partition.responses.len()), (Some(State::CompleteCommit), 0));
     partition.end(3, producer, true, V2);
-    assert_eq!(partition.answer(), (3, Answer::Ended(Ok(Some(after(producer))))));
+    assert_eq!(partition.response(), (3, Answer::Ended(Ok(Some(after(producer))))));
 }
 
 #[test]
 fn rejected_append_leaves_transaction_open() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
-    for (refusal, want) in [
+    for (append_error, want) in [
         (ErrorCode::NOT_ENOUGH_REPLICAS, ErrorCode::COORDINATOR_NOT_AVAILABLE),
         (ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::NOT_COORDINATOR),
         (ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::UNKNOWN_SERVER_ERROR),
     ] {
-        partition.refusal = Some(refusal);
+        partition.append_error = Some(append_error);
         partition.end(1, producer, true, V2);
-        assert_eq!(partition.answer(), (1, Answer::Ended(Err(want))));
+        assert_eq!(partition.response(), (1, Answer::Ended(Err(want))));
     }
     partition.end(1, producer, false, V2);
     partition.settle();
-    assert_eq!(partition.answer(), (1, Answer::Ended(Ok(Some(after(producer))))));
+    assert_eq!(partition.response(), (1, Answer::Ended(Ok(Some(after(producer))))));
 }
 
 #[test]
@@ -102,15 +102,15 @@ fn retries_markers_for_failed_partitions() {
     partition.end(2, producer, true, V2);
     partition.commit();
     let first = partition.markers.pop().unwrap();
-    let answers = [
+    let responses = [
         (first.partitions[0].clone(), ErrorCode::NOT_LEADER_OR_FOLLOWER),
         (first.partitions[1].clone(), ErrorCode::NONE),
     ];
-    let out = partition.coordinator.marked(&first, answers, partition.now);
+    let out = partition.coordinator.marked(&first, responses, partition.now);
     assert!(matches!(out[..], [Output::WakeAt(50)]), "{out:?}");
-    partition.pass(49);
+    partition.advance_time(49);
     assert_eq!(partition.markers, []);
-    partition.pass(1);
+    partition.advance_time(1);
     let second = partition.markers.pop().unwrap();
     assert_eq!((&second.partitions[..], second.number), (&first.partitions[..1], first.number));
     // Responses to both attempts arrive late and duplicated.
@@ -152,7 +152,7 @@ fn marker_errors_never_block_id_permanently() {
         partition.mark(&markers, *error);
         partition.commit();
         if partition.state() == Some(State::PrepareCommit) {
-            partition.pass(50);
+            partition.advance_time(50);
             assert_eq!(partition.markers.len(), 1, "{error:?}");
             partition.settle();
         }
@@ -167,11 +167,11 @@ fn retries_completion_record() {
     partition.end(1, producer, true, V2);
     partition.commit();
     let markers = partition.markers.pop().unwrap();
-    partition.refusal = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
+    partition.append_error = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
     partition.mark(&markers, ErrorCode::NONE);
-    partition.refusal = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
-    partition.pass(50);
-    partition.pass(100);
+    partition.append_error = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
+    partition.advance_time(50);
+    partition.advance_time(100);
     partition.commit();
     assert_eq!((partition.state(), partition.markers.len()), (Some(State::CompleteCommit), 0));
 }
@@ -188,15 +188,19 @@ fn any_client_version_ends_transaction_at_any_finalized_level() {
                 partition.end(1, producer, commit, version);
                 partition.commit();
                 let next = version.raises_epoch().then(|| after(producer));
-                assert_eq!(partition.answer(), (1, Answer::Ended(Ok(next))));
-                let mut partition = partition.move_away();
+                assert_eq!(partition.response(), (1, Answer::Ended(Ok(next))));
+                let mut partition = partition.move_leadership();
                 assert_eq!(
                     (partition.markers[0].commit, partition.markers[0].version),
                     (commit, version)
                 );
                 partition.settle();
                 partition.end(2, producer, commit, version);
-                assert_eq!(partition.answer(), (2, Answer::Ended(Ok(next))), "the answer was lost");
+                assert_eq!(
+                    partition.response(),
+                    (2, Answer::Ended(Ok(next))),
+                    "the answer was lost"
+                );
             }
         }
     }
@@ -208,7 +212,7 @@ fn v2_allows_abort_without_open_transaction() {
     let producer = partition.producer();
     partition.end(1, producer, false, V2);
     partition.commit();
-    assert_eq!(partition.answer(), (1, Answer::Ended(Ok(Some(after(producer))))));
+    assert_eq!(partition.response(), (1, Answer::Ended(Ok(Some(after(producer))))));
     partition.commit();
     assert_eq!((partition.state(), partition.markers.len()), (Some(State::CompleteAbort), 0));
 }

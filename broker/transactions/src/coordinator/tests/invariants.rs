@@ -8,20 +8,20 @@ use super::*;
 fn assert_stops(corrupt: impl FnOnce(&mut Transaction)) {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
-    let mut next = partition.coordinator.changeable("a").unwrap().clone();
+    let mut next = partition.coordinator.stable_transaction("a").unwrap().clone();
     corrupt(&mut next);
     let (written, now, mut out) = (partition.log.len(), partition.now, Vec::new());
     let change = || partition.coordinator.change(&"a".into(), next, None, now, &mut out);
     catch_unwind(AssertUnwindSafe(change)).ok();
-    partition.carry_out(out);
+    partition.execute(out);
 
     partition.end(1, producer, true, V2);
-    assert_eq!(partition.answer(), (1, Answer::Ended(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))));
-    partition.pass(2 * SETTINGS.id_expiration_ms as u64);
+    assert_eq!(partition.response(), (1, Answer::Ended(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))));
+    partition.advance_time(2 * SETTINGS.id_expiration_ms as u64);
     assert_eq!((partition.log.len(), partition.markers.len()), (written, 0));
 
-    let mut partition = partition.move_away();
-    partition.pass(2 * TIMEOUT_MS as u64);
+    let mut partition = partition.move_leadership();
+    partition.advance_time(2 * TIMEOUT_MS as u64);
     partition.settle();
     assert_eq!(partition.state(), Some(State::CompleteAbort), "the next leader resumes");
 }

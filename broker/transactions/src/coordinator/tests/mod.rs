@@ -32,13 +32,13 @@ struct Partition {
     epoch: i32,
     log: Vec<KeyValue>,
     /// Error to return from the next append.
-    refusal: Option<ErrorCode>,
-    answers: Vec<(u32, Answer)>,
+    append_error: Option<ErrorCode>,
+    responses: Vec<(u32, Answer)>,
     markers: Vec<Markers>,
     writes: VecDeque<WriteId>,
-    asked: Vec<u64>,
+    pending_allocations: Vec<u64>,
     /// Whether the test completes producer id allocations manually.
-    keeps_asked: bool,
+    defers_allocations: bool,
     next_producer_id: i64,
     now: Now,
 }
@@ -59,43 +59,45 @@ impl Partition {
             coordinator,
             epoch,
             log,
-            refusal: None,
-            answers: Vec::new(),
+            append_error: None,
+            responses: Vec::new(),
             markers: Vec::new(),
             writes: VecDeque::new(),
-            asked: Vec::new(),
-            keeps_asked: false,
+            pending_allocations: Vec::new(),
+            defers_allocations: false,
             next_producer_id: 100 * i64::from(epoch),
             now,
         };
-        new.carry_out(out);
+        new.execute(out);
         new
     }
 
     /// Moves leadership to another broker.
-    fn move_away(self) -> Self {
+    fn move_leadership(self) -> Self {
         Self::load(self.log, self.epoch + 1, self.coordinator.cluster, self.now)
     }
 
-    fn carry_out(&mut self, out: Vec<Output<u32>>) {
+    fn execute(&mut self, out: Vec<Output<u32>>) {
         let mut out = VecDeque::from(out);
         while let Some(output) = out.pop_front() {
             match output {
                 Output::Append(write) => {
                     let bytes: usize = write.records.iter().map(|(key, _)| key.len()).sum();
-                    let refusal =
+                    let append_error =
                         (bytes > MAX_MESSAGE_BYTES).then_some(ErrorCode::MESSAGE_TOO_LARGE);
-                    let refusal = self.refusal.take().or(refusal);
-                    let result = refusal.map_or(Ok(self.log.len() as i64), Err);
+                    let append_error = self.append_error.take().or(append_error);
+                    let result = append_error.map_or(Ok(self.log.len() as i64), Err);
                     if result.is_ok() {
                         self.log.extend(write.records.iter().cloned());
                         self.writes.push_back(write.id);
                     }
                     out.extend(self.coordinator.appended(&write, result, self.now));
                 }
-                Output::Answer(who, answer) => self.answers.push((who, answer)),
+                Output::Answer(waiter, response) => self.responses.push((waiter, response)),
                 Output::Mark(markers) => self.markers.push(markers),
-                Output::NewProducerId(number) if self.keeps_asked => self.asked.push(number),
+                Output::NewProducerId(number) if self.defers_allocations => {
+                    self.pending_allocations.push(number);
+                }
                 Output::NewProducerId(number) => {
                     self.next_producer_id += 1;
                     let id = Ok(self.next_producer_id);
@@ -107,44 +109,44 @@ impl Partition {
         }
     }
 
-    fn init(&mut self, who: u32, expected: Option<Producer>) {
-        let ask = Initialize { timeout_ms: Some(TIMEOUT_MS), expected };
-        let out = self.coordinator.init_producer_id(&"a".into(), ask, who, self.now);
-        self.carry_out(out);
+    fn init(&mut self, waiter: u32, expected: Option<Producer>) {
+        let request = Initialize { timeout_ms: Some(TIMEOUT_MS), expected };
+        let out = self.coordinator.init_producer_id(&"a".into(), request, waiter, self.now);
+        self.execute(out);
     }
 
-    fn add(&mut self, who: u32, producer: Producer, partition: i32) {
+    fn add(&mut self, waiter: u32, producer: Producer, partition: i32) {
         let partitions = [("t".into(), partition)];
         let id = "a".into();
-        let out = self.coordinator.add_partitions(&id, producer, &partitions, V2, who, self.now);
-        self.carry_out(out);
+        let out = self.coordinator.add_partitions(&id, producer, &partitions, V2, waiter, self.now);
+        self.execute(out);
     }
 
-    fn end(&mut self, who: u32, producer: Producer, commit: bool, version: TransactionVersion) {
+    fn end(&mut self, waiter: u32, producer: Producer, commit: bool, version: TransactionVersion) {
         let end = End { producer, commit, version };
-        let out = self.coordinator.end(&"a".into(), end, who, self.now);
-        self.carry_out(out);
+        let out = self.coordinator.end(&"a".into(), end, waiter, self.now);
+        self.execute(out);
     }
 
     fn commit(&mut self) {
         self.writes.clear();
         let out = self.coordinator.committed(self.log.len() as i64, self.now);
-        self.carry_out(out);
+        self.execute(out);
     }
 
     /// Times out the oldest write.
     fn time_out(&mut self) {
         let write = self.writes.pop_front().unwrap();
         let out = self.coordinator.timed_out(write, ErrorCode::REQUEST_TIMED_OUT);
-        self.carry_out(out);
+        self.execute(out);
     }
 
     /// Responds with `error` for all partitions of `markers`.
     fn mark(&mut self, markers: &Markers, error: ErrorCode) {
-        let answers: Vec<(TopicPartition, ErrorCode)> =
+        let responses: Vec<(TopicPartition, ErrorCode)> =
             markers.partitions.iter().map(|partition| (partition.clone(), error)).collect();
-        let out = self.coordinator.marked(markers, answers, self.now);
-        self.carry_out(out);
+        let out = self.coordinator.marked(markers, responses, self.now);
+        self.execute(out);
     }
 
     /// Completes all pending work successfully.
@@ -157,24 +159,24 @@ impl Partition {
         self.commit();
     }
 
-    fn pass(&mut self, ms: u64) {
+    fn advance_time(&mut self, ms: u64) {
         self.now.monotonic_ms += ms;
         self.now.wall_ms += ms as i64;
         let out = self.coordinator.wake(self.now);
-        self.carry_out(out);
+        self.execute(out);
     }
 
     /// Returns the single response since the last call.
-    fn answer(&mut self) -> (u32, Answer) {
-        let answer = self.answers.pop().expect("no answer");
-        assert!(self.answers.is_empty(), "{:?}", self.answers);
-        answer
+    fn response(&mut self) -> (u32, Answer) {
+        let response = self.responses.pop().expect("no answer");
+        assert!(self.responses.is_empty(), "{:?}", self.responses);
+        response
     }
 
     fn producer(&mut self) -> Producer {
         self.init(0, None);
         self.settle();
-        match self.answer() {
+        match self.response() {
             (0, Answer::Initialized(Ok(producer))) => producer,
             other => panic!("{other:?}"),
         }
@@ -185,13 +187,13 @@ impl Partition {
         let producer = self.producer();
         self.add(0, producer, 0);
         self.settle();
-        assert_eq!(self.answer(), (0, Answer::Added(Ok(()))));
+        assert_eq!(self.response(), (0, Answer::Added(Ok(()))));
         producer
     }
 
     fn state(&self) -> Option<State> {
-        let held = self.coordinator.ids.get("a")?;
-        held.committed.as_ref().map(|transaction| transaction.state)
+        let entry = self.coordinator.ids.get("a")?;
+        entry.committed.as_ref().map(|transaction| transaction.state)
     }
 }
 

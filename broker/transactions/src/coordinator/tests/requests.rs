@@ -4,43 +4,45 @@ use super::*;
 fn responds_only_after_record_is_committed() {
     let mut partition = Partition::new(V2);
     partition.init(1, None);
-    assert_eq!(partition.answers, []);
+    assert_eq!(partition.responses, []);
     partition.commit();
-    let (1, Answer::Initialized(Ok(producer))) = partition.answer() else { panic!("no producer") };
+    let (1, Answer::Initialized(Ok(producer))) = partition.response() else {
+        panic!("no producer")
+    };
     partition.add(2, producer, 0);
-    assert_eq!(partition.answers, []);
+    assert_eq!(partition.responses, []);
     let verify = |of: &Partition| {
         of.coordinator.verify_partitions(&"a".into(), producer, &[("t".into(), 0)])
     };
     assert_eq!(verify(&partition), [ErrorCode::TRANSACTION_ABORTABLE]);
     partition.commit();
-    assert_eq!(partition.answer(), (2, Answer::Added(Ok(()))));
+    assert_eq!(partition.response(), (2, Answer::Added(Ok(()))));
     assert_eq!(verify(&partition), [ErrorCode::NONE]);
     partition.end(3, producer, true, V2);
-    assert_eq!((partition.answers.len(), partition.markers.len()), (0, 0));
+    assert_eq!((partition.responses.len(), partition.markers.len()), (0, 0));
     partition.commit();
-    assert_eq!(partition.answer(), (3, Answer::Ended(Ok(Some(after(producer))))));
+    assert_eq!(partition.response(), (3, Answer::Ended(Ok(Some(after(producer))))));
     assert_eq!(partition.markers.len(), 1);
 }
 
 #[test]
-fn an_open_transaction_is_aborted_before_another_producer_gets_the_id() {
+fn init_aborts_open_transaction_before_granting_id() {
     for cluster in [V1, V2] {
         let mut partition = Partition::new(cluster);
         let old = partition.open();
         let again = (1, Answer::Initialized(Err(ErrorCode::CONCURRENT_TRANSACTIONS)));
         partition.init(1, None);
-        assert_eq!(partition.answers, []);
+        assert_eq!(partition.responses, []);
         partition.commit();
-        assert_eq!(partition.answer(), again);
+        assert_eq!(partition.response(), again);
         partition.init(1, None);
-        assert_eq!(partition.answer(), again, "its partitions do not know it yet");
+        assert_eq!(partition.response(), again, "its partitions do not know it yet");
         assert!(!partition.markers[0].commit);
         assert_eq!(partition.markers[0].producer, after(old), "partitions must fence the old one");
         partition.settle();
         assert_eq!(partition.producer(), after(after(old)));
         partition.add(2, old, 0);
-        assert_eq!(partition.answer(), (2, Answer::Added(Err(ErrorCode::PRODUCER_FENCED))));
+        assert_eq!(partition.response(), (2, Answer::Added(Err(ErrorCode::PRODUCER_FENCED))));
     }
 }
 
@@ -50,7 +52,7 @@ fn fenced_producer_recovery_does_not_abort_successors_transaction() {
     let old = partition.producer();
     partition.open();
     partition.init(1, Some(old));
-    assert_eq!(partition.answer(), (1, Answer::Initialized(Err(ErrorCode::PRODUCER_FENCED))));
+    assert_eq!(partition.response(), (1, Answer::Initialized(Err(ErrorCode::PRODUCER_FENCED))));
     partition.settle();
     assert_eq!(partition.state(), Some(State::Ongoing));
 }
@@ -59,23 +61,23 @@ fn fenced_producer_recovery_does_not_abort_successors_transaction() {
 fn rejects_invalid_requests_immediately() {
     let mut partition = Partition::new(V2);
     for timeout_ms in [-1, 0, SETTINGS.max_timeout_ms + 1] {
-        let ask = Initialize { timeout_ms: Some(timeout_ms), expected: None };
-        let out = partition.coordinator.init_producer_id(&"a".into(), ask, 1, partition.now);
-        partition.carry_out(out);
-        let refused = Answer::Initialized(Err(ErrorCode::INVALID_TRANSACTION_TIMEOUT));
-        assert_eq!(partition.answer(), (1, refused));
+        let request = Initialize { timeout_ms: Some(timeout_ms), expected: None };
+        let out = partition.coordinator.init_producer_id(&"a".into(), request, 1, partition.now);
+        partition.execute(out);
+        let with_error = Answer::Initialized(Err(ErrorCode::INVALID_TRANSACTION_TIMEOUT));
+        assert_eq!(partition.response(), (1, with_error));
     }
     let nobody = Producer { id: 1, epoch: 0 };
     partition.add(1, nobody, 0);
     let unknown = ErrorCode::INVALID_PRODUCER_ID_MAPPING;
-    assert_eq!(partition.answer(), (1, Answer::Added(Err(unknown))));
+    assert_eq!(partition.response(), (1, Answer::Added(Err(unknown))));
     partition.end(1, nobody, true, V2);
-    assert_eq!(partition.answer(), (1, Answer::Ended(Err(unknown))));
+    assert_eq!(partition.response(), (1, Answer::Ended(Err(unknown))));
     let empty = Str::EMPTY;
-    let ask = Initialize { timeout_ms: Some(1), expected: None };
-    let out = partition.coordinator.init_producer_id(&empty, ask, 1, partition.now);
-    partition.carry_out(out);
-    assert_eq!(partition.answer(), (1, Answer::Initialized(Err(ErrorCode::INVALID_REQUEST))));
+    let request = Initialize { timeout_ms: Some(1), expected: None };
+    let out = partition.coordinator.init_producer_id(&empty, request, 1, partition.now);
+    partition.execute(out);
+    assert_eq!(partition.response(), (1, Answer::Initialized(Err(ErrorCode::INVALID_REQUEST))));
     let verified = partition.coordinator.verify_partitions(&empty, nobody, &[("t".into(), 0)]);
     assert_eq!(verified, [ErrorCode::INVALID_REQUEST]);
     assert!(partition.log.is_empty() && partition.coordinator.ids.is_empty());
@@ -83,63 +85,67 @@ fn rejects_invalid_requests_immediately() {
 
 #[test]
 fn rejects_add_partitions_when_transactions_are_disabled() {
-    let refused = Answer::Added(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+    let with_error = Answer::Added(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
     let mut partition = Partition::new(V2);
     let producer = partition.producer();
     partition.coordinator.finalize(V0);
     partition.add(1, producer, 0);
-    assert_eq!((partition.answer(), partition.state()), ((1, refused), Some(State::Empty)));
+    assert_eq!((partition.response(), partition.state()), ((1, with_error), Some(State::Empty)));
     partition.coordinator.finalize(V1);
     partition.add(1, producer, 0);
     partition.commit();
-    assert_eq!(partition.answer(), (1, Answer::Added(Ok(()))));
+    assert_eq!(partition.response(), (1, Answer::Added(Ok(()))));
     partition.coordinator.finalize(V0);
     partition.add(1, producer, 1);
-    assert_eq!(partition.answer(), (1, refused));
+    assert_eq!(partition.response(), (1, with_error));
     partition.add(1, producer, 0);
-    assert_eq!(partition.answer(), (1, Answer::Added(Ok(()))), "it takes part already");
+    assert_eq!(partition.response(), (1, Answer::Added(Ok(()))), "it takes part already");
     partition.add(1, after(producer), 1);
-    assert_eq!(partition.answer(), (1, Answer::Added(Err(ErrorCode::PRODUCER_FENCED))));
+    assert_eq!(partition.response(), (1, Answer::Added(Err(ErrorCode::PRODUCER_FENCED))));
 }
 
 #[test]
 fn two_producers_of_a_new_id_do_not_get_the_same_epoch() {
     let mut partition = Partition::new(V2);
-    partition.keeps_asked = true;
+    partition.defers_allocations = true;
     partition.init(1, None);
     partition.init(2, None);
-    let asked = std::mem::take(&mut partition.asked);
-    for (number, id) in asked.into_iter().zip([7, 8]) {
+    let pending_allocations = std::mem::take(&mut partition.pending_allocations);
+    for (number, id) in pending_allocations.into_iter().zip([7, 8]) {
         let out = partition.coordinator.producer_id(number, Ok(id), partition.now);
-        partition.carry_out(out);
+        partition.execute(out);
     }
-    let refused = Answer::Initialized(Err(ErrorCode::CONCURRENT_TRANSACTIONS));
-    assert_eq!(partition.answer(), (2, refused));
+    let with_error = Answer::Initialized(Err(ErrorCode::CONCURRENT_TRANSACTIONS));
+    assert_eq!(partition.response(), (2, with_error));
     partition.commit();
     let first = Producer { id: 7, epoch: 0 };
-    assert_eq!(partition.answer(), (1, Answer::Initialized(Ok(first))));
+    assert_eq!(partition.response(), (1, Answer::Initialized(Ok(first))));
 }
 
 #[test]
 fn reports_producer_id_allocation_failure() {
     let mut partition = Partition::new(V2);
-    partition.keeps_asked = true;
+    partition.defers_allocations = true;
     partition.init(1, None);
     let error = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
-    let out = partition.coordinator.producer_id(partition.asked[0], Err(error), partition.now);
-    partition.carry_out(out);
-    assert_eq!(partition.answer(), (1, Answer::Initialized(Err(error))));
+    let out = partition.coordinator.producer_id(
+        partition.pending_allocations[0],
+        Err(error),
+        partition.now,
+    );
+    partition.execute(out);
+    assert_eq!(partition.response(), (1, Answer::Initialized(Err(error))));
     assert!(partition.coordinator.ids.is_empty());
 }
 
 #[test]
 fn limits_number_of_transactional_ids() {
     let mut partition = Partition::new(V2);
-    let ids = (0..MAX_IDS).map(|id| (id.to_string().into(), Held::new(None)));
+    let ids = (0..MAX_IDS).map(|id| (id.to_string().into(), IdState::new(None)));
     partition.coordinator.ids.extend(ids);
     partition.init(1, None);
-    let refused = Answer::Initialized(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-    assert_eq!(partition.answer(), (1, refused));
+    let with_error = Answer::Initialized(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+    assert_eq!(partition.response(), (1, with_error));
 }
 
 #[test]
@@ -160,7 +166,7 @@ fn transactions_are_described_and_listed() {
         |name: &'static str| ListTransactionsRequest { state_filters: vec![name.into()], ..all() };
     let of_producer = |id| ListTransactionsRequest { producer_id_filters: vec![id], ..all() };
     let longer_than = |ms| ListTransactionsRequest { duration_filter: ms, ..all() };
-    partition.pass(50);
+    partition.advance_time(50);
     let table = [
         (all(), "", true),
         (all(), "b", false),

@@ -1,4 +1,4 @@
-use super::super::timer::{KEPT_IDS, MAKE_SPACE_MS, SHORTEST_SILENCE_MS};
+use super::super::timer::{EVICTION_DELAY_MS, EVICTION_THRESHOLD, MIN_IDLE_MS};
 use super::*;
 use crate::transaction::Transaction;
 
@@ -7,18 +7,18 @@ fn timeout_aborts_transaction_and_fences_producer() {
     for cluster in [V1, V2] {
         let mut partition = Partition::new(cluster);
         let producer = partition.open();
-        partition.pass(TIMEOUT_MS as u64);
+        partition.advance_time(TIMEOUT_MS as u64);
         partition.commit();
         assert_eq!(partition.state(), Some(State::Ongoing));
-        partition.pass(SETTINGS.abort_interval_ms);
+        partition.advance_time(SETTINGS.abort_interval_ms);
         partition.commit();
         assert_eq!(partition.markers[0].producer, after(producer));
         partition.settle();
         assert_eq!(partition.state(), Some(State::CompleteAbort));
         partition.add(1, producer, 0);
-        assert_eq!(partition.answer(), (1, Answer::Added(Err(ErrorCode::PRODUCER_FENCED))));
+        assert_eq!(partition.response(), (1, Answer::Added(Err(ErrorCode::PRODUCER_FENCED))));
         partition.end(1, producer, true, cluster);
-        let (1, Answer::Ended(Err(_))) = partition.answer() else { panic!("committed") };
+        let (1, Answer::Ended(Err(_))) = partition.response() else { panic!("committed") };
     }
 }
 
@@ -30,22 +30,22 @@ fn aborts_open_transactions_when_disabled() {
         let producer = partition.open();
         partition.coordinator.finalize(V0);
         if moves {
-            partition = partition.move_away();
+            partition = partition.move_leadership();
         }
-        partition.pass(SETTINGS.abort_interval_ms);
+        partition.advance_time(SETTINGS.abort_interval_ms);
         partition.settle();
         assert_eq!(partition.state(), Some(State::CompleteAbort));
         partition.end(1, producer, true, V1);
-        assert_eq!(partition.answer(), (1, Answer::Ended(Err(ErrorCode::PRODUCER_FENCED))));
+        assert_eq!(partition.response(), (1, Answer::Ended(Err(ErrorCode::PRODUCER_FENCED))));
     }
 }
 
 #[test]
-fn the_timeout_counts_from_the_first_partition() {
+fn timeout_starts_at_first_partition() {
     let mut partition = Partition::new(V2);
     let producer = partition.open();
     for index in 1..=10 {
-        partition.pass(TIMEOUT_MS as u64 / 9);
+        partition.advance_time(TIMEOUT_MS as u64 / 9);
         partition.add(1, producer, index);
         partition.commit();
     }
@@ -57,13 +57,13 @@ fn clock_jump_does_not_abort_transactions() {
     let mut partition = Partition::new(V2);
     partition.open();
     partition.now.wall_ms += 3_600_000;
-    partition.pass(SETTINGS.abort_interval_ms);
+    partition.advance_time(SETTINGS.abort_interval_ms);
     partition.settle();
     assert_eq!(partition.state(), Some(State::Ongoing));
     // The start time is now in the future.
     partition.now.wall_ms -= 10 * 3_600_000;
-    let mut partition = partition.move_away();
-    partition.pass(TIMEOUT_MS as u64 + SETTINGS.abort_interval_ms);
+    let mut partition = partition.move_leadership();
+    partition.advance_time(TIMEOUT_MS as u64 + SETTINGS.abort_interval_ms);
     partition.settle();
     assert_eq!(partition.state(), Some(State::CompleteAbort));
 }
@@ -72,9 +72,9 @@ fn clock_jump_does_not_abort_transactions() {
 fn timeout_includes_time_under_previous_leader() {
     let mut partition = Partition::new(V2);
     partition.open();
-    partition.pass(TIMEOUT_MS as u64 - 10);
-    let mut partition = partition.move_away();
-    partition.pass(SETTINGS.abort_interval_ms);
+    partition.advance_time(TIMEOUT_MS as u64 - 10);
+    let mut partition = partition.move_leadership();
+    partition.advance_time(SETTINGS.abort_interval_ms);
     partition.settle();
     assert_eq!(partition.state(), Some(State::CompleteAbort));
 }
@@ -88,19 +88,19 @@ fn late_producer_id_does_not_abort_after_transaction_ends() {
     let mut partition = Partition::load(log, 1, V2, Now { monotonic_ms: 0, wall_ms: 0 });
     partition.add(1, producer, 0);
     partition.commit();
-    partition.keeps_asked = true;
-    partition.pass(2 * TIMEOUT_MS as u64);
+    partition.defers_allocations = true;
+    partition.advance_time(2 * TIMEOUT_MS as u64);
     partition.end(2, producer, true, V2);
-    let asked = partition.asked.clone();
-    assert_eq!(asked.len(), 2);
-    for (number, id) in [(asked[1], 8), (asked[0], 7)] {
+    let pending_allocations = partition.pending_allocations.clone();
+    assert_eq!(pending_allocations.len(), 2);
+    for (number, id) in [(pending_allocations[1], 8), (pending_allocations[0], 7)] {
         let out = partition.coordinator.producer_id(number, Ok(id), partition.now);
-        partition.carry_out(out);
+        partition.execute(out);
     }
-    partition.answers.clear();
+    partition.responses.clear();
     partition.commit();
     let next = Producer { id: 8, epoch: 0 };
-    assert_eq!(partition.answer(), (2, Answer::Ended(Ok(Some(next)))));
+    assert_eq!(partition.response(), (2, Answer::Ended(Ok(Some(next)))));
     partition.settle();
     assert_eq!(partition.state(), Some(State::CompleteCommit));
 }
@@ -109,22 +109,22 @@ fn late_producer_id_does_not_abort_after_transaction_ends() {
 fn idle_ids_expire_unless_transaction_is_open() {
     let mut partition = Partition::new(V2);
     let old = partition.producer();
-    partition.pass(SETTINGS.id_expiration_ms as u64 - 1);
+    partition.advance_time(SETTINGS.id_expiration_ms as u64 - 1);
     partition.settle();
     assert!(partition.state().is_some());
-    partition.refusal = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
-    partition.pass(SETTINGS.expiration_interval_ms);
-    partition.pass(SETTINGS.expiration_interval_ms);
+    partition.append_error = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
+    partition.advance_time(SETTINGS.expiration_interval_ms);
+    partition.advance_time(SETTINGS.expiration_interval_ms);
     partition.init(1, None);
     let wait = Answer::Initialized(Err(ErrorCode::CONCURRENT_TRANSACTIONS));
-    assert_eq!(partition.answer(), (1, wait), "its tombstone may be lost until it is committed");
+    assert_eq!(partition.response(), (1, wait), "its tombstone may be lost until it is committed");
     partition.commit();
     assert_eq!(partition.state(), None);
     assert_ne!(partition.open().id, old.id);
     // The abort fails because the partition rejects all appends.
     for _ in 0..3 {
-        partition.refusal = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
-        partition.pass(SETTINGS.id_expiration_ms as u64);
+        partition.append_error = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
+        partition.advance_time(SETTINGS.id_expiration_ms as u64);
         assert_eq!(partition.state(), Some(State::Ongoing));
     }
 }
@@ -133,24 +133,24 @@ fn idle_ids_expire_unless_transaction_is_open() {
 #[test]
 fn evicts_least_recently_used_ids() {
     let mut partition = Partition::new(V2);
-    partition.coordinator.settings.id_expiration_ms = 10 * SHORTEST_SILENCE_MS;
-    partition.pass(2 * SHORTEST_SILENCE_MS as u64);
+    partition.coordinator.settings.id_expiration_ms = 10 * MIN_IDLE_MS;
+    partition.advance_time(2 * MIN_IDLE_MS as u64);
     let (now_ms, old) = (partition.now.wall_ms, MAX_IDS / 2);
-    let silent = |number: usize| {
-        let silent_ms = if number < old { SHORTEST_SILENCE_MS } else { 0 };
-        let last = Transaction::new(1, TIMEOUT_MS, now_ms - silent_ms - number as i64 % 10);
-        (Str::from(number.to_string()), Held::new(Some(last)))
+    let candidates = |number: usize| {
+        let idle_ms = if number < old { MIN_IDLE_MS } else { 0 };
+        let last = Transaction::new(1, TIMEOUT_MS, now_ms - idle_ms - number as i64 % 10);
+        (Str::from(number.to_string()), IdState::new(Some(last)))
     };
-    partition.coordinator.ids.extend((0..MAX_IDS).map(silent));
+    partition.coordinator.ids.extend((0..MAX_IDS).map(candidates));
     for _ in 0..3 {
         partition.init(1, None);
-        let refused = Answer::Initialized(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
-        assert_eq!(partition.answer(), (1, refused));
-        partition.pass(MAKE_SPACE_MS);
+        let with_error = Answer::Initialized(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+        assert_eq!(partition.response(), (1, with_error));
+        partition.advance_time(EVICTION_DELAY_MS);
     }
     partition.commit();
     let ids = &partition.coordinator.ids;
-    assert_eq!(ids.len(), KEPT_IDS);
+    assert_eq!(ids.len(), EVICTION_THRESHOLD);
     assert!(!ids.contains_key("9") && ids.contains_key("0"), "the longest silent go");
     assert!((old..MAX_IDS).all(|number| ids.contains_key(&*number.to_string())));
     partition.open();
@@ -159,12 +159,12 @@ fn evicts_least_recently_used_ids() {
 /// Batches are limited to `max.message.bytes`.
 #[test]
 fn splits_tombstones_of_long_ids_into_batches() {
-    let silent = Transaction::new(1, TIMEOUT_MS, 0);
+    let candidates = Transaction::new(1, TIMEOUT_MS, 0);
     let name = |number: usize| Str::from(format!("{number:030000}"));
-    let record = |number| record::encode(&name(number), Some(&silent)).unwrap();
+    let record = |number| record::encode(&name(number), Some(&candidates)).unwrap();
     let log = (0..100).map(record).collect();
     let mut partition = Partition::load(log, 1, V2, Now { monotonic_ms: 0, wall_ms: 0 });
-    partition.pass(SETTINGS.id_expiration_ms as u64);
+    partition.advance_time(SETTINGS.id_expiration_ms as u64);
     partition.commit();
     assert_eq!(partition.coordinator.ids.len(), 0);
 }

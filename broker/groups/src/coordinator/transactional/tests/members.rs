@@ -3,30 +3,30 @@
 use protocol::messages::ConsumerGroupHeartbeatRequest;
 use protocol::{ErrorCode, Str};
 
-use super::world::{NOW, World, anybody, at};
+use super::world::{NOW, World, anonymous, at};
 use crate::coordinator::{Answer, CommitPartition, Committer};
 use crate::{ConsumerHeartbeat, Join, TransactionalProducer};
 
 const P: TransactionalProducer = TransactionalProducer { id: 7, epoch: 0 };
 
 /// Member, instance, generation.
-type Said = (&'static str, Option<&'static str>, i32);
+type Reported = (&'static str, Option<&'static str>, i32);
 
-fn commit(world: &mut World, (member_id, instance_id, generation): Said) -> ErrorCode {
+fn commit(world: &mut World, (member_id, instance_id, generation): Reported) -> ErrorCode {
     let committer = Committer {
         member_id: member_id.into(),
         instance_id: instance_id.map(Str::from),
         generation,
-        ..anybody("g")
+        ..anonymous("g")
     };
-    let who = world.commit_within(P, &committer, 0, 1);
+    let waiter = world.commit_within(P, &committer, 0, 1);
     world.commit_all();
-    world.answers[&who].err().unwrap_or(ErrorCode::NONE)
+    world.responses[&waiter].err().unwrap_or(ErrorCode::NONE)
 }
 
-fn check(world: &mut World, table: &[(Said, ErrorCode)]) {
-    for (said, want) in table {
-        assert_eq!(commit(world, *said), *want, "{said:?}");
+fn check(world: &mut World, table: &[(Reported, ErrorCode)]) {
+    for (reported, want) in table {
+        assert_eq!(commit(world, *reported), *want, "{reported:?}");
     }
 }
 
@@ -54,8 +54,8 @@ fn validates_commit_to_classic_group() {
         protocol_type: "consumer".into(),
         protocols: vec![("range".into(), bytes::Bytes::new())],
     };
-    world.ask(|of, who| of.join(&"g".into(), join, who, NOW));
-    assert!(matches!(world.members_answers[..], [Answer::Joined(_)]));
+    world.request(|of, waiter| of.join(&"g".into(), join, waiter, NOW));
+    assert!(matches!(world.member_responses[..], [Answer::Joined(_)]));
     let table = [
         // Allowed during a rebalance.
         (("m", Some("i"), 1), ErrorCode::NONE),
@@ -74,7 +74,7 @@ fn validates_commit_to_classic_group() {
 #[test]
 fn validates_commit_to_consumer_group() {
     let mut world = World::new();
-    let beat = ConsumerHeartbeat {
+    let heartbeat = ConsumerHeartbeat {
         request: ConsumerGroupHeartbeatRequest {
             group_id: "g".into(),
             member_id: "m".into(),
@@ -87,9 +87,9 @@ fn validates_commit_to_consumer_group() {
         version: 1,
         ..ConsumerHeartbeat::default()
     };
-    world.ask(|of, who| of.consumer_heartbeat(&beat, who, NOW));
+    world.request(|of, waiter| of.consumer_heartbeat(&heartbeat, waiter, NOW));
     world.commit_all();
-    let [Answer::Heartbeat(joined)] = &world.members_answers[..] else { panic!("no answer") };
+    let [Answer::Heartbeat(joined)] = &world.member_responses[..] else { panic!("no answer") };
     let epoch = joined.member_epoch;
     assert!(epoch > 0, "{joined:?}");
     let table = [
@@ -111,9 +111,10 @@ fn limits_pending_offset_memory() {
     let commit = |world: &mut World, first: i32| {
         let partition = |index| CommitPartition { metadata: metadata.clone(), ..at(index, 1) };
         let partitions: Vec<_> = (first..first + 64).map(partition).collect();
-        let who = world.ask(|of, who| of.commit_within(P, &anybody("g"), &partitions, who, NOW));
+        let waiter = world
+            .request(|of, waiter| of.commit_within(P, &anonymous("g"), &partitions, waiter, NOW));
         world.commit_all();
-        world.answers[&who]
+        world.responses[&waiter]
     };
     let accepted = (0..100).take_while(|nth| commit(&mut world, nth * 64).is_ok()).count();
     assert_eq!(accepted, 32, "2 MiB each");

@@ -58,7 +58,7 @@ impl Model {
     }
 
     /// Returns whether `offset` may be visible at high watermark `committed`.
-    pub(super) fn may_show(&self, offset: i64, committed: i64) -> bool {
+    pub(super) fn may_expose(&self, offset: i64, committed: i64) -> bool {
         let is_it = |written: &Written| matches!(written, Written::Offset(of, _) if *of == offset);
         let found = self.written.iter().find(|(_, (_, written))| is_it(written));
         let Some((place, (_, Written::Offset(_, producer)))) = found else { return false };

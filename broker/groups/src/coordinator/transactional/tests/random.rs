@@ -4,7 +4,7 @@ use fastrand::Rng;
 use protocol::ErrorCode;
 
 use super::model::{Key, Model, Written};
-use super::world::{NOW, SETTINGS, World, anybody, at};
+use super::world::{NOW, SETTINGS, World, anonymous, at};
 use crate::{Coordinator, EndedTransaction, TransactionalProducer};
 
 const SEEDS: u64 = 60;
@@ -54,7 +54,7 @@ impl Run {
                 let end = self.rng.i64(self.world.committed..=self.world.end());
                 self.world.commit_to(end);
                 self.report(false);
-                self.world.hear(self.rng.usize(..4));
+                self.world.report_commits(self.rng.usize(..4));
             }
             18 => self.fenced(key),
             _ => self.fail_over(),
@@ -70,14 +70,15 @@ impl Run {
         let written = Written::Offset(self.last_offset, Some(producer.id));
         self.model.write(self.world.end(), 0, key, written);
         let producer = TransactionalProducer { id: producer.id, epoch: producer.epoch };
-        self.world.commit_within(producer, &anybody(GROUPS[key.0]), key.1, self.last_offset);
+        self.world.commit_within(producer, &anonymous(GROUPS[key.0]), key.1, self.last_offset);
     }
 
     fn commit(&mut self, key: Key) {
         self.last_offset += 1;
         self.model.write(self.world.end(), 0, key, Written::Offset(self.last_offset, None));
         let partitions = [at(key.1, self.last_offset)];
-        self.world.ask(|of, who| of.commit(&anybody(GROUPS[key.0]), &partitions, who, NOW));
+        self.world
+            .request(|of, waiter| of.commit(&anonymous(GROUPS[key.0]), &partitions, waiter, NOW));
     }
 
     /// Writes the marker of a transaction, maybe not for the first time.
@@ -117,14 +118,16 @@ impl Run {
         let (group, end) = (GROUPS[key.0], self.world.end());
         if self.world.coordinator.cell(group).is_some() {
             let partitions = [("t".into(), key.1)];
-            self.world.ask(|of, who| of.delete_offsets(&group.into(), &partitions, who).unwrap().1);
+            self.world.request(|of, waiter| {
+                of.delete_offsets(&group.into(), &partitions, waiter).unwrap().1
+            });
             self.model.write(end, 0, key, Written::Tombstone);
         }
     }
 
     fn delete_group(&mut self, group: usize) {
         let end = self.world.end();
-        self.world.ask(|of, who| of.delete(&GROUPS[group].into(), who));
+        self.world.request(|of, waiter| of.delete(&GROUPS[group].into(), waiter));
         for partition in (0..PARTITIONS).filter(|_| self.world.end() > end) {
             self.model.write(end, partition.into(), (group, partition), Written::Tombstone);
         }
@@ -135,8 +138,8 @@ impl Run {
         let producer = &self.producers[self.rng.usize(..self.producers.len())];
         if producer.epoch > 0 {
             let old = TransactionalProducer { id: producer.id, epoch: producer.epoch - 1 };
-            let who = self.world.commit_within(old, &anybody(GROUPS[key.0]), key.1, 0);
-            assert_eq!(self.world.answers[&who], Err(ErrorCode::INVALID_PRODUCER_EPOCH));
+            let waiter = self.world.commit_within(old, &anonymous(GROUPS[key.0]), key.1, 0);
+            assert_eq!(self.world.responses[&waiter], Err(ErrorCode::INVALID_PRODUCER_EPOCH));
             assert_eq!(self.world.mark(old, true), Err(ErrorCode::INVALID_PRODUCER_EPOCH));
         }
     }
@@ -166,11 +169,11 @@ impl Run {
     }
 
     /// Asserts that visible offsets and their transactions are committed.
-    fn check_shown(&self) {
+    fn check_visible(&self) {
         for key in keys() {
             let shown = self.world.offset(GROUPS[key.0], key.1);
-            let may_show = |offset| self.model.may_show(offset, self.world.committed);
-            assert!(shown.is_none_or(may_show), "{key:?}: {shown:?}");
+            let may_expose = |offset| self.model.may_expose(offset, self.world.committed);
+            assert!(shown.is_none_or(may_expose), "{key:?}: {shown:?}");
         }
     }
 
@@ -196,7 +199,7 @@ fn coordinators_agree_with_the_log() {
         let mut run = Run::new(seed);
         for step in 0..STEPS {
             run.step();
-            run.check_shown();
+            run.check_visible();
             if step % 20 == 19 {
                 run.world.commit_all();
                 run.report(true);

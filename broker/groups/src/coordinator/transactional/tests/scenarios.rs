@@ -1,6 +1,6 @@
 use protocol::{ErrorCode, Uuid};
 
-use super::world::{NOW, SETTINGS, World, anybody, at};
+use super::world::{NOW, SETTINGS, World, anonymous, at};
 use crate::{Coordinator, Now, TransactionalProducer};
 
 const P: TransactionalProducer = TransactionalProducer { id: 7, epoch: 0 };
@@ -10,11 +10,11 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// Group g has committed offset 1 for partition 0, and 2 within a running transaction of P.
 fn running() -> World {
     let mut world = World::new();
-    world.ask(|of, who| of.commit(&anybody("g"), &[at(0, 1)], who, NOW));
-    let who = world.commit_within(P, &anybody("g"), 0, 2);
-    assert!(!world.answers.contains_key(&who), "it may be lost");
+    world.request(|of, waiter| of.commit(&anonymous("g"), &[at(0, 1)], waiter, NOW));
+    let waiter = world.commit_within(P, &anonymous("g"), 0, 2);
+    assert!(!world.responses.contains_key(&waiter), "it may be lost");
     world.commit_all();
-    assert_eq!(world.answers[&who], Ok(()));
+    assert_eq!(world.responses[&waiter], Ok(()));
     world
 }
 
@@ -34,7 +34,7 @@ fn offsets_apply_when_transaction_commits() {
 #[test]
 fn marker_ends_only_its_producers_transaction() {
     let mut world = running();
-    world.commit_within(Q, &anybody("g"), 0, 3);
+    world.commit_within(Q, &anonymous("g"), 0, 3);
     world.end_transaction(Q, false);
     assert!(world.is_unstable("g", 0), "that of P runs");
     world.end_transaction(P, true);
@@ -45,7 +45,7 @@ fn marker_ends_only_its_producers_transaction() {
 #[test]
 fn earlier_transaction_does_not_overwrite_later_commit() {
     let mut world = running();
-    world.ask(|of, who| of.commit(&anybody("g"), &[at(0, 3)], who, NOW));
+    world.request(|of, waiter| of.commit(&anonymous("g"), &[at(0, 3)], waiter, NOW));
     world.end_transaction(P, true);
     assert_eq!(world.offset("g", 0), Some(3));
 }
@@ -53,7 +53,7 @@ fn earlier_transaction_does_not_overwrite_later_commit() {
 #[test]
 fn open_transactions_survive_failover() {
     let mut world = running();
-    world.commit_within(Q, &anybody("h"), 0, 3);
+    world.commit_within(Q, &anonymous("h"), 0, 3);
     world.mark(Q, true).unwrap();
     world.commit_all();
     world.take_over();
@@ -86,7 +86,7 @@ fn late_marker_does_not_end_next_transaction() {
     let mut world = running();
     let first = world.mark(P, true).unwrap();
     world.end_transaction(P, true);
-    world.commit_within(P, &anybody("g"), 0, 3);
+    world.commit_within(P, &anonymous("g"), 0, 3);
     world.commit_all();
     world.coordinator.end_transaction(&first, NOW);
     assert_eq!(world.offset("g", 0), Some(2));
@@ -97,10 +97,12 @@ fn late_marker_does_not_end_next_transaction() {
 #[test]
 fn deletion_removes_pending_offsets() {
     let delete_offset = |world: &mut World| {
-        world.ask(|of, who| of.delete_offsets(&"g".into(), &[("t".into(), 0)], who).unwrap().1);
+        world.request(|of, waiter| {
+            of.delete_offsets(&"g".into(), &[("t".into(), 0)], waiter).unwrap().1
+        });
     };
     let delete_group = |world: &mut World| {
-        world.ask(|of, who| of.delete(&"g".into(), who));
+        world.request(|of, waiter| of.delete(&"g".into(), waiter));
     };
     for delete in [delete_offset, delete_group] {
         let mut world = running();
@@ -120,12 +122,12 @@ fn pending_offsets_prevent_expiry() {
         let tombstones = world.coordinator.expired(later, 7 * DAY_MS).unwrap();
         let count = tombstones.len();
         let out = world.coordinator.forget(tombstones);
-        world.carry_out(out);
+        world.execute(out);
         world.commit_all();
         count
     };
     let mut world = running();
-    world.commit_within(Q, &anybody("only-transactional"), 0, 3);
+    world.commit_within(Q, &anonymous("only-transactional"), 0, 3);
     assert_eq!(sweep(&mut world), 0);
     world.take_over();
     assert_eq!(sweep(&mut world), 0);
@@ -143,23 +145,23 @@ fn topic_deletion_removes_pending_offsets() {
     let of = |topic_id, partition, offset| {
         [crate::coordinator::CommitPartition { topic_id, ..at(partition, offset) }]
     };
-    world.ask(|c, who| c.commit(&anybody("g"), &of(old, 0, 1), who, NOW));
-    world.ask(|c, who| c.commit_within(P, &anybody("g"), &of(new, 0, 2), who, NOW));
-    world.ask(|c, who| c.commit_within(P, &anybody("g"), &of(old, 1, 3), who, NOW));
+    world.request(|c, waiter| c.commit(&anonymous("g"), &of(old, 0, 1), waiter, NOW));
+    world.request(|c, waiter| c.commit_within(P, &anonymous("g"), &of(new, 0, 2), waiter, NOW));
+    world.request(|c, waiter| c.commit_within(P, &anonymous("g"), &of(old, 1, 3), waiter, NOW));
     world.commit_all();
     let tombstones = world.coordinator.of_missing(|id| *id == new).unwrap();
     assert_eq!(tombstones.len(), 1, "one for partition 0 would take the new topic's offset too");
     let out = world.coordinator.forget(tombstones);
-    world.carry_out(out);
+    world.execute(out);
     world.end_transaction(P, true);
     assert_eq!((world.offset("g", 0), world.offset("g", 1)), (Some(2), None));
 }
 
 #[test]
-fn a_fenced_producer_commits_nothing() {
+fn rejects_commit_from_fenced_producer() {
     let mut world = running();
     world.end_transaction(TransactionalProducer { epoch: 1, ..P }, false);
-    let who = world.commit_within(P, &anybody("g"), 0, 3);
-    assert_eq!(world.answers[&who], Err(ErrorCode::INVALID_PRODUCER_EPOCH));
+    let waiter = world.commit_within(P, &anonymous("g"), 0, 3);
+    assert_eq!(world.responses[&waiter], Err(ErrorCode::INVALID_PRODUCER_EPOCH));
     assert!(!world.is_unstable("g", 0));
 }

@@ -29,10 +29,10 @@ pub(super) struct World {
     pub(super) committed: i64,
     /// Pending writes and their end offsets.
     open: VecDeque<(WriteId, i64)>,
-    pub(super) answers: BTreeMap<u32, Result<(), ErrorCode>>,
+    pub(super) responses: BTreeMap<u32, Result<(), ErrorCode>>,
     /// JoinGroup and SyncGroup responses.
-    pub(super) members_answers: Vec<Answer>,
-    asked: u32,
+    pub(super) member_responses: Vec<Answer>,
+    request_count: u32,
     /// The latest epoch of each producer. Older epochs are fenced.
     epochs: BTreeMap<i64, i16>,
 }
@@ -44,9 +44,9 @@ impl World {
             log: Vec::new(),
             committed: 0,
             open: VecDeque::new(),
-            answers: BTreeMap::new(),
-            members_answers: Vec::new(),
-            asked: 0,
+            responses: BTreeMap::new(),
+            member_responses: Vec::new(),
+            request_count: 0,
             epochs: BTreeMap::new(),
         }
     }
@@ -55,17 +55,17 @@ impl World {
         self.log.last().map_or(0, |(end, _)| *end)
     }
 
-    pub(super) fn ask(
+    pub(super) fn request(
         &mut self,
-        ask: impl FnOnce(&mut Coordinator<u32>, u32) -> Vec<Output<u32>>,
+        request: impl FnOnce(&mut Coordinator<u32>, u32) -> Vec<Output<u32>>,
     ) -> u32 {
-        self.asked += 1;
-        let out = ask(&mut self.coordinator, self.asked);
-        self.carry_out(out);
-        self.asked
+        self.request_count += 1;
+        let out = request(&mut self.coordinator, self.request_count);
+        self.execute(out);
+        self.request_count
     }
 
-    pub(super) fn carry_out(&mut self, out: Vec<Output<u32>>) {
+    pub(super) fn execute(&mut self, out: Vec<Output<u32>>) {
         let mut out = VecDeque::from(out);
         while let Some(output) = out.pop_front() {
             match output {
@@ -73,10 +73,10 @@ impl World {
                     let base_offset = self.append(&write);
                     out.extend(self.coordinator.appended(&write, base_offset, NOW));
                 }
-                Output::Answer(who, Answer::Written(result)) => {
-                    _ = self.answers.insert(who, result);
+                Output::Answer(waiter, Answer::Written(result)) => {
+                    _ = self.responses.insert(waiter, result);
                 }
-                Output::Answer(_, answer) => self.members_answers.push(answer),
+                Output::Answer(_, response) => self.member_responses.push(response),
                 Output::WakeAt(..) | Output::Match(..) => {}
             }
         }
@@ -138,19 +138,19 @@ impl World {
     }
 
     /// Notifies the coordinator of the first `count` committed writes.
-    pub(super) fn hear(&mut self, count: usize) {
+    pub(super) fn report_commits(&mut self, count: usize) {
         for _ in 0..count {
             let next = self.open.pop_front_if(|(_, end)| *end <= self.committed);
             let Some((write, end)) = next else { return };
             self.coordinator.committed(end, NOW);
             let out = self.coordinator.written(write, Ok(()), NOW);
-            self.carry_out(out);
+            self.execute(out);
         }
     }
 
     pub(super) fn commit_all(&mut self) {
         self.commit_to(self.end());
-        self.hear(usize::MAX);
+        self.report_commits(usize::MAX);
     }
 
     /// Writes a marker, commits it and reports it.
@@ -194,7 +194,7 @@ impl World {
         offset: i64,
     ) -> u32 {
         let partitions = [at(partition, offset)];
-        self.ask(|of, who| of.commit_within(producer, committer, &partitions, who, NOW))
+        self.request(|of, waiter| of.commit_within(producer, committer, &partitions, waiter, NOW))
     }
 
     pub(super) fn is_unstable(&self, group: &str, partition: i32) -> bool {
@@ -219,7 +219,7 @@ pub(super) fn at(partition: i32, offset: i64) -> CommitPartition {
 }
 
 /// Returns a non-member committer.
-pub(super) fn anybody(group: &str) -> Committer {
+pub(super) fn anonymous(group: &str) -> Committer {
     Committer {
         group_id: Str::copy(group),
         member_id: Str::EMPTY,

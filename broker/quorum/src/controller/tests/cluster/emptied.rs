@@ -7,7 +7,7 @@ fn without_the_last_log() -> World {
     let mut world = world_with(4, &[0, 1, 2], 1);
     world.set_isr("t", &[0]).unwrap();
     world.silence(&[0]);
-    world.come_back(0, -1, 77);
+    world.rejoin(0, -1, 77);
     assert_eq!(world.roles("t"), (-1, vec![], vec![]));
     world
 }
@@ -79,7 +79,7 @@ fn added_replica_is_marked_empty() {
 fn out_of_sync_replica_with_new_disk_is_marked_empty() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.silence(&[0]);
-    world.come_back(0, -1, 77);
+    world.rejoin(0, -1, 77);
     let before = world.set_isr("t", &[1]).unwrap();
     world.withdraw(1, &before).unwrap();
     assert_eq!(elect(&mut world), 2);
@@ -91,7 +91,7 @@ fn empty_replica_requires_manual_election() {
     let mut world = world_with(3, &[0, 1, 2], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.silence(&[0, 1, 2]);
-    world.come_back(0, -1, 77);
+    world.rejoin(0, -1, 77);
     assert_eq!(world.at("t").leader, -1);
     assert_eq!(world.run(BalanceLeaders), 0);
     assert_eq!(elect(&mut world), 0);
@@ -102,21 +102,21 @@ fn empty_replica_leads_when_all_are_empty() {
     let mut world = world_with(3, &[0, 1], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.silence(&[0, 1]);
-    world.come_back(0, -1, 77);
+    world.rejoin(0, -1, 77);
     assert_eq!(world.at("t").leader, -1);
-    world.come_back(1, -1, 78);
+    world.rejoin(1, -1, 78);
     assert!(world.at("t").leader >= 0);
 }
 
 /// The unregistered broker can only return with an empty log.
 #[test]
-fn an_empty_replica_leads_where_the_other_is_unregistered() {
+fn elects_empty_replica_when_other_is_unregistered() {
     let mut world = world_with(2, &[0, 1], 1);
     world.controller.settings.unclean_leader_election_enable = true;
     world.set_isr("t", &[0]).unwrap();
     world.silence(&[1]);
     world.run(UnregisterBroker { broker_id: 1 }).unwrap();
     world.silence(&[0]);
-    world.come_back(0, -1, 77);
+    world.rejoin(0, -1, 77);
     assert_eq!(world.at("t").leader, 0);
 }

@@ -10,7 +10,7 @@ fn overriding_reassignment_keeps_last_known_elr() {
     world.set_isr("t", &[0, 2]).unwrap();
     world.silence(&[0, 1]);
     assert_eq!(world.roles("t"), (2, vec![2], vec![]));
-    world.register_again(2, -1, 3);
+    world.reregister(2, -1, 3);
     assert_eq!(world.roles("t"), (-1, vec![], vec![]));
     assert_eq!(*world.at("t").last_known_elr, [2]);
     world.heartbeat(0, false);

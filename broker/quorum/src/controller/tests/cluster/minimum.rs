@@ -108,9 +108,9 @@ fn new_controller_applies_its_minimum_immediately() {
 fn rejects_per_broker_min_isr() {
     let mut world = World::new(2);
     let one = ConfigResource::Broker(Some(1));
-    let refused = world.alter(&one, &[(KEY, set("1"))]).unwrap_err();
-    assert_eq!(refused.code(), ErrorCode::INVALID_CONFIG);
-    assert!(refused.to_string().contains("for the topic, or for all brokers"), "{refused}");
+    let rejected = world.alter(&one, &[(KEY, set("1"))]).unwrap_err();
+    assert_eq!(rejected.code(), ErrorCode::INVALID_CONFIG);
+    assert!(rejected.to_string().contains("for the topic, or for all brokers"), "{rejected}");
     // A value accepted by an earlier version can be removed.
     let old =
         MetadataRecord::Config { resource: one.clone(), key: KEY.into(), value: Some("1".into()) };

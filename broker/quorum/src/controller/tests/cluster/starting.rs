@@ -7,20 +7,20 @@ impl World {
     fn wait_two_sessions(&mut self, silent: &[i32]) {
         for _ in 0..5 {
             self.now_ms += SESSION_MS / 2;
-            self.hear_all_but(silent);
+            self.heartbeat_all_except(silent);
             self.run(FenceSilentBrokers { now_ms: self.now_ms });
         }
     }
 
     /// Restarts broker `id` without data loss.
-    fn register_whole(&mut self, id: i32) {
+    fn register_without_loss(&mut self, id: i32) {
         let directory = self.controller.image().broker(id).unwrap().directory_id;
-        self.register_again(id, self.epoch_of(id), directory.0[0]);
+        self.reregister(id, self.epoch_of(id), directory.0[0]);
     }
 }
 
 /// All have lost power. 0 is the last in sync, 1 is eligible, 2 is neither.
-fn without_power() -> World {
+fn after_power_loss() -> World {
     let mut world = world_with(3, &[0, 1, 2], 2);
     world.silence(&[2]);
     world.silence(&[1, 2]);
@@ -29,18 +29,18 @@ fn without_power() -> World {
 }
 
 #[test]
-fn an_eligible_replica_that_is_up_leads_when_the_last_in_sync_registers() {
-    let mut world = without_power();
+fn elects_live_eligible_replica_when_last_isr_member_registers() {
+    let mut world = after_power_loss();
     world.heartbeat(1, false);
     assert_eq!(world.roles("t"), (0, vec![0], vec![1]), "0 leads and is up");
-    world.register_whole(0);
+    world.register_without_loss(0);
     assert_eq!(world.roles("t"), (1, vec![1], vec![0]));
 }
 
 #[test]
-fn an_eligible_replica_leads_when_it_is_up_before_the_last_in_sync() {
-    let mut world = without_power();
-    world.register_whole(0);
+fn elects_eligible_replica_that_starts_before_last_isr_member() {
+    let mut world = after_power_loss();
+    world.register_without_loss(0);
     assert_eq!(world.roles("t"), (0, vec![0], vec![1]), "no other broker is up");
     world.heartbeat(2, false);
     assert_eq!(world.roles("t").0, 0, "2 may lack records");
@@ -51,7 +51,7 @@ fn an_eligible_replica_leads_when_it_is_up_before_the_last_in_sync() {
 #[test]
 fn sole_replica_stays_leader_while_loading_logs() {
     let mut world = world_with(2, &[0], 1);
-    world.register_whole(0);
+    world.register_without_loss(0);
     let before = world.at("t").clone();
     world.wait_two_sessions(&[0]);
     world.heartbeat(0, false);
@@ -65,14 +65,14 @@ fn broker_dying_before_first_heartbeat_loses_leadership() {
         let mut world = world_with(3, &[0, 1, 2], 1);
         world.controller.settings.unclean_leader_election_enable = unclean;
         world.set_isr("t", &[0]).unwrap();
-        world.register_whole(0);
+        world.register_without_loss(0);
         assert_eq!(world.roles("t"), (0, vec![0], vec![]));
         world.wait_two_sessions(&[0]);
         assert_eq!(world.roles("t"), (-1, vec![], vec![0]), "it may still open its logs");
         world.heartbeat(0, false);
         assert_eq!(world.roles("t"), (0, vec![0], vec![]));
 
-        world.register_whole(0);
+        world.register_without_loss(0);
         world.controller.begin_term();
         world.wait_two_sessions(&[0]);
         assert_eq!(world.roles("t").0, -1, "a new controller finds it as well");
@@ -91,9 +91,9 @@ fn broker_dying_before_first_heartbeat_loses_leadership() {
 #[test]
 fn elr_review_keeps_loading_leader() {
     for lowers_minimum in [false, true] {
-        let mut world = without_power();
+        let mut world = after_power_loss();
         world.controller.settings.unclean_leader_election_enable = true;
-        world.register_whole(0);
+        world.register_without_loss(0);
         world.heartbeat(2, false);
         assert_eq!(world.roles("t"), (0, vec![0], vec![1]));
         if lowers_minimum {
@@ -111,9 +111,9 @@ fn elr_review_keeps_loading_leader() {
 /// Its heartbeats report no applied metadata. A late heartbeat changes nothing.
 #[test]
 fn leader_loading_for_two_sessions_keeps_leadership() {
-    let mut world = without_power();
+    let mut world = after_power_loss();
     world.controller.settings.unclean_leader_election_enable = true;
-    world.register_whole(0);
+    world.register_without_loss(0);
     let opening = BrokerHeartbeat {
         broker_id: 0,
         broker_epoch: world.epoch_of(0),
@@ -127,7 +127,7 @@ fn leader_loading_for_two_sessions_keeps_leadership() {
         world.now_ms += SESSION_MS / 2;
         let answer = world.run(BrokerHeartbeat { now_ms: world.now_ms, ..opening.clone() });
         assert!(answer.unwrap().is_fenced);
-        world.hear_all_but(&[]);
+        world.heartbeat_all_except(&[]);
         world.run(FenceSilentBrokers { now_ms: world.now_ms });
     }
     world.heartbeat(2, false);
@@ -152,7 +152,7 @@ fn lagging_replica_leads_unless_last_isr_member_is_starting() {
             "neither is elected in place of the other"
         );
         if starts {
-            world.register_whole(0);
+            world.register_without_loss(0);
         }
         world.heartbeat(1, false);
         assert_eq!(world.at("t").leader, if starts { -1 } else { 1 });
@@ -185,7 +185,7 @@ fn does_not_elect_broker_that_died_with_leader() {
     let registrations = [0, 1].map(|id| (id, world.epoch_of(id))).to_vec();
     assert_eq!(world.run(FenceDeadBrokers { registrations }), [0, 1]);
     assert_eq!(world.roles("t"), (-1, vec![], vec![0]));
-    world.register_whole(0);
+    world.register_without_loss(0);
     world.heartbeat(0, false);
     assert_eq!(world.at("t").leader, 0);
 }
@@ -197,7 +197,7 @@ fn withdrawal_does_not_end_wait_for_starting_replica() {
     world.controller.settings.unclean_leader_election_enable = true;
     world.set_isr("t", &[0]).unwrap();
     world.silence(&[0, 1, 2]);
-    world.register_whole(0);
+    world.register_without_loss(0);
     world.heartbeat(1, false);
     world.heartbeat(2, false);
     let known = world.at("t").clone();

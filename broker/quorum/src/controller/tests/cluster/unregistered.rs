@@ -10,7 +10,7 @@ fn reused_id_with_empty_disk_cannot_lead() {
     world.run(UnregisterBroker { broker_id: 1 }).unwrap();
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
     world.silence(&[0]);
-    world.come_back(1, -1, 77);
+    world.rejoin(1, -1, 77);
     assert_eq!(world.roles("t"), (-1, vec![], vec![0]));
     world.heartbeat(0, false);
     assert_eq!(world.roles("t").0, 0);
@@ -25,7 +25,7 @@ fn unknown_broker_loses_eligibility_on_registration() {
     let image = world.controller.image().with(&[gone]).unwrap();
     world.controller.advance(Arc::new(image));
     assert_eq!(world.roles("t"), (0, vec![0], vec![1]));
-    world.come_back(1, -1, 77);
+    world.rejoin(1, -1, 77);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
 }
 
@@ -39,7 +39,7 @@ fn sole_copy_unregistered_by_older_version_leads_again() {
         let gone = MetadataRecord::UnregisterBroker { broker_id: 1 };
         let image = world.controller.image().with(&[gone]).unwrap();
         world.controller.advance(Arc::new(image));
-        world.come_back(1, remembers, 1);
+        world.rejoin(1, remembers, 1);
         assert_eq!(world.roles("t").0, leader, "its folder remembers {remembers}");
     }
 }
@@ -47,16 +47,16 @@ fn sole_copy_unregistered_by_older_version_leads_again() {
 #[test]
 fn rejects_unregistering_last_complete_replica() {
     let mut world = world_with(2, &[0, 1], 1);
-    let refused = |world: &mut World| world.run(UnregisterBroker { broker_id: 0 }).unwrap_err();
+    let rejected = |world: &mut World| world.run(UnregisterBroker { broker_id: 0 }).unwrap_err();
     world.silence(&[1]);
-    let error = refused(&mut world);
+    let error = rejected(&mut world);
     assert_eq!(error.code(), ErrorCode::INVALID_REQUEST);
     assert!(error.to_string().contains("t-0"), "{error}");
     world.silence(&[0, 1]);
-    refused(&mut world);
+    rejected(&mut world);
     // Its directory is a stale copy, but may still be the best available.
     world.controller.settings.unclean_leader_election_enable = false;
-    world.come_back(0, -1, 1);
+    world.rejoin(0, -1, 1);
     assert_eq!(world.roles("t"), (0, vec![0], vec![]));
     world.set_isr("t", &[0, 1]).unwrap_err();
     world.heartbeat(1, false);

@@ -26,7 +26,7 @@ impl World {
 }
 
 #[test]
-fn a_leader_without_its_log_hands_over_and_is_not_eligible() {
+fn withdrawing_leader_loses_leadership_and_eligibility() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     world.set_isr("t", &[0, 1]).unwrap();
     let before = world.at("t").clone();
@@ -41,7 +41,7 @@ fn a_leader_without_its_log_hands_over_and_is_not_eligible() {
 
 /// The followers would silently truncate to its empty log.
 #[test]
-fn an_eligible_replica_without_its_log_is_not_elected() {
+fn withdrawn_eligible_replica_is_not_elected() {
     let mut world = world_with(3, &[0, 1, 2], 2);
     world.set_isr("t", &[0, 1]).unwrap();
     world.silence(&[0]);

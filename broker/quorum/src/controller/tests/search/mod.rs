@@ -4,9 +4,9 @@
 //!
 //! Brokers model `replica`: a committed record reaches only the replicas that the leader waits for.
 
+mod actions;
 mod broker;
 mod digest;
-mod life;
 mod step;
 mod world;
 
@@ -49,8 +49,8 @@ fn search(begun: &[Step], budget: Budget, bug: Option<&'static str>) -> Option<V
                 continue;
             }
             reached.push((at, step));
-            if after.leads_without_all() {
-                return Some(way(&reached));
+            if after.leader_lacks_records() {
+                return Some(trace(&reached));
             }
             next.push_back((after, reached.len()));
         }
@@ -61,14 +61,14 @@ fn search(begun: &[Step], budget: Budget, bug: Option<&'static str>) -> Option<V
     None
 }
 
-fn way(reached: &[(usize, Step)]) -> Vec<Step> {
-    let (mut way, mut at) = (Vec::new(), reached.len());
+fn trace(reached: &[(usize, Step)]) -> Vec<Step> {
+    let (mut trace, mut at) = (Vec::new(), reached.len());
     while let Some(index) = at.checked_sub(1) {
-        way.push(reached[index].1);
+        trace.push(reached[index].1);
         at = reached[index].0;
     }
-    way.reverse();
-    way
+    trace.reverse();
+    trace
 }
 
 #[test]
@@ -82,8 +82,8 @@ fn leader_has_all_committed_records() {
         Budget { unregistrations: 1, disks: 1, fences: 2, proposals: 2, ..NOTHING },
     ];
     for (begun, budget) in [BACK, ALONE].iter().flat_map(|begun| budgets.map(|of| (begun, of))) {
-        if let Some(way) = search(begun, budget, None) {
-            panic!("after {begun:?} a leader lacks what was committed: {way:#?}");
+        if let Some(trace) = search(begun, budget, None) {
+            panic!("after {begun:?} a leader lacks what was committed: {trace:#?}");
         }
     }
 }

@@ -49,7 +49,7 @@ impl Partition {
     }
 
     /// Returns whether the elected leader acts as leader while missing committed records.
-    pub(super) fn leads_without_all(&self) -> bool {
+    pub(super) fn leader_lacks_records(&self) -> bool {
         let now = (self.now().leader, self.now().leader_epoch);
         let broker = usize::try_from(now.0).ok().and_then(|leader| self.brokers.get(leader));
         broker.is_some_and(|broker| broker.leader() == Some(now) && !broker.has_all)
@@ -95,8 +95,8 @@ impl Partition {
             }
             Step::Reassign(target) => {
                 let replicas = target.map(|index| TARGETS[index].to_vec());
-                let wish = Reassignment { topic: TOPIC.to_owned(), partition: 0, replicas };
-                let partitions = vec![wish];
+                let request = Reassignment { topic: TOPIC.to_owned(), partition: 0, replicas };
+                let partitions = vec![request];
                 let allow_replication_factor_change = true;
                 let moved =
                     self.run(AlterReassignments { partitions, allow_replication_factor_change });

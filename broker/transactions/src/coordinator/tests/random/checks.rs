@@ -27,14 +27,14 @@ impl World {
 
     /// Stops faults, then checks that all transactions end and every client makes progress.
     pub(super) fn recover(&mut self) {
-        self.is_calm = true;
+        self.is_healed = true;
         self.rounds(40, None);
         // Some responses were lost.
         self.clients.iter_mut().filter(|client| client.waiting.is_some()).for_each(Client::give_up);
         assert!(self.data.iter().all(|data| data.open().next().is_none()), "a transaction hangs");
-        for held in self.coordinator.ids.values() {
-            let state = held.unchanging().map(|transaction| transaction.state);
-            assert!(state.is_some_and(State::is_idle), "{held:?}");
+        for entry in self.coordinator.ids.values() {
+            let state = entry.stable().map(|transaction| transaction.state);
+            assert!(state.is_some_and(State::is_idle), "{entry:?}");
         }
         if self.cluster == TransactionVersion::V0 {
             self.finalize(TransactionVersion::V2);
@@ -47,7 +47,7 @@ impl World {
             });
             assert!(works, "{:?}", self.clients[client]);
         }
-        let waits = |number: &&u64| !self.answered.contains(number);
+        let waits = |number: &&u64| !self.responded.contains(number);
         assert_eq!(self.requests.keys().find(waits), None, "a request has no answer");
     }
 
@@ -59,7 +59,7 @@ impl World {
                 self.deliver(0);
             }
             self.give_producer_ids();
-            self.pass(60);
+            self.advance_time(60);
             self.commit(self.log.len());
         }
     }

@@ -7,7 +7,7 @@ use crate::{Answer, Producer, TransactionVersion};
 pub(super) const PARTITIONS: i32 = 3;
 
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Ask {
+pub(super) enum Operation {
     Init(Option<Producer>),
     /// In version 0, precedes the first record in a partition.
     Add(i32),
@@ -26,7 +26,7 @@ pub(super) struct Client {
     pub(super) instance: u64,
     pub(super) producer: Producer,
     pub(super) tag: Tag,
-    pub(super) next: Ask,
+    pub(super) next: Operation,
     pub(super) waiting: Option<u64>,
     pub(super) commits: usize,
 }
@@ -40,7 +40,7 @@ impl Client {
             instance,
             producer: Producer { id: -1, epoch: -1 },
             tag: 0,
-            next: Ask::Init(None),
+            next: Operation::Init(None),
             waiting: None,
             commits: 0,
         }
@@ -49,21 +49,21 @@ impl Client {
     /// Times out the pending request.
     pub(super) fn give_up(&mut self) {
         self.waiting = None;
-        if let Ask::Add(_) | Ask::Write(_) = self.next {
-            self.next = Ask::End(false);
+        if let Operation::Add(_) | Operation::Write(_) = self.next {
+            self.next = Operation::End(false);
         }
     }
 
     /// Handles a response. `fresh` is the id to use for a new instance or transaction.
-    pub(super) fn answered(&mut self, answer: Answer, fresh: u64, random: &mut Rng) {
+    pub(super) fn responded(&mut self, response: Answer, fresh: u64, random: &mut Rng) {
         self.waiting = None;
-        let error = match answer {
+        let error = match response {
             Answer::Initialized(Ok(producer)) => return self.begin(producer, fresh, random),
             Answer::Ended(Ok(next)) => {
-                self.commits += usize::from(matches!(self.next, Ask::End(true)));
+                self.commits += usize::from(matches!(self.next, Operation::End(true)));
                 self.begin(next.unwrap_or(self.producer), fresh, random);
                 if random.u8(..) < 60 {
-                    self.next = Ask::Init(Some(self.producer));
+                    self.next = Operation::Init(Some(self.producer));
                 }
                 return;
             }
@@ -78,12 +78,12 @@ impl Client {
             | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
             | ErrorCode::NOT_COORDINATOR => {}
             ErrorCode::TRANSACTION_ABORTABLE | ErrorCode::INVALID_PRODUCER_EPOCH => {
-                self.next = Ask::End(false);
+                self.next = Operation::End(false);
             }
             ErrorCode::PRODUCER_FENCED
             | ErrorCode::INVALID_PRODUCER_ID_MAPPING
             | ErrorCode::INVALID_TXN_STATE => {
-                (self.instance, self.next) = (fresh, Ask::Init(None));
+                (self.instance, self.next) = (fresh, Operation::Init(None));
             }
             other => panic!("{other:?} to {:?}", self.next),
         }
@@ -96,14 +96,18 @@ impl Client {
 
     fn proceed(&mut self, random: &mut Rng) {
         self.next = match self.next {
-            Ask::Add(partition) => Ask::Write(partition),
+            Operation::Add(partition) => Operation::Write(partition),
             _ if random.bool() => self.next_partition(random),
-            _ => Ask::End(random.u8(..) < 200),
+            _ => Operation::End(random.u8(..) < 200),
         };
     }
 
-    fn next_partition(&self, random: &mut Rng) -> Ask {
+    fn next_partition(&self, random: &mut Rng) -> Operation {
         let partition = random.i32(0..PARTITIONS);
-        if self.version.raises_epoch() { Ask::Write(partition) } else { Ask::Add(partition) }
+        if self.version.raises_epoch() {
+            Operation::Write(partition)
+        } else {
+            Operation::Add(partition)
+        }
     }
 }

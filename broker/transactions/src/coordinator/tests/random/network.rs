@@ -1,6 +1,6 @@
 use protocol::{ErrorCode, Str};
 
-use super::client::Ask;
+use super::client::Operation;
 use super::data::Tag;
 use super::world::World;
 use crate::coordinator::End;
@@ -10,7 +10,7 @@ use crate::{Answer, Markers, Producer, TransactionVersion};
 #[derive(Debug, Clone)]
 pub(super) enum Message {
     /// A request, by its number.
-    Ask(u64),
+    Operation(u64),
     Reply(u64, Answer),
     /// Verification result for a partition leader.
     Verified(u64, Result<(), ErrorCode>),
@@ -28,14 +28,14 @@ pub(super) struct Request {
     version: TransactionVersion,
     producer: Producer,
     pub(super) tag: Tag,
-    pub(super) ask: Ask,
+    pub(super) operation: Operation,
     guard: u64,
 }
 
 impl Request {
     /// Returns whether the request claims the transactional id unconditionally.
     fn begins(&self) -> bool {
-        matches!(self.ask, Ask::Init(None))
+        matches!(self.operation, Operation::Init(None))
     }
 }
 
@@ -62,7 +62,7 @@ impl World {
             version: client.version,
             producer: client.producer,
             tag: client.tag,
-            ask: client.next,
+            operation: client.next,
             guard: 0,
         };
         let id = self.send(request);
@@ -71,17 +71,21 @@ impl World {
 
     fn send(&mut self, request: Request) -> u64 {
         let number = self.number();
-        self.network.push(Message::Ask(number));
+        self.network.push(Message::Operation(number));
         self.requests.insert(number, request);
         number
     }
 
     fn lose(&mut self, number: u64) {
         let is_lost = |message: &Message| match message {
-            Message::Ask(of) | Message::Verified(of, _) => *of == number,
+            Message::Operation(of) | Message::Verified(of, _) => *of == number,
             _ => false,
         };
-        if self.network.iter().any(|message| matches!(message, Message::Ask(of) if *of == number)) {
+        if self
+            .network
+            .iter()
+            .any(|message| matches!(message, Message::Operation(of) if *of == number))
+        {
             self.requests.remove(&number);
         }
         self.network.retain(|message| !is_lost(message));
@@ -89,56 +93,56 @@ impl World {
 
     pub(super) fn deliver(&mut self, next: usize) {
         match self.network.remove(next) {
-            Message::Ask(number) => {
+            Message::Operation(number) => {
                 let request = self.requests[&number].clone();
                 if request.version.raises_epoch() && self.happens(10) {
                     self.send(request.clone());
                 }
                 let records = self.log.len();
                 let is_known = self.coordinator.ids.contains_key(&request.transactional_id);
-                self.ask(number, &request);
+                self.operation(number, &request);
                 if is_known && self.fenced.contains(&request.instance) && !request.begins() {
                     assert_eq!(self.log.len(), records, "fenced, and changes it: {request:?}");
                 }
             }
-            Message::Reply(number, answer) => {
+            Message::Reply(number, response) => {
                 if !self.happens(5) {
-                    self.reply(number, answer);
+                    self.reply(number, response);
                 }
             }
             Message::Verified(number, verified) => self.verified(number, verified),
             Message::Mark(markers, partition) => self.mark(markers, partition),
             Message::Marked(markers, partition, error) => {
                 self.marked.push((markers.clone(), partition, error));
-                let answer = [(("t".into(), partition), error)];
-                let out = self.coordinator.marked(&markers, answer, self.now);
-                self.carry_out(out);
+                let response = [(("t".into(), partition), error)];
+                let out = self.coordinator.marked(&markers, response, self.now);
+                self.execute(out);
             }
         }
     }
 
-    fn ask(&mut self, number: u64, request: &Request) {
+    fn operation(&mut self, number: u64, request: &Request) {
         let (id, producer, now) = (&request.transactional_id, request.producer, self.now);
         let coordinator = &mut self.coordinator;
-        let out = match request.ask {
-            Ask::Init(expected) => coordinator.init_producer_id(
+        let out = match request.operation {
+            Operation::Init(expected) => coordinator.init_producer_id(
                 id,
                 Initialize { timeout_ms: Some(1_000), expected },
                 number,
                 now,
             ),
-            Ask::End(commit) => {
+            Operation::End(commit) => {
                 let end = End { producer, commit, version: request.version };
                 coordinator.end(id, end, number, now)
             }
-            Ask::Write(partition) if !request.version.raises_epoch() => {
+            Operation::Write(partition) if !request.version.raises_epoch() => {
                 let partitions = [("t".into(), partition)];
                 let verified = coordinator.verify_partitions(id, producer, &partitions)[0];
                 self.guard(number, partition);
-                let answer = Answer::Added(verified.ok());
-                vec![crate::Output::Answer(number, answer)]
+                let response = Answer::Added(verified.ok());
+                vec![crate::Output::Answer(number, response)]
             }
-            Ask::Add(partition) | Ask::Write(partition) => {
+            Operation::Add(partition) | Operation::Write(partition) => {
                 let partitions = [("t".into(), partition)];
                 let version = request.version;
                 let out =
@@ -147,7 +151,7 @@ impl World {
                 out
             }
         };
-        self.carry_out(out);
+        self.execute(out);
     }
 
     fn guard(&mut self, number: u64, partition: i32) {
@@ -156,19 +160,19 @@ impl World {
         }
     }
 
-    fn reply(&mut self, number: u64, answer: Answer) {
+    fn reply(&mut self, number: u64, response: Answer) {
         let client = self.requests[&number].client;
         if self.clients[client].waiting == Some(number) {
             let fresh = self.number();
-            self.clients[client].answered(answer, fresh, &mut self.random);
+            self.clients[client].responded(response, fresh, &mut self.random);
         }
     }
 
     /// Appends a record if its transaction was verified.
     fn verified(&mut self, number: u64, verified: Result<(), ErrorCode>) {
         let request = self.requests[&number].clone();
-        let Ask::Write(partition) = request.ask else { panic!("{request:?}") };
-        let answer = verified.and_then(|()| {
+        let Operation::Write(partition) = request.operation else { panic!("{request:?}") };
+        let response = verified.and_then(|()| {
             let data = &mut self.data[partition as usize];
             if !data.append(request.producer, request.tag, request.guard) {
                 return Err(ErrorCode::INVALID_PRODUCER_EPOCH);
@@ -176,7 +180,7 @@ impl World {
             assert!(!self.fenced.contains(&request.instance), "fenced, and writes: {request:?}");
             Ok(())
         });
-        self.network.push(Message::Reply(number, Answer::Added(answer)));
+        self.network.push(Message::Reply(number, Answer::Added(response)));
     }
 
     fn mark(&mut self, markers: Markers, partition: i32) {
@@ -194,7 +198,7 @@ impl World {
             match self.data[partition as usize].mark(&markers) {
                 Ok(Some(tag)) => self.ended(tag, markers.commit),
                 Ok(None) => {}
-                Err(refused) => error = refused,
+                Err(with_error) => error = with_error,
             }
         }
         let error = if self.happens(10) { late } else { error };

@@ -3,7 +3,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use fastrand::Rng;
 use protocol::ErrorCode;
 
-use super::client::{Ask, Client, PARTITIONS};
+use super::client::{Client, Operation, PARTITIONS};
 use super::data::{Data, Tag};
 use super::network::{Message, Request};
 use crate::record::{self, KeyValue};
@@ -23,14 +23,14 @@ const SETTINGS: Settings = Settings {
 pub(super) struct World {
     pub(super) random: Rng,
     /// Whether fault injection has stopped.
-    pub(super) is_calm: bool,
+    pub(super) is_healed: bool,
     pub(super) cluster: TransactionVersion,
     pub(super) coordinator: Coordinator<u64>,
     epoch: i32,
     pub(super) log: Vec<KeyValue>,
     committed: usize,
     writes: Vec<u64>,
-    asked: Vec<u64>,
+    pending_allocations: Vec<u64>,
     pub(super) now: Now,
     last_number: u64,
     pub(super) clients: Vec<Client>,
@@ -39,7 +39,7 @@ pub(super) struct World {
     /// Delivered marker responses, which may be redelivered.
     pub(super) marked: Vec<(Markers, i32, ErrorCode)>,
     pub(super) requests: HashMap<u64, Request>,
-    pub(super) answered: HashSet<u64>,
+    pub(super) responded: HashSet<u64>,
     /// Fenced client instances.
     pub(super) fenced: HashSet<u64>,
     /// Whether each transaction committed, as observed by partitions and clients.
@@ -57,21 +57,21 @@ impl World {
             let last = Transaction { producer, ..Transaction::new(id, TIMEOUT_MS, 0) };
             log.push(record::encode(&name.into(), Some(&last)).unwrap());
         }
-        let version = |n| if n % 3 == 2 { TransactionVersion::V0 } else { of_clients(cluster) };
+        let version = |n| if n % 3 == 2 { TransactionVersion::V0 } else { client_version(cluster) };
         let ids = ["a", "a", "a", "b", "b"];
         let clients = (0..).zip(ids).map(|(n, id)| Client::new(id, version(n), n)).collect();
         let now = Now { monotonic_ms: 0, wall_ms: 1_000 };
         let (coordinator, _) = Coordinator::new(replay(&log), 0, cluster, SETTINGS, now);
         Self {
             random,
-            is_calm: false,
+            is_healed: false,
             cluster,
             coordinator,
             epoch: 0,
             committed: log.len(),
             log,
             writes: Vec::new(),
-            asked: Vec::new(),
+            pending_allocations: Vec::new(),
             now,
             last_number: 100,
             clients,
@@ -79,7 +79,7 @@ impl World {
             network: Vec::new(),
             marked: Vec::new(),
             requests: HashMap::new(),
-            answered: HashSet::new(),
+            responded: HashSet::new(),
             fenced: HashSet::new(),
             ends: HashMap::new(),
         }
@@ -91,7 +91,7 @@ impl World {
     }
 
     pub(super) fn happens(&mut self, percent: u8) -> bool {
-        !self.is_calm && self.random.u8(0..100) < percent
+        !self.is_healed && self.random.u8(0..100) < percent
     }
 
     pub(super) fn step(&mut self) {
@@ -103,7 +103,7 @@ impl World {
             50..75 => {
                 let client = self.random.usize(0..self.clients.len());
                 // A fenced client backs off before reclaiming the transactional id.
-                if !matches!(self.clients[client].next, Ask::Init(None)) || self.happens(5) {
+                if !matches!(self.clients[client].next, Operation::Init(None)) || self.happens(5) {
                     self.act(client);
                 }
             }
@@ -114,7 +114,7 @@ impl World {
             88..91 if !self.writes.is_empty() => {
                 let write = self.writes.swap_remove(self.random.usize(0..self.writes.len()));
                 let out = self.coordinator.timed_out(write, ErrorCode::REQUEST_TIMED_OUT);
-                self.carry_out(out);
+                self.execute(out);
             }
             91..94 => self.give_producer_ids(),
             94 if self.happens(25) => self.move_coordinator(),
@@ -125,34 +125,34 @@ impl World {
             }
             95.. => {
                 let ms = self.random.u64(0..100);
-                self.pass(ms);
+                self.advance_time(ms);
             }
             _ => {}
         }
     }
 
     pub(super) fn give_producer_ids(&mut self) {
-        for asked in std::mem::take(&mut self.asked) {
+        for pending_allocations in std::mem::take(&mut self.pending_allocations) {
             let id = match self.happens(10) {
                 true => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
                 false => Ok(self.number() as i64),
             };
-            let out = self.coordinator.producer_id(asked, id, self.now);
-            self.carry_out(out);
+            let out = self.coordinator.producer_id(pending_allocations, id, self.now);
+            self.execute(out);
         }
     }
 
     pub(super) fn commit(&mut self, end: usize) {
         self.committed = end;
         let out = self.coordinator.committed(end as i64, self.now);
-        self.carry_out(out);
+        self.execute(out);
     }
 
-    pub(super) fn pass(&mut self, ms: u64) {
+    pub(super) fn advance_time(&mut self, ms: u64) {
         self.now.monotonic_ms += ms;
         self.now.wall_ms += ms as i64;
         let out = self.coordinator.wake(self.now);
-        self.carry_out(out);
+        self.execute(out);
     }
 
     /// Finalizes a new `transaction.version`. Only some clients learn of it.
@@ -160,7 +160,7 @@ impl World {
         self.cluster = cluster;
         self.coordinator.finalize(cluster);
         for client in self.clients.iter_mut().step_by(2) {
-            client.next_version = of_clients(cluster);
+            client.next_version = client_version(cluster);
         }
     }
 
@@ -170,15 +170,15 @@ impl World {
         self.committed = self.log.len();
         self.epoch += 1;
         self.writes.clear();
-        self.asked.clear();
+        self.pending_allocations.clear();
         let (epoch, now) = (self.epoch, self.now);
         let (new, out) = Coordinator::new(replay(&self.log), epoch, self.cluster, SETTINGS, now);
         let old = std::mem::replace(&mut self.coordinator, new).resign();
-        self.carry_out(old);
-        self.carry_out(out);
+        self.execute(old);
+        self.execute(out);
     }
 
-    pub(super) fn carry_out(&mut self, out: Vec<Output<u64>>) {
+    pub(super) fn execute(&mut self, out: Vec<Output<u64>>) {
         let mut out = VecDeque::from(out);
         while let Some(output) = out.pop_front() {
             match output {
@@ -193,37 +193,37 @@ impl World {
                     }
                     out.extend(self.coordinator.appended(&write, result, self.now));
                 }
-                Output::Answer(number, answer) => self.answer(number, answer),
+                Output::Answer(number, response) => self.response(number, response),
                 Output::Mark(markers) => {
                     let partitions = markers.partitions.iter();
                     let mark =
                         |(_, partition): &(_, i32)| Message::Mark(markers.clone(), *partition);
                     self.network.extend(partitions.map(mark));
                 }
-                Output::NewProducerId(number) => self.asked.push(number),
+                Output::NewProducerId(number) => self.pending_allocations.push(number),
                 Output::WakeAt(_) => {}
             }
         }
     }
 
-    fn answer(&mut self, number: u64, answer: Answer) {
-        assert!(self.answered.insert(number), "answered twice: {:?}", self.requests[&number]);
+    fn response(&mut self, number: u64, response: Answer) {
+        assert!(self.responded.insert(number), "answered twice: {:?}", self.requests[&number]);
         let request = self.requests[&number].clone();
-        match (request.ask, answer) {
-            (Ask::Init(_), Answer::Initialized(Ok(_))) => self.initialized(&request),
-            (Ask::End(commit), Answer::Ended(Ok(_))) => self.ended(request.tag, commit),
-            (Ask::Write(_), Answer::Added(answer)) => {
-                self.network.push(Message::Verified(number, answer));
+        match (request.operation, response) {
+            (Operation::Init(_), Answer::Initialized(Ok(_))) => self.initialized(&request),
+            (Operation::End(commit), Answer::Ended(Ok(_))) => self.ended(request.tag, commit),
+            (Operation::Write(_), Answer::Added(response)) => {
+                self.network.push(Message::Verified(number, response));
                 return;
             }
             _ => {}
         }
-        self.network.push(Message::Reply(number, answer));
+        self.network.push(Message::Reply(number, response));
     }
 }
 
 /// Returns the version that clients use at this cluster level.
-fn of_clients(cluster: TransactionVersion) -> TransactionVersion {
+fn client_version(cluster: TransactionVersion) -> TransactionVersion {
     if cluster.raises_epoch() { cluster } else { TransactionVersion::V0 }
 }
 

@@ -10,7 +10,7 @@ use crate::timers::{Timer, Timers};
 
 /// Transient group state that need not survive a coordinator failover.
 #[derive(Debug, Default)]
-pub(crate) struct Memory {
+pub(crate) struct TransientState {
     pub(crate) timers: Timers,
     /// The cached layout and its topics version.
     pub(super) layout: Option<(u64, Arc<Layout>)>,
@@ -20,7 +20,7 @@ pub(crate) struct Memory {
     pub(super) shutdown_by: Option<Str>,
 }
 
-impl Memory {
+impl TransientState {
     /// Starts missing session timers after the group is loaded from the log.
     pub(crate) fn resume(&mut self, group: &StreamsGroup, settings: &StreamsSettings, now_ms: u64) {
         self.layout = None;

@@ -2,7 +2,7 @@
 
 use protocol::Str;
 
-use super::load::{Loads, Weight, is_at_rest, under_way};
+use super::load::{Loads, Weight, is_stable, under_way};
 use super::{Blocked, Plan, Survey};
 use crate::image::MetadataImage;
 
@@ -29,7 +29,7 @@ impl Candidate {
 
 /// The current placement and the moves planned so far.
 #[derive(Debug, Clone)]
-pub(super) struct Board {
+pub(super) struct Placement {
     pub(super) loads: Loads,
     /// Partitions not being reassigned, smallest first, so ties go to the cheapest move.
     pub(super) candidates: Vec<Candidate>,
@@ -38,14 +38,14 @@ pub(super) struct Board {
     /// Remaining swap attempts.
     pub(super) exchanges: usize,
     /// Topic and destination of moves skipped for lack of disk space.
-    refused: Vec<(Str, i32)>,
+    rejected: Vec<(Str, i32)>,
 }
 
-impl Board {
+impl Placement {
     pub(super) fn of(image: &MetadataImage, survey: &Survey, max_moving: usize) -> Self {
         let mut candidates = Vec::new();
         for topic in image.topics().iter() {
-            for (partition, state) in topic.iter().filter(|(_, partition)| is_at_rest(partition)) {
+            for (partition, state) in topic.iter().filter(|(_, partition)| is_stable(partition)) {
                 candidates.push(Candidate {
                     topic: topic.name.clone(),
                     partition,
@@ -64,7 +64,7 @@ impl Board {
             candidates,
             budget: max_moving.saturating_sub(under_way(image)),
             exchanges: MAX_EXCHANGES,
-            refused: Vec::new(),
+            rejected: Vec::new(),
         }
     }
 
@@ -73,13 +73,13 @@ impl Board {
     }
 
     /// Returns whether the budget covers these candidates. Already changed ones are free.
-    pub(super) fn affords(&self, indexes: impl IntoIterator<Item = usize>) -> bool {
+    pub(super) fn is_within_budget(&self, indexes: impl IntoIterator<Item = usize>) -> bool {
         let changed = |index: &usize| self.candidates.get(*index).is_some_and(|c| c.is_changed());
         indexes.into_iter().filter(|index| !changed(index)).count() <= self.budget
     }
 
     /// Returns whether rack and replica constraints allow the move.
-    pub(super) fn may_go(&self, candidate: &Candidate, from: i32, to: i32) -> bool {
+    pub(super) fn may_move(&self, candidate: &Candidate, from: i32, to: i32) -> bool {
         candidate.replicas.contains(&from)
             && !candidate.replicas.contains(&to)
             && self.loads.keeps_racks(&candidate.replicas, from, to)
@@ -120,9 +120,9 @@ impl Board {
     }
 
     /// Records that `broker` lacks the disk space for `topic`.
-    pub(super) fn refuse(&mut self, topic: Str, broker: i32) {
-        if self.refused.iter().all(|(_, known)| *known != broker) {
-            self.refused.push((topic, broker));
+    pub(super) fn reject(&mut self, topic: Str, broker: i32) {
+        if self.rejected.iter().all(|(_, known)| *known != broker) {
+            self.rejected.push((topic, broker));
         }
     }
 
@@ -134,10 +134,10 @@ impl Board {
             let Some(before) = image.partition(name.0, name.1) else { continue };
             plan.add(name, before, candidate.replicas, candidate.weight.bytes);
         }
-        let blocked = self.refused.into_iter().map(|(topic, broker)| Blocked {
+        let blocked = self.rejected.into_iter().map(|(topic, broker)| Blocked {
             why: format!(
                 "broker {broker} has fewer replicas than others and gets no more: {}",
-                self.loads.why_not_to(broker)
+                self.loads.explain_no_space(broker)
             ),
             topic,
         });

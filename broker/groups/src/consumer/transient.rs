@@ -5,7 +5,7 @@ use crate::timers::{Timer, Timers};
 
 /// Transient group state that need not survive a coordinator failover.
 #[derive(Debug, Default)]
-pub(crate) struct Memory {
+pub(crate) struct TransientState {
     pub(crate) timers: Timers,
     /// The topics version at the last check of the metadata hash.
     pub(super) topics_version: Option<u64>,
@@ -15,7 +15,7 @@ pub(crate) struct Memory {
     pub(crate) too_many: Option<usize>,
 }
 
-impl Memory {
+impl TransientState {
     /// Starts missing session timers after the group is loaded from the log.
     pub(crate) fn resume(
         &mut self,

@@ -6,9 +6,9 @@ use super::{Placed, Thread};
 use crate::streams::task::Role;
 
 /// Remaining active task capacity by process and member. Zeros are not stored.
-pub(super) struct Room(BTreeMap<(usize, usize), usize>);
+pub(super) struct Capacity(BTreeMap<(usize, usize), usize>);
 
-impl Room {
+impl Capacity {
     pub(super) fn new(tasks: &[Placed], loads: &Loads) -> Self {
         let (each, extra) = (tasks.len() / loads.members.len(), tasks.len() % loads.members.len());
         let (mut had, mut copied) =
@@ -40,25 +40,25 @@ impl Room {
     /// Reserves a slot on the member. Returns `false` if it is full.
     pub(super) fn take(&mut self, thread: Thread) -> bool {
         let key = (thread.process, thread.member);
-        let Some(room) = self.0.get_mut(&key) else { return false };
-        *room -= 1;
-        if *room == 0 {
+        let Some(capacity) = self.0.get_mut(&key) else { return false };
+        *capacity -= 1;
+        if *capacity == 0 {
             self.0.remove(&key);
         }
         true
     }
 
-    /// As [`Room::take`] for any member of a process.
-    pub(super) fn take_in(&mut self, process: usize) -> Option<Thread> {
+    /// As [`Capacity::take`] for any member of a process.
+    pub(super) fn take_in_process(&mut self, process: usize) -> Option<Thread> {
         let (&(_, member), _) = self.0.range((process, 0)..(process + 1, 0)).next()?;
         Some(Thread { member, process }).filter(|thread| self.take(*thread))
     }
 
     /// Yields the remaining slots round-robin.
-    pub(super) fn in_turns(self) -> impl Iterator<Item = Thread> {
+    pub(super) fn round_robin(self) -> impl Iterator<Item = Thread> {
         let mut turns = Vec::new();
-        for ((process, member), room) in self.0 {
-            turns.extend((0..room).map(|turn| (turn, Thread { member, process })));
+        for ((process, member), capacity) in self.0 {
+            turns.extend((0..capacity).map(|turn| (turn, Thread { member, process })));
         }
         turns.sort_unstable();
         turns.into_iter().map(|(_, thread)| thread)

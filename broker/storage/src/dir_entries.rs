@@ -9,12 +9,12 @@ use crate::DiskError;
 
 /// The sequence of entries created in one directory.
 #[derive(Debug, Default)]
-pub(crate) struct Names {
+pub(crate) struct DirEntries {
     made: AtomicU64,
     synced: AtomicU64,
 }
 
-impl Names {
+impl DirEntries {
     /// Registers an entry that already exists and returns its number, starting at 1.
     pub(crate) fn add(&self) -> u64 {
         self.made.fetch_add(1, Ordering::AcqRel) + 1
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn one_sync_covers_earlier_entries() {
-        let names = Names::default();
+        let names = DirEntries::default();
         let (first, second) = (names.add(), names.add());
         let mut syncs = 0;
         for number in [second, first, second] {
@@ -74,7 +74,7 @@ mod tests {
     /// The kernel may have read the directory before the entry existed.
     #[test]
     fn entry_created_during_sync_needs_another() {
-        let names = Names::default();
+        let names = DirEntries::default();
         names.add();
         let during = std::cell::Cell::new(0);
         let sync = || {
@@ -86,8 +86,8 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_sync_makes_nothing_durable() {
-        let names = Names::default();
+    fn failed_sync_makes_nothing_durable() {
+        let names = DirEntries::default();
         let number = names.add();
         let source = std::io::Error::other("EIO");
         let failed = || Err(DiskError::new("sync", std::path::Path::new("t-0"), source));

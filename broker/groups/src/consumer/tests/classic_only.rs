@@ -3,8 +3,8 @@
 use protocol::ErrorCode;
 use protocol::messages::ConsumerProtocolSubscription;
 
-use super::old_members::{assignment, classic, partitions};
-use super::world::{GROUP, World, beat, join};
+use super::classic_members::{assignment, classic, partitions};
+use super::world::{GROUP, World, heartbeat, join};
 use crate::consumer::{LEAVING, Migration};
 use crate::record::encode;
 use crate::{Join, State, refusal};
@@ -19,7 +19,7 @@ impl World {
         world.configs.all.migration = migration;
         world.configs.all.assignment_interval_ms = INTERVAL_MS as i32;
         world.fail_over(world.log.len());
-        world.ask(join("new", &["t"]));
+        world.request(join("new", &["t"]));
         let (generation, reads) = world.old_continues(1, vec![0, 1]);
         assert_eq!(reads.len(), 1);
         (world, generation, reads)
@@ -30,7 +30,7 @@ impl World {
 #[test]
 fn classic_members_rejoin_when_topics_change() {
     let (mut world, generation, reads) = World::with_both(Migration::Upgrade);
-    world.ask(beat("new", LEAVING));
+    world.request(heartbeat("new", LEAVING));
     world.pass(INTERVAL_MS);
     let (generation, reads) = world.old_continues(generation, reads);
     assert_eq!(reads, [0, 1]);
@@ -52,8 +52,8 @@ fn classic_members_rejoin_when_topics_change() {
 #[test]
 fn keeps_protocol_when_downgrade_append_is_rejected() {
     let (mut world, generation, reads) = World::with_both(Migration::Bidirectional);
-    world.refusal = Some(refusal(ErrorCode::RECORD_LIST_TOO_LARGE));
-    assert_eq!(world.error(beat("new", LEAVING)), ErrorCode::NONE);
+    world.append_error = Some(refusal(ErrorCode::RECORD_LIST_TOO_LARGE));
+    assert_eq!(world.error(heartbeat("new", LEAVING)), ErrorCode::NONE);
     let members = |world: &World| world.group().map(|group| group.members.len());
     assert_eq!(members(&world), Some(1));
     world.check_log();
@@ -79,8 +79,8 @@ fn large_group_downgrades_in_one_batch() {
     let protocols = vec![("cooperative-sticky".into(), metadata)];
     world.send_join(Join { protocols, ..classic("", "old", &[]) });
     world.classic_sync("old", 1, &[("old", assignment(&[0, 1], None))]);
-    world.ask(join("new", &["t"]));
-    world.ask(beat("new", LEAVING));
+    world.request(join("new", &["t"]));
+    world.request(heartbeat("new", LEAVING));
     assert!(world.group().is_none());
     assert_eq!(world.coordinator.cell(GROUP).unwrap().group.state(), State::PreparingRebalance);
 }

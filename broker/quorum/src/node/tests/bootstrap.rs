@@ -2,14 +2,14 @@
 
 use super::*;
 
-fn of_disk(node_id: i32, voters: &[i32], disk: u8) -> NodeConfig {
+fn config_with_disk(node_id: i32, voters: &[i32], disk: u8) -> NodeConfig {
     NodeConfig { directory_id: Uuid([disk; 16]), is_voter: true, ..config(node_id, voters) }
 }
 
-fn open_as(founding: Founding, disk: &SimDisk, config: NodeConfig, now: u64) -> QuorumNode {
+fn open_as(bootstrap: Founding, disk: &SimDisk, config: NodeConfig, now: u64) -> QuorumNode {
     let (shared, limits): (Arc<dyn Disk>, _) = (Arc::new(disk.clone()), Limits::default());
     let at = Path::new("/data/m");
-    QuorumNode::open_as(founding, config, Arc::new(NoConfigs), shared, at, now, limits).unwrap()
+    QuorumNode::open_as(bootstrap, config, Arc::new(NoConfigs), shared, at, now, limits).unwrap()
 }
 
 fn change(nodes: &mut [QuorumNode], now: u64, leader: usize, change: VoterChange) -> bool {
@@ -23,7 +23,7 @@ fn change(nodes: &mut [QuorumNode], now: u64, leader: usize, change: VoterChange
 /// one producer id block is allocated.
 fn grown(remove_first: bool) -> (Vec<SimDisk>, Vec<QuorumNode>, u64) {
     let disks: Vec<SimDisk> = (0..4).map(|_| disk()).collect();
-    let begin = |id: i32| open(&disks[id as usize], of_disk(id, &[0], id as u8 + 1));
+    let begin = |id: i32| open(&disks[id as usize], config_with_disk(id, &[0], id as u8 + 1));
     let mut nodes: Vec<QuorumNode> = (0..4).map(begin).collect();
     let mut now = 0;
     run_until(&mut nodes, &mut now, |n| {
@@ -55,13 +55,13 @@ fn wiped_initial_voter_fetches_metadata_from_peers() {
     for remove_first in [false, true] {
         let (disks, mut nodes, mut now) = grown(remove_first);
         let before = Arc::clone(nodes[1].image());
-        nodes[0] = open_as(Founding::Forbidden, &disk(), of_disk(0, &[0], 77), now);
+        nodes[0] = open_as(Founding::Forbidden, &disk(), config_with_disk(0, &[0], 77), now);
         settle(&mut nodes, now, vec![(0, Input::Tick)]);
         assert_eq!((nodes[0].leader(), nodes[0].voters().len()), (None, 0));
         nodes[0].add_contacts([1, 2]);
         // Restart the others as in a rolling upgrade.
         for id in [3, 2, 1] {
-            nodes[id] = open(&disks[id], of_disk(id as i32, &[0], id as u8 + 1));
+            nodes[id] = open(&disks[id], config_with_disk(id as i32, &[0], id as u8 + 1));
             run_until(&mut nodes, &mut now, |nodes| {
                 assert_ne!(nodes[0].leader().map(|(leader, _)| leader), Some(0));
                 let leader = nodes.iter().position(QuorumNode::is_active);
@@ -127,12 +127,12 @@ fn forked_log_cannot_take_over_existing_replicas() {
     for remove_first in [false, true] {
         let (disks, mut nodes, mut now) = grown(remove_first);
         let before = Arc::clone(nodes[3].image());
-        let mut founder = open(&disk(), of_disk(0, &[0], 77));
-        founder.handle(now, Input::Tick, &mut Count(0)).unwrap();
-        assert!(founder.is_active());
-        nodes[3] = open(&disks[3], of_disk(3, &[0], 4));
+        let mut bootstrap_node = open(&disk(), config_with_disk(0, &[0], 77));
+        bootstrap_node.handle(now, Input::Tick, &mut Count(0)).unwrap();
+        assert!(bootstrap_node.is_active());
+        nodes[3] = open(&disks[3], config_with_disk(3, &[0], 4));
         // Node 3 has no leader and queries its contacts.
-        let asked = loop {
+        let requested = loop {
             now += 10;
             let outputs = nodes[3].handle(now, Input::Tick, &mut Count(0)).unwrap();
             let request = outputs.into_iter().find_map(|output| match output {
@@ -148,8 +148,8 @@ fn forked_log_cannot_take_over_existing_replicas() {
                 break request;
             }
         };
-        let input = Input::Request { from: 3, id: asked.0, request: asked.1 };
-        let error = founder.handle(now, input, &mut Count(0)).unwrap_err();
+        let input = Input::Request { from: 3, id: requested.0, request: requested.1 };
+        let error = bootstrap_node.handle(now, input, &mut Count(0)).unwrap_err();
         assert!(matches!(error, NodeError::SecondLog { node: 3 }), "{error}");
         assert!(error.to_string().contains("--join-only"), "{error}");
         assert_eq!(nodes[3].log().next_offset(), before.offset());
@@ -183,37 +183,41 @@ fn meet(nodes: &mut [QuorumNode], now: &mut u64) -> (usize, NodeError) {
 
 /// The follower's fate while its leader restarts.
 #[derive(Debug, Clone, Copy)]
-enum Meanwhile {
+enum FollowerFault {
     Restarts,
     LosesLeader,
-    AsksInVain,
+    FetchFails,
 }
 
 /// The logs have the same offsets and epochs but different records.
 #[test]
 fn detects_fork_with_identical_epochs() {
-    for meanwhile in [Meanwhile::Restarts, Meanwhile::LosesLeader, Meanwhile::AsksInVain] {
+    for meanwhile in
+        [FollowerFault::Restarts, FollowerFault::LosesLeader, FollowerFault::FetchFails]
+    {
         let followers_disk = disk();
-        let mut nodes =
-            vec![open(&disk(), of_disk(0, &[0], 1)), open(&followers_disk, config(1, &[0]))];
+        let mut nodes = vec![
+            open(&disk(), config_with_disk(0, &[0], 1)),
+            open(&followers_disk, config(1, &[0])),
+        ];
         let mut now = 0;
         run_until(&mut nodes, &mut now, |nodes| nodes[1].image().offset() > 1);
         match meanwhile {
-            Meanwhile::Restarts => nodes[1] = open(&followers_disk, config(1, &[0])),
-            Meanwhile::LosesLeader => {
+            FollowerFault::Restarts => nodes[1] = open(&followers_disk, config(1, &[0])),
+            FollowerFault::LosesLeader => {
                 while nodes[1].leader().is_some() {
                     now += 10;
                     settle_without(&mut nodes, now, vec![(1, Input::Tick)], Some(0));
                 }
             }
-            Meanwhile::AsksInVain => {
+            FollowerFault::FetchFails => {
                 let id = next_fetch(&mut nodes, &mut now);
                 let failed = Input::RequestFailed { to: 0, id, why: NoAnswer::Silence };
                 nodes[1].handle(now, failed, &mut Count(0)).unwrap();
                 assert_eq!(nodes[1].leader(), Some((0, 1)));
             }
         }
-        let mut other = open(&disk(), of_disk(0, &[0], 77));
+        let mut other = open(&disk(), config_with_disk(0, &[0], 77));
         other.handle(now, allocate().0, &mut Count(0)).unwrap();
         assert!(other.log().next_offset() > nodes[1].log().next_offset());
         assert_eq!(other.epoch(), nodes[1].epoch());
@@ -229,13 +233,13 @@ fn detects_fork_with_identical_epochs() {
 /// Completes node 1's parked fetch and returns the id of the next, undelivered one.
 fn next_fetch(nodes: &mut [QuorumNode], now: &mut u64) -> u64 {
     *now += Timing::default().fetch_max_wait_ms;
-    let answers = nodes[0].handle(*now, Input::Tick, &mut Count(0)).unwrap();
-    let answer = answers.into_iter().find_map(|output| match output {
+    let responses = nodes[0].handle(*now, Input::Tick, &mut Count(0)).unwrap();
+    let answer = responses.into_iter().find_map(|output| match output {
         Output::Response { to: 1, id, response } => Some(Input::Response { from: 0, id, response }),
         _ => None,
     });
-    let asked = nodes[1].handle(*now, answer.unwrap(), &mut Count(0)).unwrap();
-    let fetch = asked.into_iter().find_map(|output| match output {
+    let requested = nodes[1].handle(*now, answer.unwrap(), &mut Count(0)).unwrap();
+    let fetch = requested.into_iter().find_map(|output| match output {
         Output::Request { to: 0, id, .. } => Some(id),
         _ => None,
     });
@@ -248,15 +252,15 @@ fn never_truncates_records_committed_before_restart() {
     let committed = nodes[3].image().offset();
     drop(nodes);
     // Two voters with empty disks elect a leader of a new log, as the released version lets them.
-    let fork = |id: i32| open(&disk(), of_disk(id, &[0, 1], id as u8 + 50));
+    let fork = |id: i32| open(&disk(), config_with_disk(id, &[0, 1], id as u8 + 50));
     let mut nodes = vec![fork(0), fork(1)];
     while nodes.iter().all(|node| node.epoch() <= 2 || !node.is_active()) {
         run_until(&mut nodes, &mut now, |nodes| nodes.iter().any(QuorumNode::is_active));
         let leader = nodes.iter().position(QuorumNode::is_active).unwrap();
         settle(&mut nodes, now, vec![(leader, Input::Resign)]);
     }
-    nodes.push(open(&disk(), of_disk(2, &[0, 1], 52)));
-    nodes.push(open(&disks[3], of_disk(3, &[0, 1], 4)));
+    nodes.push(open(&disk(), config_with_disk(2, &[0, 1], 52)));
+    nodes.push(open(&disks[3], config_with_disk(3, &[0, 1], 4)));
     let (index, error) = meet(&mut nodes, &mut now);
     assert_eq!(index, 3, "{error}");
     let noticed = matches!(error, NodeError::Diverged { .. } | NodeError::OtherHistory { .. });
@@ -267,9 +271,9 @@ fn never_truncates_records_committed_before_restart() {
 /// Broker 1 bootstrapped alone under the same cluster id. Once configured with its peers, it must
 /// not stop them.
 #[test]
-fn a_second_log_does_not_stop_the_first() {
+fn accidental_bootstrap_does_not_stop_original_cluster() {
     let (first, second) = (disk(), disk());
-    let founder = |of: &SimDisk, id: i32, voters: &[i32], starts: usize| {
+    let bootstrap_node = |of: &SimDisk, id: i32, voters: &[i32], starts: usize| {
         let config = || NodeConfig { is_voter: true, ..config(id, voters) };
         for _ in 0..starts {
             open(of, config()).handle(0, Input::Tick, &mut Count(0)).unwrap();
@@ -277,11 +281,12 @@ fn a_second_log_does_not_stop_the_first() {
         open(of, config())
     };
     for (more, entries) in [(0, 1), (30, 20)] {
-        let mut nodes = vec![founder(&first, 0, &[0], 40 + more), founder(&second, 1, &[1], 1)];
+        let mut nodes =
+            vec![bootstrap_node(&first, 0, &[0], 40 + more), bootstrap_node(&second, 1, &[1], 1)];
         for _ in 0..entries {
             nodes[1].handle(0, allocate().0, &mut Count(0)).unwrap();
         }
-        nodes[1] = founder(&second, 1, &[0], 0);
+        nodes[1] = bootstrap_node(&second, 1, &[0], 0);
         let mut now = 0;
         let (index, error) = meet(&mut nodes, &mut now);
         assert!(matches!(error, NodeError::SecondLog { node: 0 }), "{index}: {error}");

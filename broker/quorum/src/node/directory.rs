@@ -19,7 +19,7 @@ pub(crate) enum Contents {
 }
 
 /// Inspects the directory without modifying it.
-pub(crate) fn look(disk: &dyn Disk, dir: &Path) -> Result<Contents, DiskError> {
+pub(crate) fn inspect(disk: &dyn Disk, dir: &Path) -> Result<Contents, DiskError> {
     if has_log(disk, dir)? {
         return Ok(Contents::Replica);
     }

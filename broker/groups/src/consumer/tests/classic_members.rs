@@ -29,8 +29,8 @@ pub(super) fn assignment(partitions: &[i32], user_data: Option<Bytes>) -> Bytes 
     encode(1, &assignment, 1).unwrap()
 }
 
-pub(super) fn partitions(answer: &SyncAnswer) -> Vec<i32> {
-    let assignment = assignment_of(&answer.assignment).expect("an assignment");
+pub(super) fn partitions(response: &SyncAnswer) -> Vec<i32> {
+    let assignment = assignment_of(&response.assignment).expect("an assignment");
     assignment.assigned_partitions.into_iter().flat_map(|of| of.partitions).collect()
 }
 
@@ -58,21 +58,21 @@ impl World {
         fresh: &'static str,
         owned: &[i32],
     ) -> JoinAnswer {
-        let who = self.send_join(classic(id, fresh, owned));
+        let waiter = self.send_join(classic(id, fresh, owned));
         self.commit_log();
         self.pass(1);
-        match self.answers.remove(&who) {
-            Some(Answer::Joined(answer)) => answer,
+        match self.responses.remove(&waiter) {
+            Some(Answer::Joined(response)) => response,
             other => panic!("{other:?}"),
         }
     }
 
     pub(super) fn send_join(&mut self, join: Join) -> u32 {
         self.last_request += 1;
-        let (who, at) = (self.last_request, now(self.now_ms));
-        let out = self.coordinator.join(&GROUP.into(), join, who, at);
-        self.carry_out(out);
-        who
+        let (waiter, at) = (self.last_request, now(self.now_ms));
+        let out = self.coordinator.join(&GROUP.into(), join, waiter, at);
+        self.execute(out);
+        waiter
     }
 
     pub(super) fn classic_sync(
@@ -91,17 +91,17 @@ impl World {
             assignments: assignments.iter().map(|(id, of)| (Str::copy(id), of.clone())).collect(),
         };
         self.last_request += 1;
-        let (who, at) = (self.last_request, now(self.now_ms));
-        let out = self.coordinator.sync(&GROUP.into(), sync, who, at);
-        self.carry_out(out);
+        let (waiter, at) = (self.last_request, now(self.now_ms));
+        let out = self.coordinator.sync(&GROUP.into(), sync, waiter, at);
+        self.execute(out);
         self.commit_log();
-        match self.answers.remove(&who) {
-            Some(Answer::Synced(answer)) => answer,
+        match self.responses.remove(&waiter) {
+            Some(Answer::Synced(response)) => response,
             other => panic!("{other:?}"),
         }
     }
 
-    pub(super) fn classic_beat(&mut self, id: &str, generation: i32) -> ErrorCode {
+    pub(super) fn classic_heartbeat(&mut self, id: &str, generation: i32) -> ErrorCode {
         self.coordinator.heartbeat(GROUP, (id, None), generation, now(self.now_ms))
     }
 
@@ -113,7 +113,7 @@ impl World {
         mut reads: Vec<i32>,
     ) -> (i32, Vec<i32>) {
         for _ in 0..10 {
-            match self.classic_beat("old", generation) {
+            match self.classic_heartbeat("old", generation) {
                 ErrorCode::NONE => return (generation, reads),
                 error => assert_eq!(error, ErrorCode::REBALANCE_IN_PROGRESS),
             }
@@ -136,11 +136,11 @@ impl World {
     /// Sends LeaveGroup for the classic member and returns the request number.
     pub(super) fn send_leave(&mut self) -> u32 {
         self.last_request += 1;
-        let (who, at) = (self.last_request, self.now());
+        let (waiter, at) = (self.last_request, self.now());
         let leaving = Leaving { member_id: "old".into(), instance_id: None };
-        let out = self.coordinator.leave(&GROUP.into(), &[leaving], who, at);
-        self.carry_out(out);
-        who
+        let out = self.coordinator.leave(&GROUP.into(), &[leaving], waiter, at);
+        self.execute(out);
+        waiter
     }
 
     pub(super) fn classic_state(&self) -> State {

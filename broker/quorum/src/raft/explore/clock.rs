@@ -16,7 +16,7 @@ impl Raft {
         self.now = 0;
         self.random = super::super::random::Random::new(0);
         self.fetcher.next_at = 0;
-        self.fetcher.refused = 0;
+        self.fetcher.connect_failures = 0;
         if let Some(outstanding) = &mut self.fetcher.outstanding {
             outstanding.until = REQUEST_TIMEOUT;
         }

@@ -14,7 +14,7 @@ fn elects_leader_when_all_replicas_lost_their_broker_epoch() {
             }
             for broker in order {
                 let directory = world.controller.image().broker(broker).unwrap().directory_id;
-                world.come_back(broker, -1, directory.0[0]);
+                world.rejoin(broker, -1, directory.0[0]);
             }
             let leader = world.at("t").leader;
             assert!(leader >= 0, "{order:?} concurrently: {at_once}");
