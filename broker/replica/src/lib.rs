@@ -10,6 +10,7 @@
 //! | `isr` | [`IsrProposal`]: who leaves and who joins the in-sync replicas; how far records are committed |
 //! | `fetch` | reading: consumers up to the high watermark, followers up to the end; where a follower diverges |
 //! | `follower` | the next fetch; taking records from the leader; cutting off what the leader does not have; whether a follower can still learn what was deleted |
+//! | `invariant` | run-time checks of the invariants below |
 //! | [`throttle`] | replication throttling |
 //!
 //! This crate must not depend on tokio, requests, other partitions or the identity of callers.
@@ -30,10 +31,9 @@ mod assignment;
 mod compat;
 mod fetch;
 mod follower;
+mod invariant;
 mod isr;
 mod leader;
-#[cfg(feature = "planted")]
-mod planted;
 mod replica;
 pub mod throttle;
 
@@ -41,8 +41,6 @@ pub use assignment::{Assignment, Rules};
 pub use fetch::{Divergence, FollowerFetch, Noted, ReadRange, Registration};
 pub use follower::{FetchPosition, FromLeader, NextFetch, TakeError, Truncation};
 pub use isr::{IsrOutcome, IsrProposal};
-#[cfg(feature = "planted")]
-pub use planted::Planted;
 pub use replica::{Changed, Replica, ServeError};
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
+use planted_bugs::planted;
 use protocol::ErrorCode;
 use protocol::records::Batch;
 use storage::log::{AppendError, Appended, FlushPlan, OffsetPosition};
 use storage::{DiskError, Log};
 use thiserror::Error;
 
-use crate::assignment::Eligible;
+use crate::assignment::ElrState;
 use crate::follower::LastComplete;
 use crate::leader::Leader;
 use crate::{Assignment, FollowerFetch, Registration, Rules};
@@ -24,7 +25,7 @@ pub struct Replica {
     pub(crate) log: Log,
     pub(crate) rules: Rules,
     pub(crate) assignment: Assignment,
-    pub(crate) eligible: Eligible,
+    pub(crate) eligible: ElrState,
     /// How much of the log is on disk.
     pub(crate) durable: OffsetPosition,
     pub(crate) high_watermark: OffsetPosition,
@@ -34,8 +35,6 @@ pub struct Replica {
     pub(crate) last_complete: LastComplete,
     pub(crate) delete_retention_ms: i64,
     pub(crate) removed: bool,
-    #[cfg(feature = "planted")]
-    pub(crate) planted: Option<crate::Planted>,
 }
 
 /// The changes caused by an event, used to wake waiters.
@@ -121,15 +120,15 @@ impl Replica {
         };
         // Start leaderless and before all epochs, so that the assignment counts as a change.
         log.producers_mut().committed(committed.offset);
-        let nothing =
+        let unassigned =
             Assignment { leader: -1, leader_epoch: -1, partition_epoch: -1, ..assignment.clone() };
         let last_complete = LastComplete::of_log(log.written_before_ms());
         let mut replica = Self {
             node_id,
             log,
             rules,
-            assignment: nothing,
-            eligible: Eligible::Nobody,
+            assignment: unassigned,
+            eligible: ElrState::Empty,
             durable: end,
             high_watermark: committed,
             role: Role::Idle,
@@ -137,8 +136,6 @@ impl Replica {
             last_complete,
             delete_retention_ms: i64::MAX,
             removed: false,
-            #[cfg(feature = "planted")]
-            planted: None,
         };
         // There are no waiters yet.
         let _ = replica.assign_with_eligible(assignment, eligible, now_ms);
@@ -151,7 +148,7 @@ impl Replica {
     }
 
     /// Returns the log for retention, flushing and settings. Append and truncate through the
-    /// replica.
+    /// replica, and do not move the log start past the high watermark.
     pub fn log_mut(&mut self) -> &mut Log {
         &mut self.log
     }
@@ -191,15 +188,15 @@ impl Replica {
         eligible: &[i32],
         now_ms: i64,
     ) -> Changed {
-        let somebody = eligible.iter().any(|id| !next.isr.contains(id));
-        let eligible = if somebody { Eligible::Somebody } else { Eligible::Nobody };
-        self.take_assignment(next, eligible, now_ms)
+        let has_elr = eligible.iter().any(|id| !next.isr.contains(id));
+        let eligible = if has_elr { ElrState::NonEmpty } else { ElrState::Empty };
+        self.apply_assignment(next, eligible, now_ms)
     }
 
-    pub(crate) fn take_assignment(
+    pub(crate) fn apply_assignment(
         &mut self,
         next: Assignment,
-        eligible: Eligible,
+        eligible: ElrState,
         now_ms: i64,
     ) -> Changed {
         let known = &self.assignment;
@@ -213,32 +210,28 @@ impl Replica {
         let decided = next.partition_epoch != known.partition_epoch;
         // Another node may have led in a skipped epoch and truncated the followers.
         let skipped = next.leader_epoch > known.leader_epoch.saturating_add(1);
-        #[cfg(feature = "planted")]
-        let skipped = skipped && !self.has(crate::Planted::ProgressKept);
+        planted!(ProgressKeptAcrossEpochs, skipped => false);
         let led = self.is_leader();
         self.assignment = next;
         self.eligible = eligible;
-        let (leads, follows) = self.wanted_role();
+        let (leads, follows) = self.assigned_role();
         if leads {
             if skipped {
                 self.role = Role::Idle;
             }
-            self.lead(new_epoch || !led, decided, now_ms);
+            self.become_leader(new_epoch || !led, decided, now_ms);
         } else if follows {
             if !self.is_follower() || new_epoch {
                 // Epochs under which this node led and wrote nothing would look like a divergence.
                 self.log.drop_empty_epochs();
-                #[cfg(feature = "planted")]
-                if self.has(crate::Planted::TruncateToHighWatermark) {
-                    self.cut_at_high_watermark();
-                }
+                planted!(TruncateToWatermark, _ = self.truncate_to(self.high_watermark.offset, 0));
             }
             self.role = Role::Follower;
         } else {
             self.role = Role::Idle;
         }
         Changed {
-            committed: self.advance(),
+            committed: self.advance_high_watermark(),
             lost: led && !leads,
             role: new_epoch || led != leads,
             grown: false,
@@ -246,19 +239,19 @@ impl Replica {
     }
 
     /// Whether this node leads, and whether it follows.
-    fn wanted_role(&self) -> (bool, bool) {
+    fn assigned_role(&self) -> (bool, bool) {
         let Assignment { leader, replicas, .. } = &self.assignment;
         let leads = *leader == self.node_id;
         (leads, !leads && *leader >= 0 && replicas.contains(&self.node_id))
     }
 
-    fn lead(&mut self, new_epoch: bool, decided: bool, now_ms: i64) {
+    fn become_leader(&mut self, new_epoch: bool, decided: bool, now_ms: i64) {
         let end = self.log.end_offset();
         if let Role::Leader(leader) = &mut self.role {
             if new_epoch {
                 leader.begin_next_epoch(end, &self.assignment, now_ms);
             } else if decided {
-                leader.settle();
+                leader.resolve_proposal();
             }
         } else {
             self.role = Role::Leader(Leader::new(end, now_ms));
@@ -268,10 +261,7 @@ impl Replica {
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.now_ms = leader.now_ms.max(now_ms);
-            #[cfg(feature = "planted")]
-            if self.planted == Some(crate::Planted::ProgressWiped) {
-                leader.followers.clear();
-            }
+            planted!(ProgressResetOnAssignment, leader.followers.clear());
             leader.set_followers(self.node_id, &self.assignment, now_ms);
         }
     }
@@ -279,7 +269,7 @@ impl Replica {
     /// Applies changed settings.
     pub fn set_rules(&mut self, rules: Rules) -> Changed {
         self.rules = rules;
-        Changed { committed: self.advance(), ..Changed::default() }
+        Changed { committed: self.advance_high_watermark(), ..Changed::default() }
     }
 
     /// Stops all reads and writes after the topic is deleted or the replica is reassigned.
@@ -314,10 +304,7 @@ impl Replica {
         if matches!(self.role, Role::Idle) {
             return Err(ServeError::NotLeader);
         }
-        #[cfg(feature = "planted")]
-        if self.has(crate::Planted::EpochsIgnored) {
-            return Ok(());
-        }
+        planted!(LeaderEpochIgnored, return Ok(()));
         match known_epoch {
             epoch if epoch < 0 => Ok(()),
             epoch if epoch < self.assignment.leader_epoch => Err(ServeError::FencedEpoch),
@@ -334,7 +321,7 @@ impl Replica {
         self.serve(-1)?;
         // A non-empty ELR means the ISR is below the controller's minimum. While the ELR is
         // unknown, records can wait.
-        let enough = self.has_enough_in_sync() && self.eligible != Eligible::Somebody;
+        let enough = self.meets_min_isr() && self.eligible != ElrState::NonEmpty;
         if acks == -1 && !enough { Err(ServeError::NotEnoughReplicas) } else { Ok(()) }
     }
 
@@ -352,12 +339,7 @@ impl Replica {
         let follower = leader.followers.iter().find(|follower| follower.id == fetch.id);
         let follower = follower.ok_or(ServeError::NotReplica)?;
         let registered = registered.ok_or(ServeError::StaleBrokerEpoch)?;
-        #[cfg(feature = "planted")]
-        let registered = if self.has(crate::Planted::BrokerEpochIgnored) {
-            Registration { epoch: fetch.broker_epoch, ..registered }
-        } else {
-            registered
-        };
+        planted!(FollowerEpochIgnored, return Ok(registered));
         let newest = registered.epoch.max(follower.broker_epoch);
         let is_stale = fetch.broker_epoch >= 0 && fetch.broker_epoch < newest;
         if is_stale { Err(ServeError::StaleBrokerEpoch) } else { Ok(registered) }
@@ -371,11 +353,8 @@ impl Replica {
     /// (KIP-207).
     pub fn committed_end(&self, known_epoch: i32) -> Result<i64, ServeError> {
         self.serve(known_epoch)?;
+        planted!(StaleHighWatermarkListed, return Ok(self.high_watermark.offset));
         match &self.role {
-            #[cfg(feature = "planted")]
-            Role::Leader(_) if self.has(crate::Planted::EndBeforeKnown) => {
-                Ok(self.high_watermark.offset)
-            }
             Role::Leader(leader) if self.high_watermark.offset < leader.epoch_start => {
                 Err(ServeError::OffsetNotAvailable)
             }
@@ -394,14 +373,17 @@ impl Replica {
         append_time_ms: Option<i64>,
         wall_ms: i64,
     ) -> Result<(Appended, Changed), AppendError> {
+        if !self.check_leader_append() {
+            return Err(AppendError::Failed);
+        }
         let epoch = self.assignment.leader_epoch;
         let end = self.log.end_offset();
         let appended = self.log.append(batch, epoch, append_time_ms, wall_ms)?;
         self.last_complete = LastComplete::At(wall_ms);
         if let Role::Leader(leader) = &mut self.role {
-            leader.outgrows(end);
+            leader.on_log_growth(end);
         }
-        let committed = self.advance();
+        let committed = self.advance_high_watermark();
         Ok((appended, Changed { committed, grown: true, ..Changed::default() }))
     }
 
@@ -411,7 +393,7 @@ impl Replica {
         if self.log.flushed(plan) && end.offset > self.durable.offset {
             self.durable = end;
         }
-        Changed { committed: self.advance(), ..Changed::default() }
+        Changed { committed: self.advance_high_watermark(), ..Changed::default() }
     }
 
     /// Rolls the active segment if its first record is older than `age_ms`, so it can be compacted.
@@ -442,8 +424,10 @@ impl Replica {
         let mut old = std::mem::replace(&mut self.log, log);
         old.fail();
         self.durable = self.log.end();
-        // The new log may have different segment boundaries.
-        self.high_watermark = self.log.bound(self.high_watermark.offset);
-        (old, Changed { committed: self.advance(), ..Changed::default() })
+        // The new log may have different segment boundaries. It starts later if compaction removed
+        // the first records, which were committed even if the checkpoint did not show that.
+        self.high_watermark =
+            self.log.bound(self.high_watermark.offset.max(self.log.start_offset()));
+        (old, Changed { committed: self.advance_high_watermark(), ..Changed::default() })
     }
 }

@@ -23,15 +23,17 @@
 //!   [`Disk::open_kept`], and other files are opened briefly.
 //! - A failed sync is final, for the whole directory: no flush succeeds after it. A full disk is
 //!   not: the append is undone and may be tried again.
+//! - A violated invariant fails the directory too (`log::invariant`).
 //! - An error that the system reports to one of several syncs fails them all (`log::syncing`).
 //! - Checkpoints describe only the currently open logs, never earlier ones of the same name. A
 //!   partition's entries are removed before its directory (`log_dir::forget`).
-//! - A log modifies files by path only while it owns the directory (`log::shared::InFolder`), since
+//! - A log modifies files by path only while it owns the directory (`log::shared::DirGuard`), since
 //!   another log may reuse the name.
-//! - A new directory entry gets exactly one directory sync, from any caller (`names`).
+//! - A new directory entry gets exactly one directory sync, from any caller (`dir_entries`).
 //! - Kafka's `kafka-dump-log` reads every file that is written here.
 
 pub mod checkpoint;
+mod dir_entries;
 pub mod disk;
 pub mod epoch_file;
 pub mod epochs;
@@ -40,9 +42,6 @@ pub mod flusher;
 pub mod folder_mark;
 pub mod log;
 pub mod log_dir;
-mod names;
-#[cfg(feature = "planted")]
-pub mod planted;
 pub mod producers;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
@@ -60,6 +59,6 @@ pub use log::{Log, LogConfig};
 pub use log_dir::{Folder, FutureLog, LogDir, LogDirError};
 pub use write_gate::{WriteGate, Writes};
 
-/// Whether this build contains the simulation's injected bugs.
+/// Whether this build contains the simulation's planted bugs.
 #[doc(hidden)]
-pub const HAS_TEST_HOOKS: bool = cfg!(feature = "planted");
+pub const HAS_TEST_HOOKS: bool = planted_bugs::ENABLED;

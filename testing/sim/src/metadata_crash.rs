@@ -8,7 +8,8 @@ use quorum::record::PartitionRecord;
 use quorum::{MetadataImage, MetadataLog, MetadataRecord};
 use storage::Disk;
 
-use crate::{Planted, Violation};
+use crate::bugs::{self, Bug};
+use crate::{Violation, simulate};
 use sim_disk::{SimDisk, data_dir};
 
 /// Small, so that short runs compact often.
@@ -29,16 +30,20 @@ pub struct Report {
 ///
 /// # Errors
 /// Returns the first invariant violation.
-pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Violation> {
+pub fn run(seed: u64, steps: u32, bug: Option<Bug>) -> Result<Report, Violation> {
+    simulate(seed, bug, || run_steps(seed, steps))
+}
+
+fn run_steps(seed: u64, steps: u32) -> Result<Report, Violation> {
     let disk = SimDisk::new(seed);
-    if planted == Some(Planted::SyncDoesNothing) {
+    if bugs::SyncDoesNothing.is_active() {
         disk.break_sync();
     }
     let mut random = fastrand::Rng::with_seed(seed ^ 0x3e7a);
     let mut report = Report::default();
     let violation = |step: u32, what: String| Violation { seed, step, what };
     let (mut log, mut image) = open(&disk).map_err(|what| violation(0, what))?;
-    let mut answered = image.clone();
+    let mut acknowledged = image.clone();
     let mut next_topic = 0_u64;
 
     for step in 0..steps {
@@ -55,7 +60,7 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
             for records in &commands {
                 image = image.with(records).map_err(|error| wrong(error.to_string()))?;
             }
-            answered = image.clone();
+            acknowledged = image.clone();
             // Run out of file descriptors for the directory sync after renaming the new snapshot or
             // log.
             let fails = random.u8(..10) == 0;
@@ -67,7 +72,7 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
                 // The process exits and restarts.
                 Err(_) if fails => {
                     disk.kill();
-                    (log, image) = reopen(&disk, &answered).map_err(wrong)?;
+                    (log, image) = reopen(&disk, &acknowledged).map_err(wrong)?;
                     report.failures += 1;
                 }
                 Err(error) => return Err(wrong(error.to_string())),
@@ -75,7 +80,7 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
             disk.cancel_dir_sync_failure();
         } else {
             disk.crash();
-            (log, image) = reopen(&disk, &answered).map_err(wrong)?;
+            (log, image) = reopen(&disk, &acknowledged).map_err(wrong)?;
             report.crashes += 1;
         }
     }
@@ -85,19 +90,19 @@ pub fn run(seed: u64, steps: u32, planted: Option<Planted>) -> Result<Report, Vi
 
 fn reopen(
     disk: &SimDisk,
-    answered: &MetadataImage,
+    acknowledged: &MetadataImage,
 ) -> Result<(MetadataLog, MetadataImage), String> {
     let (log, image) = open(disk)?;
-    check(answered, &image)?;
+    check(acknowledged, &image)?;
     Ok((log, image))
 }
 
 /// Commands are synced before they are acknowledged, so the images must be equal.
-fn check(answered: &MetadataImage, found: &MetadataImage) -> Result<(), String> {
-    if found == answered {
+fn check(acknowledged: &MetadataImage, found: &MetadataImage) -> Result<(), String> {
+    if found == acknowledged {
         return Ok(());
     }
-    let (had, has) = (answered.topics().len(), found.topics().len());
+    let (had, has) = (acknowledged.topics().len(), found.topics().len());
     Err(format!("{had} topics were answered for, {has} are there, or their partitions differ"))
 }
 

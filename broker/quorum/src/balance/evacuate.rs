@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use protocol::Str;
 
-use super::load::{Loads, Weight, is_at_rest, size, under_way};
+use super::error::MoveError;
+use super::load::{Loads, Weight, is_stable, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
 
@@ -79,7 +80,7 @@ pub fn evacuate(
 ) -> Plan {
     let mut loads = Loads::of(image, survey, leaving);
     let mut plan = Plan::default();
-    let mut room = max_moving.saturating_sub(under_way(image));
+    let mut budget = max_moving.saturating_sub(under_way(image));
     for topic in image.topics().iter() {
         for (index, partition) in topic.iter() {
             let target = partition.target_replicas();
@@ -96,10 +97,10 @@ pub fn evacuate(
                 }
             };
             // Override a move in progress to another departing broker. Other partitions wait.
-            if room == 0 && is_at_rest(partition) {
+            if budget == 0 && is_stable(partition) {
                 continue;
             }
-            room = room.saturating_sub(usize::from(is_at_rest(partition)));
+            budget = budget.saturating_sub(usize::from(is_stable(partition)));
             plan.add((&topic.name, index), partition, replicas, weight.bytes);
         }
     }
@@ -113,7 +114,7 @@ fn without(
     target: &[i32],
     leaving: &[i32],
     weight: &Weight,
-) -> Result<Vec<i32>, String> {
+) -> Result<Vec<i32>, MoveError> {
     loads.remove(target, weight);
     let mut replicas = target.to_vec();
     for position in 0..replicas.len() {
@@ -123,15 +124,12 @@ fn without(
         let others: Vec<i32> =
             replicas.iter().copied().filter(|id| !leaving.contains(id)).collect();
         let holds = (&*partition.replicas, weight.bytes);
-        let Some(home) = loads.best_beside(&others, position == 0, holds) else {
+        let Some(home) = loads.best_destination(&others, position == 0, holds) else {
             loads.add(target, weight);
-            return Err(loads.no_space(&others).unwrap_or_else(|| {
-                format!(
-                    "it has {} replicas and {} brokers would be left; add brokers, or lower its replication factor",
-                    target.len(),
-                    loads.brokers.len()
-                )
-            }));
+            let (replicas, brokers) = (target.len(), loads.brokers.len());
+            return Err(loads
+                .no_space(&others)
+                .unwrap_or(MoveError::TooFewBrokersLeft { replicas, brokers }));
         };
         replicas[position] = home;
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use protocol::Str;
 
+use super::error::{MoveError, SpaceError};
 use super::{Disk, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage, TopicImage};
 
@@ -152,7 +153,7 @@ impl Loads {
     /// Picks a broker for a new replica, among those that hold the partition or have space for it.
     /// Prefers a rack not used by `others`, then the fewest replicas, then the lowest disk and
     /// network load relative to the mean.
-    pub(super) fn best_beside(
+    pub(super) fn best_destination(
         &self,
         others: &[i32],
         first: bool,
@@ -191,23 +192,18 @@ impl Loads {
 
     /// Explains why no broker outside `others` has capacity, or returns `None` if there is no such
     /// broker.
-    pub(super) fn no_space(&self, others: &[i32]) -> Option<String> {
+    pub(super) fn no_space(&self, others: &[i32]) -> Option<MoveError> {
         // Report a broker with unknown disk usage first, since it may have space.
         let free = self.brokers.keys().filter(|id| !others.contains(id));
         let id = free.min_by_key(|id| self.headrooms.contains_key(id))?;
-        Some(format!("no other broker can take it: {}", self.why_not_to(*id)))
+        Some(MoveError::NoSpace(self.explain_no_space(*id)))
     }
 
-    /// Explains why a disk cannot take a partition, and what to do. The text has no volatile
-    /// numbers, because the operator copies it into a status and each change triggers a reconcile.
-    pub(super) fn why_not_to(&self, id: i32) -> String {
+    /// Explains why a disk cannot take a partition.
+    pub(super) fn explain_no_space(&self, id: i32) -> SpaceError {
         match self.headrooms.get(&id) {
-            None => format!("broker {id} did not report its free disk space"),
-            Some(headroom) => format!(
-                "the disk of broker {id} would have less free than the headroom of {} MiB; \
-                 enlarge the volumes, add brokers, or shorten retention",
-                headroom.div_ceil(1 << 20)
-            ),
+            None => SpaceError::Unreported(id),
+            Some(headroom) => SpaceError::BelowHeadroom { id, mib: headroom.div_ceil(1 << 20) },
         }
     }
 }
@@ -240,7 +236,7 @@ fn is_moving(partition: &PartitionImage) -> bool {
 }
 
 /// Returns whether a new move may be planned for the partition.
-pub(super) fn is_at_rest(partition: &PartitionImage) -> bool {
+pub(super) fn is_stable(partition: &PartitionImage) -> bool {
     !partition.is_reassigning()
 }
 

@@ -2,7 +2,8 @@
 
 use std::cmp::Reverse;
 
-use super::load::{Loads, Weight, is_at_rest, size, under_way};
+use super::error::MoveError;
+use super::load::{Loads, Weight, is_stable, size, under_way};
 use super::{Blocked, Plan, Sizes, Survey};
 use crate::image::{MetadataImage, PartitionImage};
 
@@ -27,7 +28,7 @@ pub fn misfits(
     let topic = image.topic(topic)?;
     let mut found = Misfits::default();
     for (index, partition) in topic.iter() {
-        let moving = !is_at_rest(partition);
+        let moving = !is_stable(partition);
         let target = partition.target_replicas().len();
         if !moving && target == factor {
             continue;
@@ -53,21 +54,22 @@ pub fn resize(
     let topic = image.topic(topic)?;
     let mut loads = Loads::of(image, survey, &[]);
     let mut plan = Plan::default();
-    let mut room = max_moving.saturating_sub(under_way(image));
+    let mut budget = max_moving.saturating_sub(under_way(image));
     for (index, partition) in topic.iter() {
         let target = partition.target_replicas();
-        if target.len() == factor || (room == 0 && is_at_rest(partition)) {
+        if target.len() == factor || (budget == 0 && is_stable(partition)) {
             continue;
         }
         let weight = Weight::of(survey, topic, index);
         let replicas = match resized(&mut loads, partition, target, factor, &weight) {
             Ok(replicas) => replicas,
-            Err(why) => {
+            Err(error) => {
+                let why = error.to_string();
                 plan.blocked.push(Blocked { topic: topic.name.clone(), why });
                 return Some(plan);
             }
         };
-        room = room.saturating_sub(usize::from(is_at_rest(partition)));
+        budget = budget.saturating_sub(usize::from(is_stable(partition)));
         plan.add((&topic.name, index), partition, replicas, weight.bytes);
     }
     Some(plan)
@@ -80,20 +82,17 @@ fn resized(
     target: Vec<i32>,
     factor: usize,
     weight: &Weight,
-) -> Result<Vec<i32>, String> {
+) -> Result<Vec<i32>, MoveError> {
     let mut replicas = target.clone();
     loads.remove(&target, weight);
     let holds = (&*partition.replicas, weight.bytes);
     while replicas.len() < factor {
-        let Some(home) = loads.best_beside(&replicas, replicas.is_empty(), holds) else {
+        let Some(home) = loads.best_destination(&replicas, replicas.is_empty(), holds) else {
             loads.add(&target, weight);
-            return Err(loads.no_space(&replicas).unwrap_or_else(|| {
-                format!(
-                    "{factor} replicas need {factor} brokers and there are {}; \
-                     add brokers, or ask for fewer replicas",
-                    loads.brokers.len()
-                )
-            }));
+            let brokers = loads.brokers.len();
+            return Err(loads
+                .no_space(&replicas)
+                .unwrap_or(MoveError::FactorTooHigh { factor, brokers }));
         };
         replicas.push(home);
     }

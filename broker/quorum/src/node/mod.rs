@@ -15,13 +15,11 @@
 mod active;
 mod append;
 mod config;
-pub(crate) mod folder;
+pub(crate) mod directory;
 mod history;
 mod images;
 mod io;
 mod open;
-#[cfg(feature = "planted")]
-mod planted;
 mod proposal;
 mod state_file;
 mod status;
@@ -32,14 +30,13 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use storage::disk::{Disk, DiskError};
 use thiserror::Error;
 
 pub use config::{Founding, Limits, NodeConfig};
 pub use io::{ChangeDone, ChangeVotersError, Input, Output, VoterChange};
 pub use open::OpenError;
-#[cfg(feature = "planted")]
-pub use planted::Planted;
 pub use proposal::{Done, Proposal, ProposeError};
 pub use state_file::FILE_NAME as STATE_FILE_NAME;
 pub use status::{QuorumStatus, ReplicaStatus};
@@ -50,10 +47,10 @@ use images::Images;
 use state_file::SavedState;
 
 use crate::controller::{ConfigSchema, Controller, ControllerSettings, Entropy};
-use crate::identity::FolderVersion;
+use crate::identity::DirectoryVersion;
 use crate::image::{CredentialsImage, MetadataImage};
 use crate::log::{LogError, MetadataLog};
-use crate::raft::{Answer, Effect, Fetched, Raft, Request, Response, VoterSet};
+use crate::raft::{Answer, Effect, Fetched, HardState, Raft, Request, Response, VoterSet};
 
 /// A fatal error. Drop the node and reopen it once the cause is fixed.
 #[derive(Debug, Error)]
@@ -114,7 +111,7 @@ pub struct QuorumNode {
     schema: Arc<dyn ConfigSchema>,
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    dir_version: FolderVersion,
+    dir_version: DirectoryVersion,
     saved: SavedState,
     keep_bytes: u64,
     /// Outputs deferred to the end of the batch.
@@ -122,12 +119,6 @@ pub struct QuorumNode {
     /// Proposals committed or rejected in this batch.
     done: Vec<Done>,
     published: bool,
-    #[cfg(feature = "planted")]
-    planted: Option<crate::raft::Planted>,
-    #[cfg(feature = "planted")]
-    controller_planted: Option<crate::controller::Planted>,
-    #[cfg(feature = "planted")]
-    tables_planted: Option<Planted>,
 }
 
 impl QuorumNode {
@@ -147,19 +138,6 @@ impl QuorumNode {
     /// Adds nodes to query while the leader is unknown.
     pub fn add_contacts(&mut self, ids: impl IntoIterator<Item = i32>) {
         self.raft.add_contacts(ids);
-    }
-
-    /// Injects a Raft bug.
-    #[cfg(feature = "planted")]
-    pub fn plant(&mut self, planted: crate::raft::Planted) {
-        self.raft.plant(planted);
-        self.planted = Some(planted);
-    }
-
-    /// Injects a controller bug.
-    #[cfg(feature = "planted")]
-    pub fn plant_controller(&mut self, planted: crate::controller::Planted) {
-        self.controller_planted = Some(planted);
     }
 
     /// Handles one input. See [`QuorumNode::handle_all`].
@@ -189,8 +167,8 @@ impl QuorumNode {
     ) -> Result<Vec<Output>, NodeError> {
         let result = self.run(now_ms, inputs, entropy);
         if let Err(e) = &result {
-            let told = Err(ProposeError::Log(e.to_string()));
-            self.done.append(&mut self.active.end(&told, None));
+            let outcome = Err(ProposeError::Log(e.to_string()));
+            self.done.append(&mut self.active.end(&outcome, None));
             self.outputs.clear();
             self.done.clear();
         }
@@ -206,21 +184,21 @@ impl QuorumNode {
         if self.raft.leader().is_none() {
             // A sole voter becomes leader before it handles any input.
             self.raft.tick(now_ms);
-            self.do_effects(now_ms, entropy)?;
+            self.execute_effects(now_ms, entropy)?;
         }
         for input in inputs {
             self.feed(now_ms, input, entropy)?;
-            self.do_effects(now_ms, entropy)?;
+            self.execute_effects(now_ms, entropy)?;
         }
         // Check timeouts last, so that messages delayed by a slow disk count as timely. Ticking
         // always is cheap, and callers cannot forget it.
         self.raft.tick(now_ms);
-        self.do_effects(now_ms, entropy)?;
+        self.execute_effects(now_ms, entropy)?;
         // Persisting may commit, and a commit may append more frames (a voter's directory id).
         while self.make_durable()? || !self.raft.is_durable() {
             self.raft.persisted(now_ms);
-            self.acknowledge_early();
-            self.do_effects(now_ms, entropy)?;
+            planted!(AckBeforeMajority, self.done.extend(self.active.done_up_to(u64::MAX)));
+            self.execute_effects(now_ms, entropy)?;
         }
         if self.published {
             let (image, tail) = (self.images.committed(), self.images.tail());
@@ -269,8 +247,8 @@ impl QuorumNode {
     fn check_history(&self, request: &Request) -> Result<(), NodeError> {
         let ours = request.cluster_id == self.cluster_id && request.from.id != self.raft.me().id;
         if ours
-            && self.has_whole_log()
-            && self.raft.voters().has_always_been(self.raft.me())
+            && self.has_complete_log()
+            && self.raft.voters().has_sole_voter_history(self.raft.me())
             && history::is_contradicted(request, self.raft.epoch(), &self.log)
         {
             return Err(NodeError::SecondLog { node: request.from.id });
@@ -282,13 +260,13 @@ impl QuorumNode {
     /// of the logs would be a fork, and its first fetch would stop the leader.
     fn check_leader(&self, leader: i32) -> Result<(), NodeError> {
         let me = self.raft.me();
-        if leader != me.id && self.has_whole_log() && self.raft.voters().names_only(me) {
+        if leader != me.id && self.has_complete_log() && self.raft.voters().names_only(me) {
             return Err(NodeError::SecondLog { node: leader });
         }
         Ok(())
     }
 
-    fn has_whole_log(&self) -> bool {
+    fn has_complete_log(&self) -> bool {
         self.log.start_offset() == 0
             && self.log.next_offset() > 0
             && self.log.snapshot().offset == 0
@@ -298,18 +276,18 @@ impl QuorumNode {
     fn propose(&mut self, proposal: Proposal, entropy: &mut dyn Entropy) {
         if self.active.is_full() {
             let error = "too many uncommitted changes".to_owned();
-            return self.done.push(proposal.refuse(ProposeError::Log(error)));
+            return self.done.push(proposal.reject(ProposeError::Log(error)));
         }
         let leader = self.raft.leader();
         let leads = leader == Some(self.raft.me().id);
         let Some(controller) = self.active.controller.as_mut().filter(|_| self.raft.is_active())
         else {
-            let refused = if leads { self.active.keep(proposal) } else { Some(proposal) };
+            let rejected = if leads { self.active.keep(proposal) } else { Some(proposal) };
             // Do not redirect to this node while it is not yet active or is transferring
             // leadership.
             let leader = leader.filter(|_| !leads);
             let error = ProposeError::NotLeader { leader };
-            self.done.extend(refused.map(|proposal| proposal.refuse(error)));
+            self.done.extend(rejected.map(|proposal| proposal.reject(error)));
             return;
         };
         let (records, waiter) = proposal.decide(controller, entropy);
@@ -326,23 +304,23 @@ impl QuorumNode {
             Ok(offset) => self.active.wait(offset, waiter),
             Err(e) => {
                 tracing::warn!("the metadata cannot be changed: {e}");
-                self.done.push(waiter.done(Err(ProposeError::Log(e))));
+                self.done.push(waiter.done(Err(ProposeError::Log(e.to_string()))));
             }
         }
     }
 
-    fn do_effects(&mut self, now_ms: u64, entropy: &mut dyn Entropy) -> Result<(), NodeError> {
+    fn execute_effects(&mut self, now_ms: u64, entropy: &mut dyn Entropy) -> Result<(), NodeError> {
         loop {
             let effects = self.raft.take_effects();
             if !effects.is_empty() {
                 for effect in effects {
-                    self.do_effect(now_ms, effect)?;
+                    self.execute_effect(now_ms, effect)?;
                 }
                 continue;
             }
             // Only now has the controller seen every frame that is in the log.
             let serves = self.active.controller.is_some() && self.raft.is_active();
-            let early = if serves { self.active.take_early() } else { Vec::new() };
+            let early = if serves { self.active.take_queued() } else { Vec::new() };
             if early.is_empty() {
                 return Ok(());
             }
@@ -352,7 +330,7 @@ impl QuorumNode {
         }
     }
 
-    fn do_effect(&mut self, now_ms: u64, effect: Effect) -> Result<(), NodeError> {
+    fn execute_effect(&mut self, now_ms: u64, effect: Effect) -> Result<(), NodeError> {
         match effect {
             Effect::Append(frame) => {
                 self.dir_version.before(&*self.disk, frame.records())?;
@@ -361,13 +339,13 @@ impl QuorumNode {
                 self.log.push(frame)?;
             }
             Effect::Truncate(offset) => {
-                self.check_cut(offset)?;
+                self.check_truncation(offset)?;
                 self.make_durable()?;
                 self.log.truncate(offset)?;
                 self.images.truncate(offset);
             }
             Effect::Install { id, bytes } => {
-                self.check_cut(id.offset)?;
+                self.check_truncation(id.offset)?;
                 self.save_state()?;
                 self.install(now_ms, id, &bytes)?;
             }
@@ -397,17 +375,12 @@ impl QuorumNode {
                 let image = Arc::clone(self.images.committed());
                 let settings = self.settings.clone();
                 let controller = Controller::new(image, settings, Arc::clone(&self.schema));
-                #[cfg(feature = "planted")]
-                let controller = {
-                    let mut controller = controller;
-                    controller.plant(self.controller_planted);
-                    controller
-                };
                 self.active.controller = Some(controller);
             }
             Effect::Deposed => {
-                let told = self.told_when_deposed();
-                self.done.append(&mut self.active.end(&told, self.raft.leader()));
+                let result = Err(ProposeError::Lost);
+                planted!(DeposedLeaderResponds, result => Ok(()));
+                self.done.append(&mut self.active.end(&result, self.raft.leader()));
             }
             Effect::LeaderChanged { leader, epoch } => {
                 self.leader_check.forget();
@@ -422,20 +395,12 @@ impl QuorumNode {
     }
 
     /// Checks a truncation against the persisted committed offset, which may exceed the engine's.
-    fn check_cut(&self, offset: u64) -> Result<(), NodeError> {
+    fn check_truncation(&self, offset: u64) -> Result<(), NodeError> {
         let committed = self.saved.committed;
         if offset < committed {
             return Err(NodeError::Diverged { end_offset: offset, committed });
         }
         Ok(())
-    }
-
-    fn told_when_deposed(&self) -> Result<(), ProposeError> {
-        #[cfg(feature = "planted")]
-        if self.planted == Some(crate::raft::Planted::StaleLeaderAnswers) {
-            return Ok(());
-        }
-        Err(ProposeError::Lost)
     }
 
     /// Applies Raft control frames, which bypass the controller but advance its offset.
@@ -449,13 +414,9 @@ impl QuorumNode {
     }
 
     fn commit(&mut self, offset: u64) -> Result<(), NodeError> {
-        #[cfg(feature = "planted")]
-        let before = Arc::clone(self.images.committed());
         let newest = self.active.controller.as_ref().map(Controller::image);
         let committed = self.images.commit(offset, newest);
         self.published |= committed.map_err(|(at, e)| self.log.cannot_apply(at, e))?;
-        #[cfg(feature = "planted")]
-        self.undo_removals(&before);
         self.done.append(&mut self.active.done_up_to(offset));
         Ok(())
     }
@@ -468,8 +429,7 @@ impl QuorumNode {
     ) -> Result<(), NodeError> {
         match self.log.install(id, bytes) {
             Ok((image, voters)) => {
-                #[cfg(feature = "planted")]
-                let image = self.as_installed(image);
+                planted!(SnapshotKeepsRows, image => image.with_rows_of(self.images.committed()));
                 self.images.reset(image);
                 self.published = true;
                 self.raft.installed(now_ms, Some((id, voters)));
@@ -491,13 +451,10 @@ impl QuorumNode {
     }
 
     fn save_state(&mut self) -> Result<(), NodeError> {
-        #[allow(unused_mut)]
-        let mut state = self.raft.hard_state();
-        #[cfg(feature = "planted")]
-        if self.planted == Some(crate::raft::Planted::VoteNotDurable) {
-            // Keep only the state that the log implies.
-            state = crate::raft::HardState { epoch: self.log.last_epoch(), voted_for: None };
-        }
+        let HardState { epoch, voted_for } = self.raft.hard_state();
+        planted!(VoteNotDurable, epoch => self.log.last_epoch());
+        planted!(VoteNotDurable, voted_for => None);
+        let state = HardState { epoch, voted_for };
         if state != self.saved.hard {
             let committed = self.images.committed().offset().max(self.saved.committed);
             let saved = SavedState { hard: state, committed, ..self.saved };
@@ -507,18 +464,8 @@ impl QuorumNode {
         Ok(())
     }
 
-    fn acknowledge_early(&mut self) {
-        #[cfg(feature = "planted")]
-        if self.planted == Some(crate::raft::Planted::AcknowledgeBeforeMajority) {
-            let end = self.log.next_offset();
-            self.done.append(&mut self.active.done_up_to(end));
-        }
-    }
-
     fn compact(&mut self) -> Result<(), NodeError> {
         let image = self.images.committed();
-        #[cfg(feature = "planted")]
-        let image = &self.for_snapshot(image);
         let voters = self.raft.voters().before(image.offset());
         if self.log.compact_committed(image, voters, self.keep_bytes)? {
             self.raft.compacted(self.log.start_offset(), self.log.snapshot());

@@ -4,9 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use planted_bugs::planted;
+
 use super::effect::Effect;
 use super::message::{Answer, Call, Fetched, Refusal, Request};
-use super::reconfigure::{Ability, AskedChange};
+use super::reconfigure::{PendingChange, VoterCapability};
 use super::state::Role;
 use super::voters::{Voter, VoterSet};
 use super::{
@@ -28,7 +30,7 @@ pub struct Progress {
     /// The leader's end at the last fetch.
     pub(super) end_at_last_fetch: u64,
     /// Whether it would vote, when it is an observer.
-    pub(super) ability: Ability,
+    pub(super) capability: VoterCapability,
 }
 
 /// A fetch that is waiting for new data.
@@ -58,7 +60,7 @@ pub(super) struct Leadership {
     /// The target and deadline of a leadership transfer.
     pub(super) transfer: Option<(i32, u64)>,
     /// A change of the voters that waits for a majority of the new set.
-    pub(super) change: Option<AskedChange>,
+    pub(super) change: Option<PendingChange>,
 }
 
 impl Leadership {
@@ -123,7 +125,7 @@ impl Raft {
     }
 
     /// Records a fetch from a replica whose log matches up to `offset`.
-    pub(super) fn note_progress(&mut self, replica: Voter, offset: u64) {
+    pub(super) fn record_progress(&mut self, replica: Voter, offset: u64) {
         let (now, end) = (self.now, self.log.end());
         let Some(leadership) = self.leadership_mut() else { return };
         let progress = leadership.replicas.entry(replica).or_insert(Progress {
@@ -131,7 +133,7 @@ impl Raft {
             last_fetch_ms: now,
             last_caught_up_ms: None,
             end_at_last_fetch: end,
-            ability: Ability::Unknown,
+            capability: VoterCapability::Unknown,
         });
         // Fetches may arrive out of order, but acknowledged progress never regresses.
         progress.offset = progress.offset.max(offset);
@@ -145,13 +147,13 @@ impl Raft {
         self.advance_high_watermark();
         self.try_transfer();
         self.fill_directories();
-        self.ask_ability(replica);
-        self.note_presence(replica);
+        self.probe_capability(replica);
+        self.record_presence(replica);
         self.forget_observers();
     }
 
     /// Records contact with a voter for check-quorum, regardless of its lag.
-    pub(super) fn note_contact(&mut self, replica: Voter) {
+    pub(super) fn record_contact(&mut self, replica: Voter) {
         let now = self.now;
         if !self.is_counted(replica) {
             return;
@@ -172,12 +174,10 @@ impl Raft {
         if voter.id == self.me.id && self.is_counted(self.me) {
             return self.durable_end;
         }
-        #[cfg(feature = "planted")]
-        if self.is_planted(super::Planted::DirectoryIgnored) {
-            let any = Voter { directory_id: protocol::Uuid::ZERO, ..voter };
-            return leadership.progress(any).map_or(0, |progress| progress.offset);
-        }
-        leadership.replicas.get(&voter).map_or(0, |progress| progress.offset)
+        let progress = leadership.replicas.get(&voter);
+        planted!(DirectoryIdIgnored, voter => Voter { directory_id: Default::default(), ..voter });
+        planted!(DirectoryIdIgnored, progress => leadership.progress(voter));
+        progress.map_or(0, |progress| progress.offset)
     }
 
     /// Advances to the highest offset on a majority, once that includes the leader's first frame.
@@ -186,19 +186,11 @@ impl Raft {
         let voters = self.voters.current();
         let mut durable: Vec<u64> =
             voters.iter().map(|voter| self.durable_at(leadership, voter)).collect();
-        #[cfg(feature = "planted")]
-        if self.is_planted(super::Planted::ObserverCounted) {
-            let observers = leadership.replicas.iter().filter(|(of, _)| !voters.contains(**of));
-            durable.extend(observers.map(|(_, progress)| progress.offset));
-        }
+        planted!(ObserverCounted, durable.extend(leadership.replicas.values().map(|r| r.offset)));
         durable.sort_unstable_by(|a, b| b.cmp(a));
         let Some(&committed) = durable.get(voters.majority() - 1) else { return };
-        #[allow(unused_mut)]
-        let mut counts = committed > leadership.epoch_start;
-        #[cfg(feature = "planted")]
-        {
-            counts |= self.is_planted(super::Planted::CommitOfOlderEpoch);
-        }
+        let counts = committed > leadership.epoch_start;
+        planted!(CommitOfOlderEpoch, counts => true);
         if counts && committed > self.high_watermark {
             self.commit(committed);
         }
@@ -228,8 +220,8 @@ impl Raft {
                 return u64::MAX;
             }
             let same = |of: &Voter| VoterSet::new([voter]).contains(*of);
-            let asked = leadership.contacts.iter().filter(|(of, _)| same(of)).map(|(_, at)| *at);
-            asked.max().unwrap_or_default().max(leadership.began)
+            let contacts = leadership.contacts.iter().filter(|(of, _)| same(of)).map(|(_, at)| *at);
+            contacts.max().unwrap_or_default().max(leadership.began)
         };
         let mut heard: Vec<u64> = voters.iter().map(heard).collect();
         heard.sort_unstable_by(|a, b| b.cmp(a));
@@ -280,7 +272,7 @@ impl Raft {
         let others = self.voters.current().iter().filter(|voter| voter.id != self.me.id);
         let silent: Vec<i32> = others.filter(|v| !fetches(v)).map(|v| v.id).collect();
         for id in silent {
-            self.ask(id, self.hard.epoch, Call::BeginEpoch);
+            self.send_request(id, self.hard.epoch, Call::BeginEpoch);
         }
     }
 
@@ -344,14 +336,14 @@ impl Raft {
         };
         let from = request.from;
         if self.leadership().is_none() {
-            return self.refuse(from.id, id, Refusal::NotLeader);
+            return self.reject(from.id, id, Refusal::NotLeader);
         }
-        self.note_contact(from);
-        if let Some(fetched) = self.not_of_this_log(offset, last_epoch) {
-            let answer = self.fetch_answer(offset, last_epoch, fetched);
+        self.record_contact(from);
+        if let Some(fetched) = self.check_divergence(offset, last_epoch) {
+            let answer = self.fetch_response(offset, last_epoch, fetched);
             return self.answer(from.id, id, answer);
         }
-        self.note_progress(from, offset);
+        self.record_progress(from, offset);
         // A new fetch replaces the sender's parked one.
         let wait = u64::from(max_wait_ms).min(self.timing.fetch_max_wait_ms);
         let until = self.now + wait;
@@ -363,12 +355,12 @@ impl Raft {
                 self.wake_parked();
             }
             // The fetch itself ended the leadership: a transfer.
-            None => self.refuse(from.id, id, Refusal::NotLeader),
+            None => self.reject(from.id, id, Refusal::NotLeader),
         }
     }
 
     /// Returns the response for a fetcher whose log does not end within this one.
-    fn not_of_this_log(&mut self, offset: u64, last_epoch: i32) -> Option<Fetched> {
+    fn check_divergence(&mut self, offset: u64, last_epoch: i32) -> Option<Fetched> {
         let snapshot = self.log.snapshot();
         let whole = Fetched::Snapshot { offset: snapshot.offset, epoch: snapshot.epoch };
         if !self.log.reaches_back_to(offset) {
@@ -377,26 +369,14 @@ impl Raft {
         if self.log.epoch_before(offset) == Some(last_epoch) {
             return None;
         }
-        #[cfg(feature = "planted")]
-        if self.is_planted(super::Planted::LeaderTruncates) {
-            self.cut_own_log(offset, last_epoch);
-        }
+        planted!(LeaderTruncates, self.truncate(self.log.common_end(last_epoch, offset)));
         Some(match self.log.end_of(last_epoch) {
             Some((epoch, end_offset)) => Fetched::Diverging { epoch, end_offset },
             None => whole,
         })
     }
 
-    #[cfg(feature = "planted")]
-    fn cut_own_log(&mut self, offset: u64, last_epoch: i32) {
-        let end = self.log.end_of(last_epoch).map_or(0, |(_, end)| end);
-        let to = self.log.boundary(end.min(offset)).max(self.log.snapshot().offset);
-        if to < self.log.end() && self.log.epoch_before(to).is_some() {
-            self.truncate(to);
-        }
-    }
-
-    fn fetch_answer(&self, offset: u64, last_epoch: i32, fetched: Fetched) -> Answer {
+    fn fetch_response(&self, offset: u64, last_epoch: i32, fetched: Fetched) -> Answer {
         Answer::Fetch { offset, last_epoch, high_watermark: self.high_watermark, fetched }
     }
 
@@ -410,7 +390,7 @@ impl Raft {
         let due: Vec<_> = leadership.parked.extract_if(.., due).collect();
         for (replica, parked) in due {
             let Parked { id, offset, last_epoch, max_bytes, .. } = parked;
-            let answer = self.fetch_answer(offset, last_epoch, Fetched::Frames(Vec::new()));
+            let answer = self.fetch_response(offset, last_epoch, Fetched::Frames(Vec::new()));
             let response = self.response_with(answer);
             let to = replica.id;
             self.push(if offset < end {
@@ -422,7 +402,7 @@ impl Raft {
     }
 
     /// Completes the parked fetches of `voters` immediately, so that live ones fetch again.
-    pub(super) fn answer_parked(&mut self, voters: &VoterSet) {
+    pub(super) fn complete_parked(&mut self, voters: &VoterSet) {
         let now = self.now;
         if let Some(leadership) = self.leadership_mut() {
             let parked = leadership.parked.iter_mut();
@@ -438,12 +418,12 @@ impl Raft {
         };
         let to = request.from.id;
         if self.leadership().is_none() {
-            return self.refuse(to, id, Refusal::NotLeader);
+            return self.reject(to, id, Refusal::NotLeader);
         }
-        self.note_contact(request.from);
+        self.record_contact(request.from);
         let snapshot = SnapshotId { offset, epoch: snapshot_epoch };
         if snapshot != self.log.snapshot() {
-            return self.refuse(to, id, Refusal::UnknownSnapshot);
+            return self.reject(to, id, Refusal::UnknownSnapshot);
         }
         let response = self.response_with(Answer::Snapshot {
             offset,

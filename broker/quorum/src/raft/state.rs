@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::Uuid;
 
 use super::effect::Effect;
@@ -91,8 +92,6 @@ pub struct Raft {
     pub(super) now: u64,
     pub(super) next_id: u64,
     effects: Vec<Effect>,
-    #[cfg(feature = "planted")]
-    pub(super) planted: Option<super::Planted>,
 }
 
 impl Raft {
@@ -128,20 +127,12 @@ impl Raft {
             now,
             next_id,
             effects: Vec::new(),
-            #[cfg(feature = "planted")]
-            planted: None,
         };
         // A sole voter need not wait.
         if !(raft.can_campaign() && raft.voters.current().len() == 1) {
             raft.role = Role::Unattached { election_at: now + raft.election_timeout() };
         }
         raft
-    }
-
-    /// Injects a bug.
-    #[cfg(feature = "planted")]
-    pub fn plant(&mut self, planted: super::Planted) {
-        self.planted = Some(planted);
     }
 
     /// Adds nodes for leader discovery, evicting the oldest beyond [`super::MAX_CONTACTS`].
@@ -239,14 +230,16 @@ impl Raft {
     pub fn request(&mut self, now: u64, from: i32, id: u64, request: &Request) {
         self.at(now);
         if request.cluster_id != self.cluster_id {
-            return self.refuse(from, id, Refusal::OtherCluster);
+            return self.reject(from, id, Refusal::OtherCluster);
         }
         if request.from.id != from || request.epoch < 0 || from == self.me.id {
-            return self.refuse(from, id, Refusal::Invalid);
+            return self.reject(from, id, Refusal::Invalid);
         }
-        let meant = request.to_directory.is_zero() || request.to_directory == self.me.directory_id;
-        if !meant && !self.is_planted_directory() {
-            return self.refuse(from, id, Refusal::OtherReplica);
+        let is_addressed =
+            request.to_directory.is_zero() || request.to_directory == self.me.directory_id;
+        planted!(DirectoryIdIgnored, is_addressed => true);
+        if !is_addressed {
+            return self.reject(from, id, Refusal::OtherReplica);
         }
         if request.epoch > self.hard.epoch {
             self.become_unattached(request.epoch);
@@ -255,7 +248,7 @@ impl Raft {
             Call::Vote { pre_vote, last_epoch, end_offset } => {
                 self.on_vote(id, request, *pre_vote, (*last_epoch, *end_offset));
             }
-            _ if request.epoch < self.hard.epoch => self.refuse(from, id, Refusal::StaleEpoch),
+            _ if request.epoch < self.hard.epoch => self.reject(from, id, Refusal::StaleEpoch),
             Call::BeginEpoch => {
                 if self.leader().is_none() {
                     self.become_follower(request.epoch, from);
@@ -279,14 +272,14 @@ impl Raft {
         let other = other || response.from.id != from || response.epoch < 0;
         if !other {
             self.learn_leader(from, response.epoch, response.leader);
-            self.learn_ability(response.from, id, &response.answer);
+            self.on_probe_response(response.from, id, &response.answer);
         }
         match response.answer {
             Answer::Vote { pre_vote, granted } if !other && response.epoch == self.hard.epoch => {
-                self.on_vote_answer(response.from, pre_vote, granted);
+                self.on_vote_response(response.from, pre_vote, granted);
             }
             Answer::Vote { .. } | Answer::Noted => {}
-            answer => self.on_fetch_answer(from, id, response.epoch, answer),
+            answer => self.on_fetch_response(from, id, response.epoch, answer),
         }
         self.poll_fetch();
     }
@@ -335,27 +328,14 @@ impl Raft {
     /// bootstrap, when there is no committed data to lose.
     pub(super) fn is_counted(&self, replica: Voter) -> bool {
         self.voters.current().directory(replica.id).is_some_and(|named| {
-            named == replica.directory_id
-                || (named.is_zero() && self.is_founding())
-                || self.is_planted_directory()
+            planted!(DirectoryIdIgnored, return true);
+            named == replica.directory_id || (named.is_zero() && self.is_bootstrapping())
         })
     }
 
     /// Returns whether the log names no voters yet, so the configured ones apply.
-    pub(super) fn is_founding(&self) -> bool {
+    pub(super) fn is_bootstrapping(&self) -> bool {
         !self.voters.in_log()
-    }
-
-    #[cfg(feature = "planted")]
-    pub(super) fn is_planted(&self, planted: super::Planted) -> bool {
-        self.planted == Some(planted)
-    }
-
-    fn is_planted_directory(&self) -> bool {
-        #[cfg(feature = "planted")]
-        return self.is_planted(super::Planted::DirectoryIgnored);
-        #[cfg(not(feature = "planted"))]
-        false
     }
 
     pub(super) fn election_timeout(&mut self) -> u64 {
@@ -375,8 +355,8 @@ impl Raft {
         Response { from: self.me, epoch: self.hard.epoch, leader: self.leader(), answer }
     }
 
-    pub(super) fn refuse(&mut self, to: i32, id: u64, refusal: Refusal) {
-        self.answer(to, id, Answer::Refused(refusal));
+    pub(super) fn reject(&mut self, to: i32, id: u64, rejection: Refusal) {
+        self.answer(to, id, Answer::Refused(rejection));
     }
 
     /// Enters a newer epoch and clears the vote.
@@ -411,14 +391,14 @@ impl Raft {
         let leadership = Leadership::new(self.now, self.log.end(), &self.timing);
         self.change_role(self.hard.epoch, Role::Leader(Box::new(leadership)));
         let mut records = vec![lead::first_record(self.me.id, self.hard.epoch)];
-        if self.is_founding() {
+        if self.is_bootstrapping() {
             records.push(self.first_voters(votes));
         }
         // A few numbers and ids always fit into a frame.
         let appended = self.append_records(records);
         debug_assert!(appended.is_ok());
         for peer in self.peers() {
-            self.ask(peer, self.hard.epoch, Call::BeginEpoch);
+            self.send_request(peer, self.hard.epoch, Call::BeginEpoch);
         }
     }
 
@@ -430,7 +410,7 @@ impl Raft {
         if let Role::Leader(leadership) = old {
             self.push(Effect::Deposed);
             for (replica, parked) in leadership.parked {
-                self.refuse(replica.id, parked.id, Refusal::NotLeader);
+                self.reject(replica.id, parked.id, Refusal::NotLeader);
             }
         }
         let after = (self.leader(), self.hard.epoch);

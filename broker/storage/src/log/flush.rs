@@ -1,12 +1,14 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use planted_bugs::planted;
+
 use super::segment::Segment;
 use super::shared::{Files, LogShared};
 use super::{Log, OffsetPosition};
 use crate::epochs::EpochsFile;
 use crate::producers::Producers;
-use crate::{Disk, DiskError};
+use crate::{Disk, DiskError, invariant};
 
 /// The syncs needed to make the log durable up to `end`. Run it without the log's lock.
 ///
@@ -45,6 +47,8 @@ impl FlushPlan {
     /// # Errors
     /// If this or an earlier flush failed.
     pub fn run(&self) -> Result<(), DiskError> {
+        planted!(ConcurrentFlushes, return self.sync(&Files::default()));
+        planted!(FailedSyncRetried, _ = self.sync(&Files::default()));
         match &self.active {
             Some(active) if !self.has_files_to_sync() && self.shared.claim().is_durable() => {
                 self.sync_active(active)
@@ -60,8 +64,8 @@ impl FlushPlan {
     }
 
     fn sync_active(&self, active: &Segment) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
-        let _files = folder.files_to_sync();
+        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
+        let _files = dir_guard.files_to_sync();
         let failure = self.shared.failure();
         failure.check(&self.dir)?;
         self.shared.sync_active(&*self.disk, active)?;
@@ -69,8 +73,8 @@ impl FlushPlan {
     }
 
     fn sync_all(&self) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
-        let files = folder.files();
+        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
+        let files = dir_guard.files();
         let failure = self.shared.failure();
         failure.check(&self.dir)?;
         if let Err(error) = self.sync(&files) {
@@ -81,15 +85,6 @@ impl FlushPlan {
             return Err(error);
         }
         failure.check(&self.dir)
-    }
-
-    /// Injected bug: does not wait for an in-flight flush of the same log.
-    ///
-    /// # Errors
-    /// If a disk operation fails.
-    #[cfg(feature = "planted")]
-    pub fn run_at_once(&self) -> Result<(), DiskError> {
-        self.sync(&Files::default())
     }
 
     fn sync(&self, files: &Files) -> Result<(), DiskError> {
@@ -108,10 +103,7 @@ impl FlushPlan {
     }
 
     fn sync_names(&self) -> Result<(), DiskError> {
-        #[cfg(feature = "planted")]
-        if crate::planted::leaves_out(crate::planted::FirstSync::FileNames) {
-            return Ok(());
-        }
+        planted!(SegmentNamesUnsynced, return Ok(()));
         self.disk.sync_dir(&self.dir)
     }
 }
@@ -142,6 +134,10 @@ impl Log {
     pub fn flushed(&mut self, plan: &FlushPlan) -> bool {
         // A truncated segment may have been refilled and closed since the plan synced it.
         if self.failed || self.truncations != plan.truncations {
+            return false;
+        }
+        let (flushed, end) = (plan.end.offset, self.end_offset);
+        if !invariant!(self, flushed <= end, "a flush up to {flushed} is past the log end {end}") {
             return false;
         }
         self.unsynced.retain(|s| !plan.closed.iter().any(|done| Arc::ptr_eq(s, done)));
@@ -187,19 +183,19 @@ impl Log {
         // The next start need not read all batches.
         self.has_epochs_file = true;
         self.flush()?;
-        let written = self.write_for_a_clean_start();
+        let written = self.write_clean_shutdown_state();
         written.map_err(|error| self.disk_failed(error))
     }
 
-    fn write_for_a_clean_start(&self) -> Result<(), DiskError> {
-        let Some(folder) = self.shared.in_dir() else { return Ok(()) };
-        let _files = folder.files();
+    fn write_clean_shutdown_state(&self) -> Result<(), DiskError> {
+        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
+        let _files = dir_guard.files();
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         if !self.producers.is_empty() {
             // The new snapshot may have overwritten the only existing one.
             Producers::sync_snapshots(&*self.disk, &self.dir, self.end_offset)?;
         }
-        self.note_active_list()?;
+        self.record_active_txn_index()?;
         self.active().seal()?;
         self.disk.sync_dir(&self.dir)
     }

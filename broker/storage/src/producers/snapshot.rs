@@ -9,6 +9,8 @@ use std::io::IoSlice;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use planted_bugs::planted;
+
 use super::Producers;
 use super::producer::{Producer, SeenBatch};
 use crate::log::file_name;
@@ -17,7 +19,7 @@ use crate::{Disk, DiskError, DiskFailure, OpenMode};
 const SUFFIX: &str = ".snapshot";
 const VERSION: i16 = 1;
 /// Start of the checksummed bytes, after the version and the CRC.
-const COVERED_FROM: usize = 6;
+const CRC_START: usize = 6;
 const ENTRY_BYTES: usize = 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8;
 const NO_TRANSACTION: i64 = -1;
 const NO_BATCH: SeenBatch =
@@ -154,8 +156,8 @@ fn encode(producers: &Producers) -> Vec<u8> {
             );
         }
     }
-    let crc = crc_fast::crc32_iscsi(&out[COVERED_FROM..]);
-    out[2..COVERED_FROM].copy_from_slice(&crc.to_be_bytes());
+    let crc = crc_fast::crc32_iscsi(&out[CRC_START..]);
+    out[2..CRC_START].copy_from_slice(&crc.to_be_bytes());
     out
 }
 
@@ -168,9 +170,7 @@ fn put(id: i64, producer: &Producer, batch: &SeenBatch, out: &mut Vec<u8>) {
     out.extend_from_slice(&batch.timestamp.to_be_bytes());
     out.extend_from_slice(&producer.coordinator_epoch.to_be_bytes());
     let transaction = producer.transaction;
-    #[cfg(feature = "planted")]
-    let transaction =
-        transaction.filter(|_| !crate::planted::forgets(crate::planted::Forgotten::Running));
+    planted!(SnapshotOmitsTransactions, transaction => None);
     out.extend_from_slice(&transaction.unwrap_or(NO_TRANSACTION).to_be_bytes());
 }
 

@@ -29,6 +29,7 @@ mod lease;
 use std::sync::Arc;
 
 use lease::{Lease, Suspension};
+use planted_bugs::planted;
 
 use crate::assignor::{Assignor, Change, Worker};
 use crate::{Assignment, Job, Protocol, WireError, Work, WorkerState, wire};
@@ -80,8 +81,8 @@ struct Generation {
     /// The assignment requires another rebalance.
     needs_rejoin: bool,
     /// The coordinator may have repeated the assignment of an earlier membership.
-    may_be_old: bool,
-    asked_for_configs: bool,
+    may_be_replayed: bool,
+    requested_configs: bool,
     lease: Lease,
 }
 
@@ -106,14 +107,12 @@ pub struct Member {
     running: Work,
     stopping: Work,
     /// Started jobs that may have been reassigned.
-    leftovers: Work,
+    stale_jobs: Work,
     /// Whether this worker was the only member of the last generation it led.
     is_alone: bool,
     jobs_of_others: Option<Arc<Work>>,
     suspension: Option<Suspension>,
     pub(crate) assignor: Assignor,
-    #[cfg(feature = "planted")]
-    pub(crate) planted: Option<crate::Planted>,
 }
 
 /// A SyncGroup response.
@@ -174,12 +173,10 @@ impl Member {
             owned: Work::new(),
             running: Work::new(),
             stopping: Work::new(),
-            leftovers: Work::new(),
+            stale_jobs: Work::new(),
             is_alone: false,
             jobs_of_others: None,
             suspension: None,
-            #[cfg(feature = "planted")]
-            planted: None,
         })
     }
 
@@ -203,7 +200,7 @@ impl Member {
     /// failed jobs, which remain assigned.
     pub fn stopped(&mut self, job: &Job) {
         self.stopping.remove(job);
-        self.leftovers.remove(job);
+        self.stale_jobs.remove(job);
     }
 
     /// Returns the jobs assigned to this worker, running or not.
@@ -253,7 +250,8 @@ impl Member {
 
     /// Returns whether all revoked jobs have stopped.
     pub fn may_join(&self) -> bool {
-        self.started_but_not_owned().next().is_none() || planted!(self, JoinBeforeStopped)
+        planted!(JoinBeforeStopped, return true);
+        self.started_but_not_owned().next().is_none()
     }
 
     /// Returns whether jobs keep running during a rebalance.
@@ -269,9 +267,7 @@ impl Member {
     /// Returns the JoinGroup protocols in order of preference, each with the worker's state.
     pub fn protocols(&mut self) -> Vec<(Protocol, Vec<u8>)> {
         self.prepare_join();
-        if !planted!(self, JoinBeforeStopped) {
-            self.mark_leftovers();
-        }
+        self.mark_stale_jobs();
         if !self.is_behind() {
             // A Java leader does not revoke a deleted job that it never saw.
             let sets = [&self.configs.work, &self.running, &self.stopping];
@@ -295,9 +291,7 @@ impl Member {
     pub fn assigned(&mut self, synced: Synced<'_>, now: u64) -> Result<(), WireError> {
         let mut assignment = Assignment::decode(synced.assignment).inspect_err(|_| self.lost())?;
         self.check_lease(now);
-        if planted!(self, SuspendedForEver) && self.is_suspended() {
-            return Ok(());
-        }
+        planted!(SuspensionNeverEnds, let None = self.suspension else { return Ok(()) });
         let revoked = std::mem::take(&mut assignment.revoked);
         if !synced.protocol.is_cooperative() {
             self.owned.clear();
@@ -311,11 +305,12 @@ impl Member {
             self.assignor.forget();
         }
         // A returning static member receives its last assignment again, which is only a delta.
-        let may_be_old = self.settings.is_static && self.generation.is_none();
-        let needs_rejoin = may_be_old
-            || (assignment.failed && synced.is_leader)
-            || (!revoked.is_empty() && !planted!(self, NoRejoinAfterRevocation));
-        let sent_at = if planted!(self, LeaseFromAnswer) { now } else { synced.sent_at };
+        let may_be_replayed = self.settings.is_static && self.generation.is_none();
+        planted!(NoRejoinAfterRevocation, revoked => Work::new());
+        let needs_rejoin =
+            may_be_replayed || (assignment.failed && synced.is_leader) || !revoked.is_empty();
+        let sent_at = synced.sent_at;
+        planted!(LeaseStartsAtResponse, sent_at => now);
         self.phase = Phase::Stable;
         self.generation = Some(Generation {
             id: synced.generation,
@@ -324,8 +319,8 @@ impl Member {
             assignment,
             assigned_at: now,
             needs_rejoin,
-            may_be_old,
-            asked_for_configs: false,
+            may_be_replayed,
+            requested_configs: false,
             lease: Lease::from_sync(sent_at),
         });
         Ok(())
@@ -404,7 +399,7 @@ impl Member {
         }
         let must_catch_up = self.must_catch_up();
         if let Some(generation) = self.generation.as_mut().filter(|_| must_catch_up) {
-            let is_first = !std::mem::replace(&mut generation.asked_for_configs, true);
+            let is_first = !std::mem::replace(&mut generation.requested_configs, true);
             let leaves = gives_up && self.stopping.is_empty();
             if is_first || leaves {
                 actions.push(Action::ReadConfigs);
@@ -413,7 +408,7 @@ impl Member {
                 self.phase = Phase::Behind { has_read: false };
                 self.lost();
             }
-        } else if self.wants_to_rejoin(now) {
+        } else if self.should_rejoin(now) {
             self.phase = Phase::Joining;
             actions.push(Action::Rejoin);
         }
@@ -442,19 +437,21 @@ impl Member {
 
     /// A possibly stale assignment may refer to a config topic that has since been deleted.
     fn must_catch_up(&self) -> bool {
-        self.is_behind() && self.generation.as_ref().is_some_and(|g| !g.may_be_old)
+        self.is_behind() && self.generation.as_ref().is_some_and(|g| !g.may_be_replayed)
     }
 
     fn stop_and_start(&mut self, may_run: bool, actions: &mut Vec<Action>) {
-        let is_wanted = |job: &_| may_run && self.owned.contains(job);
+        let should_run = |job: &_| may_run && self.owned.contains(job);
         let stop: Work = (self.running)
-            .extract_if(.., |job| !is_wanted(job) || !self.configs.work.contains(job))
+            .extract_if(.., |job| !should_run(job) || !self.configs.work.contains(job))
             .collect();
         if !stop.is_empty() {
             self.stopping.extend(stop.iter().cloned());
             actions.push(Action::Stop(stop));
         }
-        if !may_run || (self.is_behind() && !planted!(self, StartBeforeCaughtUp)) {
+        let may_start = may_run && !self.is_behind();
+        planted!(StartBeforeCaughtUp, may_start => may_run);
+        if !may_start {
             return;
         }
         let start: Work = (self.owned.difference(&self.running))
@@ -467,13 +464,14 @@ impl Member {
         }
     }
 
-    fn wants_to_rejoin(&self, now: u64) -> bool {
+    fn should_rejoin(&self, now: u64) -> bool {
         match (self.phase, &self.generation) {
             (Phase::Behind { has_read }, _) => has_read,
             (Phase::Stable, Some(generation)) => {
+                let is_expired = generation.lease.end(&self.settings) <= now;
+                planted!(ExpiredLeaseRenewed, is_expired => false);
                 self.is_outdated(generation)
-                    || (generation.lease.end(&self.settings) <= now
-                        && !planted!(self, EndedLeaseRenewed))
+                    || is_expired
                     || self.delay_end(generation).is_some_and(|end| end <= now)
             }
             _ => false,
@@ -483,7 +481,8 @@ impl Member {
     /// Returns when the leader assigns delayed jobs. Its JoinGroup triggers the rebalance.
     fn delay_end(&self, generation: &Generation) -> Option<u64> {
         let delay_ms = generation.assignment.delay_ms;
-        (generation.is_leader && delay_ms > 0 && !planted!(self, DelayNeverEnds))
+        planted!(RebalanceDelayNeverEnds, return None);
+        (generation.is_leader && delay_ms > 0)
             .then(|| generation.assigned_at.saturating_add(delay_ms.into()))
     }
 

@@ -2,7 +2,7 @@
 
 use super::super::message::Call;
 use super::bounds::Bounds;
-use super::replica::Said;
+use super::replica::Payload;
 use super::step::Step;
 use super::world::{Message, World};
 
@@ -31,8 +31,8 @@ impl World {
     pub(super) fn first(bounds: &Bounds) -> Result<World, String> {
         let mut world = World::new(bounds);
         if bounds.led {
-            world.time_out(bounds, 0)?;
-            world.tidy();
+            world.time_out(0)?;
+            world.normalize();
             world.run(bounds)?;
         }
         for begun in bounds.begun {
@@ -47,9 +47,9 @@ impl World {
                     let fetches = |call: &Call| matches!(call, Call::Fetch { .. });
                     world.deliver_from(bounds, Some(node), leader, fetches)?;
                 }
-                Begun::Loses(node) => world.time_out(bounds, node)?,
+                Begun::Loses(node) => world.time_out(node)?,
             }
-            world.tidy();
+            world.normalize();
         }
         Ok(world)
     }
@@ -62,14 +62,14 @@ impl World {
     fn elect(&mut self, bounds: &Bounds, node: i32, by: i32) -> Result<(), String> {
         let newest = self.nodes().map(|of| self.raft(of).epoch()).max();
         // The other must have lost its leader, too.
-        self.time_out(bounds, by)?;
+        self.time_out(by)?;
         for _ in 0..MAX_CAMPAIGNS {
             let raft = self.raft(node);
             if raft.leadership().is_some() && Some(raft.epoch()) > newest {
                 return Ok(());
             }
-            self.time_out(bounds, node)?;
-            self.tidy();
+            self.time_out(node)?;
+            self.normalize();
             self.deliver_from(bounds, Some(node), by, |call| matches!(call, Call::Vote { .. }))?;
         }
         Err(format!("{node} cannot be elected by {by}"))
@@ -83,12 +83,12 @@ impl World {
         to: i32,
         which: impl Fn(&Call) -> bool,
     ) -> Result<(), String> {
-        let is_meant = |message: &Message| {
-            let Said::Request(request) = &message.said else { return false };
+        let is_requested = |message: &Message| {
+            let Payload::Request(request) = &message.payload else { return false };
             (Some(message.from), message.to) == (from, to) && which(&request.call)
         };
-        while let Some(index) = self.network.iter().position(is_meant) {
-            *self = self.after(bounds, Step::Deliver { index, late_answer: false })?;
+        while let Some(index) = self.network.iter().position(is_requested) {
+            *self = self.after(bounds, Step::Deliver { index, late_response: false })?;
         }
         Ok(())
     }

@@ -4,16 +4,15 @@
 //!
 //! Brokers model `replica`: a committed record reaches only the replicas that the leader waits for.
 
+mod actions;
 mod broker;
 mod digest;
-mod life;
 mod step;
 mod world;
 
 use std::collections::{HashSet, VecDeque};
 
 use super::*;
-use crate::controller::Planted;
 use step::{Budget, Loses, Step};
 use world::Partition;
 
@@ -37,8 +36,9 @@ const NOTHING: Budget = Budget {
 };
 
 /// Returns the shortest trace within [`MAX_STATES`] to a leader that lacks committed records.
-fn search(begun: &[Step], budget: Budget, bug: Option<Planted>) -> Option<Vec<Step>> {
-    let first = Partition::new(begun, budget, bug);
+fn search(begun: &[Step], budget: Budget, bug: Option<&'static str>) -> Option<Vec<Step>> {
+    planted_bugs::activate(bug);
+    let first = Partition::new(begun, budget);
     let mut seen = HashSet::from([first.digest()]);
     let mut reached: Vec<(usize, Step)> = Vec::new();
     let mut next = VecDeque::from([(first, 0)]);
@@ -49,8 +49,8 @@ fn search(begun: &[Step], budget: Budget, bug: Option<Planted>) -> Option<Vec<St
                 continue;
             }
             reached.push((at, step));
-            if after.leads_without_all() {
-                return Some(way(&reached));
+            if after.leader_lacks_records() {
+                return Some(trace(&reached));
             }
             next.push_back((after, reached.len()));
         }
@@ -61,14 +61,14 @@ fn search(begun: &[Step], budget: Budget, bug: Option<Planted>) -> Option<Vec<St
     None
 }
 
-fn way(reached: &[(usize, Step)]) -> Vec<Step> {
-    let (mut way, mut at) = (Vec::new(), reached.len());
+fn trace(reached: &[(usize, Step)]) -> Vec<Step> {
+    let (mut trace, mut at) = (Vec::new(), reached.len());
     while let Some(index) = at.checked_sub(1) {
-        way.push(reached[index].1);
+        trace.push(reached[index].1);
         at = reached[index].0;
     }
-    way.reverse();
-    way
+    trace.reverse();
+    trace
 }
 
 #[test]
@@ -82,31 +82,31 @@ fn leader_has_all_committed_records() {
         Budget { unregistrations: 1, disks: 1, fences: 2, proposals: 2, ..NOTHING },
     ];
     for (begun, budget) in [BACK, ALONE].iter().flat_map(|begun| budgets.map(|of| (begun, of))) {
-        if let Some(way) = search(begun, budget, None) {
-            panic!("after {begun:?} a leader lacks what was committed: {way:#?}");
+        if let Some(trace) = search(begun, budget, None) {
+            panic!("after {begun:?} a leader lacks what was committed: {trace:#?}");
         }
     }
 }
 
 /// Verifies that the search can detect violations.
 #[test]
-fn finds_injected_bugs() {
+fn detects_planted_bugs() {
     let fences = |fences: u8| Budget { fences, ..NOTHING };
     let old = [Step::Propose(0, 1), Step::Fence(2), Step::Learn(0)];
     let proposed = [BACK, &[Step::Propose(0, 1), Step::Stop(1, Loses::Tail)]].concat();
     let gone = [ALONE, &[Step::Stop(2, Loses::Disk), Step::Unregister(2)]].concat();
     let searches = [
-        (Planted::AnybodyLeads, &[][..], fences(2)),
-        (Planted::ReassignedBeforeInSync, &[], Budget { reassignments: 1, ..NOTHING }),
-        (Planted::PartitionEpochIgnored, &old, fences(1)),
-        (Planted::OldDiskInSync, ALONE, Budget { tails: 1, ..NOTHING }),
-        (Planted::EmptyDiskInSync, ALONE, Budget { disks: 1, ..fences(1) }),
-        (Planted::EligibleByOldMinimum, BACK, Budget { minimums: 1, ..fences(2) }),
-        (Planted::UnregisteredStaysEligible, &gone, fences(1)),
-        (Planted::BrokerEpochIgnored, &proposed, fences(1)),
+        ("OutOfSyncReplicaElected", &[][..], fences(2)),
+        ("ReassignedBeforeInSync", &[], Budget { reassignments: 1, ..NOTHING }),
+        ("PartitionEpochIgnored", &old, fences(1)),
+        ("StaleDiskInSync", ALONE, Budget { tails: 1, ..NOTHING }),
+        ("EmptyDiskInSync", ALONE, Budget { disks: 1, ..fences(1) }),
+        ("LaggingReplicaEligible", BACK, Budget { minimums: 1, ..fences(2) }),
+        ("UnregisteredStaysEligible", &gone, fences(1)),
+        ("BrokerEpochIgnored", &proposed, fences(1)),
     ];
     let missed = searches
         .into_iter()
         .filter(|(bug, begun, budget)| search(begun, *budget, Some(*bug)).is_none());
-    assert_eq!(missed.map(|(bug, ..)| bug).collect::<Vec<_>>(), []);
+    assert_eq!(missed.map(|(bug, ..)| bug).collect::<Vec<_>>(), [""; 0]);
 }
