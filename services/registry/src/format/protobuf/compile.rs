@@ -18,9 +18,12 @@ pub(super) fn source(text: &str) -> Source {
 
 pub(super) fn compile(root: Source, imports: &[Import<'_>]) -> Result<Schema, InvalidSchema> {
     let imports = imports.iter().map(|import| (import.name.to_owned(), source(import.text)));
-    // Only the debug form names the line and the column.
-    let compiler = protobuf::compile(NAME, imports.chain([(NAME.to_owned(), root)]))
-        .map_err(|error| InvalidSchema(format!("{error:?}")))?;
+    let compiler = protobuf::compile(NAME, imports.chain([(NAME.to_owned(), root)]));
+    let compiler = compiler.map_err(|error| match error.file() {
+        // Only the debug form names the line and the column.
+        Some(_) => InvalidSchema(format!("{error:?}")),
+        None => InvalidSchema(error.to_string()),
+    })?;
     // A single-file set has the same encoding as a bytes value: the file in field 1.
     let set = Vec::<u8>::decode(compiler.encode_file_descriptor_set().as_slice()).ok();
     let file = compiler.descriptor_pool().get_file_by_name(NAME);
