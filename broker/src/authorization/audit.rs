@@ -49,7 +49,7 @@ pub(crate) fn denied(
 ) {
     tracing::info!(
         target: "audit", principal = %escaped(&identity.principal), address = %identity.peer.ip(), api = api.name(),
-        ?operation, resource = %escaped(format_args!("{resource_type:?}:{name}")), suppressed = Some(suppressed).filter(|count| *count > 0),
+        ?operation, resource = %escaped(format_args!("{resource_type:?}:{name}")), left_out = Some(suppressed).filter(|count| *count > 0),
         "denied"
     );
 }
