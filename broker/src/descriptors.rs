@@ -2,7 +2,7 @@
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-/// Logs may use `1 / LOGS_PART` of the limit. The rest is for sockets and short-lived files.
+/// Logs may use `1 / LOG_FILES_DIVISOR` of the limit. The rest is for sockets and short-lived files.
 const LOG_FILES_DIVISOR: u64 = 4;
 /// Maximum open log files. Each costs memory, while reopening one takes microseconds.
 const MAX_LOG_FILES: u64 = 16_384;

@@ -73,7 +73,7 @@ pub fn run(page: &str) -> Result<()> {
     let mut server = None;
     for Step { command, output } in steps {
         if command.starts_with("vltava up") && !command.contains("--once") {
-            server = Some(shell.spawn(&command)?.says("Connect http://")?);
+            server = Some(shell.spawn(&command)?.wait_for_log("Connect http://")?);
         } else {
             let actual = shell.run(&command)?;
             ensure!(

@@ -76,7 +76,7 @@ impl Server {
     }
 
     /// Waits until the log contains `text`. Fails with the log if the process exits first.
-    pub fn says(self, text: &str) -> Result<Self> {
+    pub fn wait_for_log(self, text: &str) -> Result<Self> {
         self.until(&format!("`{text}`"), |log| {
             ensure!(log.contains(text), "it has not said so");
             Ok(())

@@ -174,7 +174,7 @@ impl Platform {
     pub(crate) async fn stop(mut self) -> Environment {
         let apps: Vec<_> = std::mem::take(&mut self.apps).into_iter().collect();
         let stopping = apps.into_iter().map(|(name, app)| async move {
-            stop_with_timeout(&name, app.worker.shutdown()).await
+            stop_with_timeout(&name, app.worker.shutdown()).await;
         });
         futures_util::future::join_all(stopping).await;
         stop_with_timeout("Connect worker", self.connect.shutdown()).await;

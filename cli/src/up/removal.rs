@@ -37,7 +37,7 @@ impl Plan {
                     self.statuses.insert(key.clone(), Status::reconciling(detail));
                 }
                 Removal::Retained => {
-                    self.notes.push(retained_note(&key.name, applied, &running.connect_url))
+                    self.notes.push(retained_note(&key.name, applied, &running.connect_url));
                 }
                 Removal::Unknown => {}
                 Removal::Done => self.finalized.push(key.clone()),

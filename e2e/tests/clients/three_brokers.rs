@@ -29,7 +29,7 @@ impl ThreeBrokers {
         let metrics = SocketAddr::from((Ipv4Addr::LOCALHOST, admin_port + 1));
         let server = Server::start(command, &dir.path().join("up.log"))?;
         // This line is printed once all brokers are serving.
-        let server = server.listens_on(address)?.says("data in ")?;
+        let server = server.listens_on(address)?.wait_for_log("data in ")?;
         Ok(Self { server, address, metrics, dir })
     }
 }

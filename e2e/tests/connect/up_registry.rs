@@ -26,12 +26,12 @@ fn registry_survives_empty_file_and_restart_with_invalid_manifest() -> Result<()
     let mut command = vltava::command(arguments.split(' '))?;
     command.args(["--registry-port", &port.to_string()]).current_dir(dir.path());
     let up =
-        Server::start(command, &dir.path().join("up.log"))?.says("SchemaRegistry/demo Ready")?;
+        Server::start(command, &dir.path().join("up.log"))?.wait_for_log("SchemaRegistry/demo Ready")?;
 
     write("registry.yaml", "")?;
-    let up = up.says("no file describes it: it stops if")?;
+    let up = up.wait_for_log("no file describes it: it stops if")?;
     write("registry.yaml", &format!("{registry}\nsideways: true"))?;
-    let up = up.says("sideways")?;
+    let up = up.wait_for_log("sideways")?;
     let before = up.log().len();
     write("cluster.yaml", &cluster(22))?;
     wait::until("a restart of the broker", DEADLINE, || {

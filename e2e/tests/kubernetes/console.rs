@@ -46,7 +46,7 @@ fn forwards_to_console(namespace: &Namespace) -> Result<()> {
     let (dir, address) = (tempfile::tempdir()?, vltava::free_address()?);
     let forward = plugin(namespace, &["console", "--port", &address.port().to_string()])?;
     let _forward =
-        Server::start(forward, &dir.path().join("log"))?.ready_condition("Forwarding from")?;
+        Server::start(forward, &dir.path().join("log"))?.wait_for_log("Forwarding from")?;
     let page = vltava::run(&["http", &format!("http://{address}/login")], "")?;
     ensure!(page.contains("password"), "{page}");
     Ok(())

@@ -97,7 +97,7 @@ fn daily_report_matches_sums_in_cents() -> Result<()> {
 #[test]
 fn dashboard_shows_stores_and_follows_new_orders() -> Result<()> {
     let project = Project::copy_of("dashboard")?;
-    let server = project.start()?.says("/stores")?;
+    let server = project.start()?.wait_for_log("/stores")?;
     let log = server.log();
     let url = log.split("queries at ").nth(1).and_then(|rest| rest.split_once("/stores"));
     let url = url.with_context(|| format!("no address in {log}"))?.0;

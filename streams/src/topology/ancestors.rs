@@ -170,7 +170,7 @@ impl GraphBuilder {
             match node.kind {
                 NodeKind::Sink(_) => details.partitioner = Some(partition_without_key),
                 _ if self.key_filters.contains(&id) => {
-                    node.kind = NodeKind::Processor(pass_through())
+                    node.kind = NodeKind::Processor(pass_through());
                 }
                 _ => {}
             }

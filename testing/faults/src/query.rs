@@ -1,5 +1,5 @@
 //! Looks up leaders, coordinators and the controller, and creates topics. Sockets belong to a
-//! network namespace, so the harness runs `faults ask …` in the clients' namespace.
+//! network namespace, so the harness runs `faults query …` in the clients' namespace.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -47,7 +47,7 @@ transaction.state.log.min.isr=1
     process::run(format.args(["format", "-t", "bWlncmF0ZS10ZXN0LWlkMQ", "-c"]).arg(&file), "")?;
     let mut command = java.program("kafka.Kafka");
     command.arg(&file).env("JAVA_TOOL_OPTIONS", "-Dlog4j2.level=INFO");
-    Ok((Server::start(command, &dir.join("kafka.log"))?.says("Kafka Server started")?, address))
+    Ok((Server::start(command, &dir.join("kafka.log"))?.wait_for_log("Kafka Server started")?, address))
 }
 
 /// Returns the guide's command for a step, with a shorter quiet period.
@@ -90,7 +90,7 @@ fn java_consumers_resume_at_the_same_offsets_after_a_migration_under_load() -> R
     }
     let (stop, mut shop) = (dir.join("stop"), java.program("Shop"));
     shop.args(["run", &source.to_string()]).arg(&stop);
-    let shop = Server::start(shop, &dir.join("shop.log"))?.says("under load")?;
+    let shop = Server::start(shop, &dir.join("shop.log"))?.wait_for_log("under load")?;
 
     let killed = Server::start(step("copy", dir)?, &dir.join("killed.log"))?;
     until_copying(&killed)?;
@@ -107,7 +107,7 @@ fn java_consumers_resume_at_the_same_offsets_after_a_migration_under_load() -> R
         ensure!(shop.log().contains("stopped"), "{}", shop.log());
         Ok(())
     })?;
-    let copy = copy.says("Ready to cut over")?;
+    let copy = copy.wait_for_log("Ready to cut over")?;
     let log = copy.log();
     copy.terminate()?;
     for omitted in ["SCRAM password of user pat", "config internal.segment.bytes of topic payments"]

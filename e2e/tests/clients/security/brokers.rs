@@ -58,7 +58,7 @@ impl Broker {
             Vendor::Kafka => (kafka(&file, settings.jwks)?, "Kafka Server started"),
             Vendor::Vltava => (ours(&file)?, "the broker serves"),
         };
-        let server = Server::start(command, &dir.join("broker.log"))?.says(ready)?;
+        let server = Server::start(command, &dir.join("broker.log"))?.wait_for_log(ready)?;
         Ok(Self { server, addresses })
     }
 }

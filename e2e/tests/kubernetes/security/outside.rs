@@ -105,7 +105,7 @@ impl<'a> Outside<'a> {
             let mut command = Command::new("kubectl");
             command.args(text(line).split(' ').skip(1));
             Server::start(command, &self.dir.path().join(format!("forward-{number}.log")))?
-                .ready_condition("Forwarding from")
+                .wait_for_log("Forwarding from")
         };
         commands.enumerate().map(start).collect()
     }

@@ -142,7 +142,7 @@ impl Layout {
                 reader.scanner.tokens.advance(field.before.len())?;
                 match &field.projection {
                     Some(projection) => {
-                        reader.value_into(slots.at(field.position)?, projection, depth)?
+                        reader.value_into(slots.at(field.position)?, projection, depth)?;
                     }
                     None => reader.scanner.skip_value(depth)?,
                 }

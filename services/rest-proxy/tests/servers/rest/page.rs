@@ -23,7 +23,7 @@ fn documented_commands_print_documented_output() -> Result<()> {
     let dir = tempfile::tempdir()?;
     std::fs::write(dir.path().join("cluster.yaml"), REGISTRY)?;
     let up = up(dir.path(), &["--rest-port=0", "-f", "cluster.yaml"])?
-        .says("SchemaRegistry/demo Ready")?;
+        .wait_for_log("SchemaRegistry/demo Ready")?;
     let log = up.log();
     let url = log
         .lines()
@@ -49,5 +49,5 @@ fn up_continues_when_default_port_is_in_use() -> Result<()> {
     // If binding fails, the port is already in use.
     let _taken = TcpListener::bind("127.0.0.1:8082");
     let dir = tempfile::tempdir()?;
-    up(dir.path(), &[])?.says("no REST proxy: 127.0.0.1:8082 is taken")?.terminate()
+    up(dir.path(), &[])?.wait_for_log("no REST proxy: 127.0.0.1:8082 is taken")?.terminate()
 }

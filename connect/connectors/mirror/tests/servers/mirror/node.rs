@@ -52,7 +52,7 @@ log.cleaner.dedupe.buffer.size=2097152
         let mut command = vltava::command(["broker", "--admin-listen", "127.0.0.1:0", "--config"])?;
         command.arg(self.file());
         Server::start(command, &self.dir.path().join("broker.log"))?
-            .says("the broker serves")?
+            .wait_for_log("the broker serves")?
             .listens_on(self.address.parse()?)
     }
 
@@ -62,6 +62,6 @@ log.cleaner.dedupe.buffer.size=2097152
         process::run(install::java(&jars).args(format).arg(self.file()), "")?;
         let mut command = install::java(&jars);
         command.args(["-Dlog4j2.level=INFO", "kafka.Kafka"]).arg(self.file());
-        Server::start(command, &self.dir.path().join("broker.log"))?.says("Kafka Server started")
+        Server::start(command, &self.dir.path().join("broker.log"))?.wait_for_log("Kafka Server started")
     }
 }
