@@ -17,13 +17,13 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use futures_util::future::join;
 use http_server::Limits;
-use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::context::Broker;
 use crate::lag::{self, LagMetrics};
 use crate::metrics::Metrics;
 use crate::partition::reports;
+use crate::platform::OsListener;
 use crate::safety;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,7 +71,7 @@ impl Readiness {
 
 /// Serves the admin port until `shutdown`, with at most `connections` concurrent connections.
 pub(crate) async fn serve(
-    listener: TcpListener,
+    listener: OsListener,
     connections: usize,
     access: safety::Access,
     readiness: Arc<Readiness>,

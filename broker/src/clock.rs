@@ -1,6 +1,6 @@
 //! [`Clock`]: this node's time source.
 
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use crate::platform::{self, Instant};
 
 /// A time source that simulations can replace.
 pub(crate) trait Clock: Send + Sync + std::fmt::Debug {
@@ -21,8 +21,7 @@ impl SystemClock {
 
 impl Clock for SystemClock {
     fn now_ms(&self) -> i64 {
-        // A clock before 1970 is a clock that was never set.
-        SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64)
+        platform::now_ms()
     }
 
     fn monotonic_ms(&self) -> u64 {

@@ -12,6 +12,7 @@
 //! | [`roles`], [`voters`] | this node's roles and the configured voters |
 //! | [`session`], [`fetch_sessions`] | state of a connection and of incremental fetches |
 //! | [`image_cell`], [`broker_epoch`], [`clock`] | current metadata, broker epoch and time |
+//! | [`platform`] | time, threads, streams and the disk, which the simulation replaces |
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
 //! | [`dispatch`] | the API table and request routing |
 //! | [`authorization`] | request authorization and the audit log |
@@ -52,6 +53,14 @@
 //! - `folder-mark` detects a copied directory, and `.write-failed` requests a repair at startup.
 //! - `compacted-offset`, `.index` and `.timeindex` are per partition, and are rebuilt if missing.
 
+// The simulated runtime has the same paths as the crates that it replaces.
+#[cfg(all(feature = "simulation", not(test)))]
+extern crate sim_runtime as parking_lot;
+#[cfg(all(feature = "simulation", not(test)))]
+extern crate sim_runtime as tokio;
+#[cfg(all(feature = "simulation", not(test)))]
+extern crate sim_runtime as tokio_util;
+
 mod admin;
 mod api;
 mod authentication;
@@ -78,6 +87,8 @@ pub mod loggers;
 mod metrics;
 mod partition;
 mod peers;
+#[cfg_attr(all(feature = "simulation", not(test)), path = "platform/simulated.rs")]
+mod platform;
 mod producer_ids;
 mod quotas;
 mod re2;
@@ -95,4 +106,7 @@ pub use authentication::jaas_file::add_jaas_file;
 pub use broker_config::BrokerConfig;
 pub use context::Broker;
 pub use listener::{ListenError, listen_address};
+#[cfg(all(feature = "simulation", not(test)))]
+#[doc(hidden)]
+pub use platform::simulation;
 pub use start::{BrokerHandle, StartError};

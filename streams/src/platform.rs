@@ -25,13 +25,4 @@ pub(crate) fn now_ms() -> i64 {
     i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Executes a statement if the simulation has planted the bug. Expands to nothing in other builds.
-macro_rules! planted {
-    ($bug:ident, $statement:stmt) => {
-        #[cfg(feature = "simulation")]
-        if sim_platform::Bug::$bug.is_planted() {
-            $statement
-        }
-    };
-}
-pub(crate) use planted;
+pub(crate) use planted_bugs::planted;

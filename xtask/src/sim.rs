@@ -1,4 +1,4 @@
-//! `cargo xtask sim`: runs seeded quorum and cluster simulations on all cores.
+//! `cargo xtask sim`: runs seeded simulations on all cores.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -17,12 +17,18 @@ pub(crate) struct Args {
     /// First seed; by default, each run uses new seeds
     #[arg(long, value_name = "SEED")]
     first: Option<u64>,
-    /// Run only this scenario; `quorum` is also accepted
+    /// Run only this scenario
     #[arg(long, value_name = "NAME")]
     scenario: Option<String>,
     /// Search for deliberately injected bugs instead, with the same number of seeds for each
     #[arg(long)]
     bugs: bool,
+    /// Print every event of the first seed instead
+    #[arg(long, requires = "scenario", conflicts_with = "bugs")]
+    trace: bool,
+    /// With --trace, activate this planted bug; with --bugs, search only for it
+    #[arg(long, value_name = "NAME")]
+    bug: Option<String>,
 }
 
 pub(crate) fn run_sim(args: &Args) -> Result<()> {
@@ -31,10 +37,13 @@ pub(crate) fn run_sim(args: &Args) -> Result<()> {
     let mut command = cargo();
     command.args(["run", "--locked", "--quiet", "--release", "--package", "sim"]);
     command.args(["--features=hooks", "--"]);
-    command.arg(if args.bugs { "bugs" } else { "all" });
+    command.arg(match args {
+        Args { bugs: true, .. } => "bugs",
+        Args { trace: true, .. } => "trace",
+        _ => "all",
+    });
     command.args(["--seeds", &args.seeds.to_string(), "--first", &first.to_string()]);
-    if let Some(scenario) = &args.scenario {
-        command.args(["--scenario", scenario]);
-    }
+    command.args(args.scenario.iter().flat_map(|scenario| ["--scenario", scenario]));
+    command.args(args.bug.iter().flat_map(|bug| ["--bug", bug]));
     run(&mut command)
 }

@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 
+use planted_bugs::planted;
 use protocol::{Str, Uuid};
 
 /// A committed offset.
@@ -23,6 +24,7 @@ pub struct CommittedOffset {
 impl CommittedOffset {
     /// Returns whether the offset applies to `topic_id`, which is `None` for a missing topic.
     pub fn is_of(&self, topic_id: Option<&Uuid>) -> bool {
+        planted!(OffsetsMatchedByName, return true);
         self.topic_id.is_zero() || topic_id.is_none_or(|id| *id == self.topic_id)
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use planted_bugs::planted;
 use protocol::{EncodeError, Str, Uuid};
 
 use crate::consumer::ConsumerGroup;
@@ -177,6 +178,7 @@ impl<W> Shard<W> {
             let mut tombstones = Vec::new();
             let mut expired = cell.expired(now, retention_ms);
             expired.retain(|(topic, p)| !is_changing((&**id, &**topic, *p)));
+            planted!(PendingCommitExpired, expired = cell.expired(now, retention_ms));
             for (topic, partition) in &expired {
                 tombstones.push(record::offset_record(id, topic, *partition, None)?);
             }

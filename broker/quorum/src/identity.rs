@@ -5,6 +5,7 @@ mod version;
 
 use std::path::{Path, PathBuf};
 
+use planted_bugs::planted;
 use protocol::Uuid;
 use storage::disk::{Disk, DiskError};
 use thiserror::Error;
@@ -96,6 +97,7 @@ impl Identity {
         if let Some(bytes) = disk.read_file(&path)? {
             let found = parse(&path, &String::from_utf8_lossy(&bytes))?;
             let found = found.check(dir, node_id, wanted_cluster)?;
+            planted!(LostMetadataAccepted if contents == Contents::Nothing => return Ok(found));
             return match contents {
                 Contents::Nothing => Err(IdentityError::MetadataGone(dir.to_owned())),
                 Contents::New | Contents::Replica => Ok(found),

@@ -152,6 +152,7 @@ impl Replica {
     /// # Errors
     /// [`ReadError`].
     pub fn read_stable(&self, range: &ReadRange) -> Result<Read, ReadError> {
+        planted!(OpenTransactionServed, return self.read_committed(range));
         self.read_up_to(range, self.last_stable())
     }
 

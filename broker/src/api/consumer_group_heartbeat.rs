@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use groups::ConsumerHeartbeat;
 use groups::consumer::unserved_consumer;
+use planted_bugs::planted;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Str, Uuid};
 use security::acl::Operation::Describe;
@@ -21,6 +22,8 @@ pub(crate) async fn handle(
     if !broker.groups.serves_consumer_groups() {
         return unserved_consumer(ErrorCode::UNSUPPORTED_VERSION);
     }
+    planted!(RevocationNotAwaited, mut request => request.topic_partitions = Some(vec![]));
+    planted!(StaticMemberRemoved, mut request => request.member_epoch = request.member_epoch.max(-1));
     let heartbeat = ConsumerHeartbeat {
         request,
         version,

@@ -9,6 +9,7 @@ mod transactional;
 use std::sync::Arc;
 use std::time::Duration;
 
+use planted_bugs::planted;
 use protocol::messages::produce_request::TopicProduceData;
 use protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,
@@ -214,7 +215,9 @@ fn find<'v>(
     version: i16,
 ) -> Result<&'v Arc<HostedTopic>, ErrorCode> {
     if version >= TOPIC_ID_VERSION {
-        view.by_id(&topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
+        let hosted = view.by_id(&topic.topic_id);
+        planted!(UnknownTopicIdServed, hosted => hosted.or(view.by_name("churn")));
+        hosted.ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
     } else {
         view.by_name(&topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use groups::streams::{InternalTopic, Status, StreamsAnswer, StreamsHeartbeat};
+use planted_bugs::planted;
 use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::messages::streams_group_heartbeat_request::Topology;
 use protocol::messages::{
@@ -39,6 +40,7 @@ pub(crate) async fn handle(
     if let Err(reason) = request.topology.iter().try_for_each(check_names) {
         return StreamsAnswer::refused(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason).response;
     }
+    planted!(RevocationNotAwaited, mut request => request.active_tasks = Some(vec![]));
     let heartbeat = StreamsHeartbeat {
         request,
         client_id: Str::copy(ctx.client_id.as_deref().unwrap_or_default()),

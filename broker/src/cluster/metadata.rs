@@ -5,9 +5,9 @@
 //! images may describe a replaced disk.
 
 use std::sync::Arc;
-use std::thread::JoinHandle;
 
 use parking_lot::{Condvar, Mutex};
+use planted_bugs::planted;
 use quorum::MetadataImage;
 use storage::{DiskError, EpochFile};
 use tokio::sync::watch;
@@ -17,6 +17,7 @@ use crate::image_cell::ImageCell;
 use crate::listener::Listeners;
 use crate::partition::Partitions;
 use crate::peers::Peers;
+use crate::platform::thread;
 
 /// The latest committed image, waiting to be applied.
 #[derive(Debug, Default)]
@@ -95,8 +96,8 @@ impl MetadataApplier {
     ///
     /// # Errors
     /// If the thread cannot be spawned.
-    pub(crate) fn start(self) -> std::io::Result<JoinHandle<()>> {
-        std::thread::Builder::new().name("metadata".to_owned()).spawn(move || self.run())
+    pub(crate) fn start(self) -> std::io::Result<thread::JoinHandle<()>> {
+        thread::Builder::new().name("metadata".to_owned()).spawn(move || self.run())
     }
 
     fn run(mut self) {
@@ -109,6 +110,7 @@ impl MetadataApplier {
             let registered = broker_epoch.filter(|epoch| {
                 image.broker(self.node_id).is_some_and(|broker| broker.epoch >= *epoch)
             });
+            planted!(LogsOpenedUnregistered, registered => Some(broker_epoch.unwrap_or(-1)));
             if registered.is_some() || applied.logs_opened {
                 if let Err(error) = self.apply(&image, registered, applied.logs_opened) {
                     self.failed.send_replace(Some(error.to_string()));
@@ -129,7 +131,9 @@ impl MetadataApplier {
         logs_opened: bool,
     ) -> Result<(), DiskError> {
         if let Some(epoch) = registered {
-            self.epoch_file.note(epoch, self.configs.broker_bool(image, "log.flush.before.ack"))?;
+            let flushes = self.configs.broker_bool(image, "log.flush.before.ack");
+            planted!(UnflushedEpochRecorded, flushes => true);
+            self.epoch_file.note(epoch, flushes)?;
         }
         if !logs_opened {
             self.partitions.rename_stray_logs(image)?;

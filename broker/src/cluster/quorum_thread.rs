@@ -6,8 +6,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -24,6 +22,10 @@ use super::messages::Messenger;
 use super::metadata::LatestImage;
 use crate::clock::Clock;
 use crate::entropy::SystemEntropy;
+use crate::platform::{
+    mpsc::{self, RecvTimeoutError},
+    observe, thread,
+};
 
 /// Maximum inputs per batch, to bound write size and latency.
 const MAX_BATCH: usize = 1_000;
@@ -64,7 +66,7 @@ pub(crate) struct QuorumHandle {
     leader: watch::Receiver<QuorumLeader>,
     /// Offset of the newest image that was given to [`LatestImage`].
     committed: Arc<AtomicU64>,
-    thread: Arc<Mutex<Option<JoinHandle<()>>>>,
+    thread: Arc<Mutex<Option<thread::JoinHandle<()>>>>,
 }
 
 impl std::fmt::Debug for QuorumHandle {
@@ -192,7 +194,7 @@ impl QuorumThread {
             pending: HashMap::new(),
             next_id: 0,
         };
-        let thread = std::thread::Builder::new()
+        let thread = thread::Builder::new()
             .name("quorum".to_owned())
             .spawn(move || running.run(&received))?;
         let thread = Arc::new(Mutex::new(Some(thread)));
@@ -287,6 +289,7 @@ impl QuorumLoop {
                 }
             }
             Output::Published(image) => {
+                observe!(image(&self.parts.node, &image));
                 self.parts.latest_image.set(Arc::clone(&image));
                 self.committed.store(image.offset(), Ordering::Release);
             }

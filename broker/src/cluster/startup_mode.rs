@@ -1,13 +1,15 @@
 //! Decides whether a node without metadata bootstraps a cluster: [`StartupMode`].
 
+use planted_bugs::planted;
 use quorum::identity::METADATA_DIR;
 use quorum::node::{Founding, QuorumNode};
-use storage::{DiskError, OsDisk};
+use storage::DiskError;
 
 use super::bootstrap;
 use crate::broker_config::BrokerConfig;
 use crate::config::Configs;
 use crate::peers::PeerSettings;
+use crate::platform;
 use crate::voters::StaticVoters;
 
 const BOOTSTRAP_ENABLE: &str = "controller.quorum.found.enable";
@@ -44,11 +46,12 @@ impl StartupMode {
         settings: PeerSettings,
     ) -> Result<Self, DiskError> {
         let may_bootstrap = configs.static_bool(BOOTSTRAP_ENABLE);
+        planted!(BootstrapsAgain, return Ok(Self::configured(true, config.node_id, voters, true)));
         let configured =
             Self::configured(may_bootstrap, config.node_id, voters, !servers.is_empty());
         // A previously opened directory has already recorded whether it may bootstrap.
         let should_probe = configured != Self::Join
-            && !QuorumNode::was_opened(&OsDisk, &config.data_dir.join(METADATA_DIR))?;
+            && !QuorumNode::was_opened(&*platform::disk(), &config.data_dir.join(METADATA_DIR))?;
         let cluster_exists = should_probe && bootstrap::has_leader(servers, settings).await;
         Ok(if cluster_exists { Self::Join } else { configured })
     }

@@ -13,9 +13,9 @@ use std::task::{Context, Poll, ready};
 
 use protocol::Segment;
 use tokio::io::AsyncWrite;
-use transport::Stream;
 
 use super::output::MAX_SLICES;
+use crate::platform::Stream;
 
 /// The capacity of an empty encrypted [`Stream`]. A cold read of this size blocks less than a
 /// `sendfile`.

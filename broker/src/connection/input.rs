@@ -3,11 +3,10 @@
 use std::io;
 use std::task::{Context, Poll, ready};
 
-use transport::Stream;
-
 use super::Frames;
 use super::budget::Reservation;
 use super::frames::SMALL_BYTES;
+use crate::platform::Stream;
 
 pub(super) struct Input {
     pub(super) frames: Frames,

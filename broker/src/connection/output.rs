@@ -10,10 +10,9 @@ use bytes::Buf;
 use protocol::{FileSlice, Segment};
 use rustix::net::{SendAncillaryBuffer, SendFlags, sendmsg};
 use tokio::io::{AsyncWrite, Interest};
-use tokio::net::TcpStream;
-use transport::Stream;
 
 use super::encrypted;
+use crate::platform::{OsStream, Stream};
 
 /// Maximum slices per `sendmsg`. Linux allows 1,024, but responses rarely have many.
 pub(super) const MAX_SLICES: usize = 64;
@@ -79,7 +78,7 @@ impl Output {
         Poll::Ready(Ok(()))
     }
 
-    fn poll_plain(&self, cx: &mut Context<'_>, socket: &TcpStream) -> Poll<io::Result<usize>> {
+    fn poll_plain(&self, cx: &mut Context<'_>, socket: &OsStream) -> Poll<io::Result<usize>> {
         loop {
             let written = match self.segments.front() {
                 Some(Segment::File(file)) => send_file(file, socket),
@@ -96,7 +95,7 @@ impl Output {
     }
 
     /// Writes the run of byte segments at the front.
-    fn write_bytes(&self, socket: &TcpStream) -> io::Result<usize> {
+    fn write_bytes(&self, socket: &OsStream) -> io::Result<usize> {
         let mut slices = [IoSlice::new(&[]); MAX_SLICES];
         let mut count = 0;
         for segment in self.segments.iter().take(MAX_SLICES) {
@@ -132,7 +131,7 @@ impl Output {
 }
 
 /// Sends a part of the range from the page cache to the socket, without a copy through our memory.
-fn send_file(slice: &FileSlice, socket: &TcpStream) -> io::Result<usize> {
+fn send_file(slice: &FileSlice, socket: &OsStream) -> io::Result<usize> {
     let len = (slice.len as usize).min(MAX_SENDFILE_BYTES);
     let mut position = slice.position;
     socket.try_io(Interest::WRITABLE, || {

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::task::{Context, Poll, Waker};
 
+use planted_bugs::planted;
 use protocol::Segment;
 use tokio::time::Instant;
 
@@ -47,6 +48,7 @@ impl Replies {
             self.pipeline = Pipeline::default();
             self.start()?;
         }
+        planted!(ResponsesReordered, self.pending.make_contiguous().reverse());
         match reply {
             Reply::Now(segments) if self.pending.is_empty() => self.output.push(segments),
             Reply::Now(segments) => {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use tokio::io::AsyncWrite;
 use tokio::task::coop;
 use tokio::time::Instant;
-use transport::Stream;
 
 use super::budget::Sender;
 use super::deadlines::{Deadlines, Waits};
@@ -16,6 +15,7 @@ use super::input::Input;
 use super::replies::Replies;
 use super::unauthenticated::UnauthenticatedGuard;
 use super::{Limits, Service};
+use crate::platform::Stream;
 use crate::session::{CloseReason, Session};
 
 /// How long an idle connection keeps its empty buffer.

@@ -18,6 +18,7 @@ use groups::coordinator::{Answer, Output, Write, WriteId};
 use groups::record::KeyValue;
 use groups::{GroupSettings, Now, OFFSETS_TOPIC, Replay, ReplayError, refusal};
 use parking_lot::Mutex;
+use planted_bugs::planted;
 use protocol::records::{Batch, BatchBuilder, Compression};
 use protocol::{EncodeError, ErrorCode, Str, Uuid};
 use quorum::MetadataImage;
@@ -411,8 +412,10 @@ impl Inner {
         load::wait_until_committed(&*self.log, slot.leadership, self.commit_timeout, on_timeout)
             .await?;
         let replay = self.read(slot).await?;
+        planted!(GroupsNotLoaded, replay => Replay::default());
         // Build it outside the lock, which would block requests.
         let (mut coordinator, outputs) = self.coordinator(replay);
+        planted!(SessionsNotRestarted, outputs => Vec::new());
         let mut state = slot.state.lock();
         if matches!(*state, SlotState::Resigned) {
             return Ok(());
@@ -451,6 +454,7 @@ impl Inner {
     async fn read(&self, slot: &Slot) -> Result<Replay, LoadError> {
         let committed_end =
             self.log.committed_end(slot.leadership).map_err(LoadError::Partition)?;
+        planted!(UncommittedOffsetsLoaded, committed_end => i64::MAX);
         let groups = Groups { replay: Replay::default(), committed_end };
         let (Groups { replay, .. }, skipped) =
             load::read(&self.log, slot.leadership, self.load_bytes, groups).await?;
@@ -498,6 +502,7 @@ impl Inner {
         let now_ms = self.clock.now_ms();
         let mut batch = BatchBuilder::new(self.codec);
         for (key, value) in &write.records {
+            planted!(TargetsNotPersisted, mut value => if let 7 | 21 = key[1] { value = &None });
             batch
                 .append(now_ms, Some(key), value.as_deref(), &[])
                 .map_err(|_| ErrorCode::INVALID_REQUEST)?;
@@ -515,6 +520,7 @@ impl Inner {
             })?;
         let end_offset = appended.base_offset + write.records.len() as i64;
         let (inner, slot, mut committed) = (Arc::clone(self), Arc::clone(slot), appended.committed);
+        planted!(GroupWriteAckedEarly, committed = Box::pin(async { Ok(()) }));
         let write = write.id;
         // Spawn a task, so that appended records are applied even if the client disconnects.
         self.spawn(async move {

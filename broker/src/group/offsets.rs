@@ -6,6 +6,7 @@ use std::collections::HashSet;
 
 use groups::coordinator::{Answer, CommitPartition, Committer, Output};
 use groups::{CommittedOffset, EndedTransaction, TransactionalProducer, refusal};
+use planted_bugs::planted;
 use protocol::{ErrorCode, Str};
 use tokio::sync::oneshot;
 
@@ -103,9 +104,11 @@ impl GroupCoordinator {
                 coordinator
                     .is_uncertain(group_id, |topic, p| topics.is_none() || is_requested(topic, p))
             };
+            planted!(OutdatedOffsetsServed, read_only => false);
             if read_only && is_uncertain() {
                 return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
             }
+            planted!(UnstableOffsetsServed, require_stable => false);
             let unstable =
                 if require_stable { coordinator.unstable(group_id) } else { HashSet::new() };
             let fetched = |topic: &Str, partition, committed: Option<&CommittedOffset>| {
@@ -192,6 +195,7 @@ impl GroupCoordinator {
         verify: impl AsyncFnOnce(i32, &Begin<'_>) -> Result<Option<Verification>, ErrorCode>,
     ) -> Result<(), ErrorCode> {
         let inner = &self.inner;
+        planted!(TransactionalOffsetsImmediate, return self.commit(committer, partitions).await);
         let slot = inner.with_coordinator(&committer.group_id, |slot, _| slot.clone())?;
         let begin = || {
             let now_ms = inner.clock.now_ms();

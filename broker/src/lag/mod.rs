@@ -10,7 +10,7 @@ mod positions;
 mod report;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 
@@ -19,6 +19,7 @@ use crate::clock::Clock;
 use crate::cluster::Cluster;
 use crate::group::GroupCoordinator;
 use crate::partition::Partitions;
+use crate::platform::Instant;
 
 /// The broker config that limits the number of series.
 pub(crate) const LIMIT_CONFIG: &str = "group.lag.metrics.max.partitions";

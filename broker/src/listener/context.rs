@@ -8,13 +8,14 @@ use protocol::Str;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
+use transport::SecurityProtocol;
 use transport::tls::{Acceptor, HandshakeError};
-use transport::{SecurityProtocol, Stream};
 
 use super::Gate;
 use crate::connection::unauthenticated::UnauthenticatedGuard;
 use crate::connection::{Connection, Limits, Service};
 use crate::metrics::Metrics;
+use crate::platform::{Stream, accept_tls, plaintext};
 use crate::session::{AuthMethod, CloseReason, Identity, Session};
 
 /// State shared by one listener's connections.
@@ -77,18 +78,20 @@ impl<S: Service + Gate> ListenerContext<S> {
         }
         let mut identity = Identity::anonymous(self.name.clone(), self.protocol, peer);
         let Some(acceptor) = &self.acceptor else {
-            return Ok((socket.into(), Session::new(identity)));
+            return Ok((plaintext(socket), Session::new(identity)));
         };
-        let accepted = timeout_at(deadline.unwrap_or_else(Instant::now), acceptor.accept(socket));
-        let accepted = accepted.await.map_err(|_| CloseReason::AuthenticationTimeout)??;
-        if accepted.stream.as_plain().is_some() {
+        let accepted =
+            timeout_at(deadline.unwrap_or_else(Instant::now), accept_tls(acceptor, socket));
+        let (stream, principal) =
+            accepted.await.map_err(|_| CloseReason::AuthenticationTimeout)??;
+        if stream.as_plain().is_some() {
             identity.protocol = SecurityProtocol::Plaintext;
         }
         // With SASL, a certificate does not determine the principal.
-        if let Some(principal) = accepted.principal.filter(|_| !self.protocol.has_sasl()) {
+        if let Some(principal) = principal.filter(|_| !self.protocol.has_sasl()) {
             (identity.principal, identity.auth_method) = (principal, AuthMethod::Credentials);
         }
-        Ok((accepted.stream, Session::new(identity)))
+        Ok((stream, Session::new(identity)))
     }
 
     /// Logs a closed connection. Routine reasons are logged at debug level.

@@ -2,12 +2,13 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::limits::{Admission, ConnectionLimits, Connections, Peer};
+use crate::platform::Instant;
 
 #[derive(Debug)]
 pub(super) struct ConnectionCounter {

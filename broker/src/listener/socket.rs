@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 
 use tokio::net::{TcpListener, TcpSocket};
 
+use crate::platform::OsListener;
+
 /// Default `socket.listen.backlog.size`, large because all clients reconnect together after a
 /// restart. The kernel caps it at `net.core.somaxconn`.
 pub(super) const BACKLOG: u32 = 65_535;
@@ -23,8 +25,8 @@ pub enum ListenError {
     },
 }
 
-pub(crate) async fn bind(addr: SocketAddr) -> Result<TcpListener, ListenError> {
-    TcpListener::bind(addr).await.map_err(|source| listen_error(addr, source))
+pub(crate) async fn bind(addr: SocketAddr) -> Result<OsListener, ListenError> {
+    OsListener::bind(addr).await.map_err(|source| listen_error(addr, source))
 }
 
 /// Binds a socket for Kafka clients and returns it with its address.

@@ -6,14 +6,16 @@ use std::cell::Cell;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use planted_bugs::planted;
 use protocol::Uuid;
 use storage::log::{Compaction, KeyOffsets, OpenError, ReadError};
 use thiserror::Error;
 
 use super::hosted::Partition;
 use super::registry::Partitions;
+use crate::platform::{Instant, observe, thread};
 
 /// Retry delay for a partition whose compaction failed. Other partitions continue.
 const RETRY_MS: u64 = 10 * 60 * 1000;
@@ -111,7 +113,10 @@ impl Partition {
             return None;
         }
         let replica = &inner.replica;
-        replica.log().plan_compaction(rules, replica.compactable()?, now_ms)
+        let end = replica.compactable()?;
+        planted!(UncommittedCompacted, end => replica.log().end());
+        planted!(OpenTransactionCompacted, end => replica.high_watermark());
+        replica.log().plan_compaction(rules, end, now_ms)
     }
 
     /// Executes a compaction run without blocking appends. Returns the sizes before and after.
@@ -136,6 +141,7 @@ impl Partition {
             if inner.has_future_log() || !inner.replica.log_mut().take_compacted(&compacted)? {
                 return Ok((before, after));
             }
+            observe!(replica(Compacted, self.id(), &inner.replica));
             drop(inner);
             before += compacted.bytes().0;
             after += compacted.bytes().1;
@@ -193,7 +199,7 @@ impl<'a> Throttler<'a> {
     pub(super) fn sleep_once(&self) -> bool {
         let ahead = self.ahead(Instant::now());
         if !ahead.is_zero() {
-            std::thread::sleep(ahead.min(MAX_SLEEP));
+            thread::sleep(ahead.min(MAX_SLEEP));
         }
         !ahead.is_zero()
     }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use planted_bugs::planted;
 use protocol::ErrorCode;
 use replica::Replica;
 use storage::{DiskError, FlushTarget};
@@ -80,6 +81,7 @@ impl FlushTarget for Partition {
         let mut result = plan.run();
         let mut inner = self.inner.lock();
         inner.running_flushes -= 1;
+        planted!(FlushCoversLaterAppends, plan => inner.replica.log_mut().plan_flush());
         let has_moved = !Arc::ptr_eq(&directory, &self.directory());
         if has_moved {
             // The log has moved, and everything planned is durable on the new disk.

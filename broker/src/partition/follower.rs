@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use planted_bugs::planted;
 use protocol::Uuid;
 use replica::{
     Changed, Divergence, FetchPosition, FromLeader, IsrOutcome, IsrProposal, NextFetch, TakeError,
@@ -15,6 +16,7 @@ use thiserror::Error;
 
 use super::hosted::Partition;
 use super::waiters::{FetchWait, PartitionEvent};
+use crate::platform::observe;
 
 /// The result of applying a fetch response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,6 +133,7 @@ impl Partition {
         truncation: &Truncation,
         now_ms: i64,
     ) -> Result<(), TruncateError> {
+        planted!(TruncationSkipped, return Ok(()));
         let mut inner = loop {
             let directory = {
                 let mut inner = self.inner.lock();
@@ -149,6 +152,7 @@ impl Partition {
         let before = inner.replica.log().end_offset();
         let truncated =
             inner.replica.truncate(truncation, now_ms).map_err(TruncateError::Truncate)?;
+        observe!(replica(Changed, (self.topic_id, self.index), &inner.replica));
         let after = inner.replica.log().end_offset();
         if let Some(active_move) = &inner.active_move {
             active_move.record_truncation(after);

@@ -3,6 +3,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
+use planted_bugs::planted;
 use protocol::records::{Batch, TimestampType};
 use protocol::{ErrorCode, Str, Uuid};
 use quorum::image::PartitionImage;
@@ -21,6 +22,7 @@ use super::settings::TopicSettings;
 use super::transactions::sequence_produce_error;
 use super::waiters::{CommitWait, FetchWait, PartitionEvent, Subscription, Waiters, Wakeups};
 use super::{is_internal, validate};
+use crate::platform::observe;
 use crate::throttle::{Limits, Marks};
 use crate::traffic::PartitionTraffic;
 
@@ -53,6 +55,8 @@ pub(crate) struct Partition {
 
 #[derive(Debug)]
 pub(super) struct Inner {
+    #[cfg(all(feature = "simulation", not(test)))]
+    key: (Uuid, i32),
     pub(super) replica: Replica,
     pub(super) waiters: Waiters,
     /// Whether there were appends since the last cleanup. Idle partitions release memory.
@@ -113,12 +117,15 @@ impl Partition {
     ) -> Self {
         replica.log_mut().set_config(settings.log_config_for((topic_id, index)));
         replica.set_delete_retention(settings.delete_retention_ms());
+        observe!(replica(Opened, (topic_id, index), &replica));
         Self {
             topic,
             topic_id,
             index,
             settings: RwLock::new(settings),
             inner: Mutex::new(Inner {
+                #[cfg(all(feature = "simulation", not(test)))]
+                key: (topic_id, index),
                 replica,
                 waiters: Waiters::default(),
                 touched: true,
@@ -186,6 +193,7 @@ impl Partition {
         }
         let batch = validate::produced(records, &settings, produce, now_ms)?;
         self.append_batch(&batch, settings.timestamp_type, -1, wait, now_ms, |log| {
+            planted!(SequencesIgnored, return Ok(SequenceCheck::Append));
             let checked = log.producers().check_verified(batch.header(), produce.verification);
             checked.map_err(|error| sequence_produce_error(&error))
         })
@@ -216,6 +224,7 @@ impl Partition {
             Ok(SequenceCheck::Append) => {}
             Ok(SequenceCheck::Duplicate { base_offset, timestamp }) => {
                 let end = base_offset + i64::from(batch.header().last_offset_delta) + 1;
+                planted!(DuplicateAckedEarly, end => 0);
                 if let Some(wait) = wait {
                     inner_mut.wait_for(end, wait);
                 }
@@ -304,6 +313,7 @@ impl Partition {
         let (assignment, eligible) = (assignment(partition), &partition.elr);
         let mut inner = self.inner.lock();
         let changed = inner.replica.assign_with_eligible(assignment, eligible, monotonic_ms);
+        planted!(ProducersLost if changed.role => inner.replica.log_mut().expire_producers(i64::MAX, 0));
         let wakeups = inner.wakeups_for(changed);
         drop(inner);
         wakeups.wake();
@@ -342,6 +352,7 @@ impl Partition {
     }
 
     fn isr(&self) -> Arc<[i32]> {
+        planted!(InSyncReplicaThrottled, return Arc::default());
         Arc::clone(&self.inner.lock().replica.assignment().isr)
     }
 
@@ -400,6 +411,7 @@ impl Inner {
     }
 
     fn wait_for(&mut self, offset: i64, (wait, part): (&Arc<CommitWait>, usize)) {
+        planted!(AckBeforeCommit, offset => 0);
         if self.replica.high_watermark().offset < offset {
             self.waiters.add_commit(offset, wait, part);
         } else {
@@ -409,7 +421,9 @@ impl Inner {
 
     /// Returns the waiters to wake for `changed`.
     pub(super) fn wakeups_for(&mut self, changed: Changed) -> Wakeups {
+        observe!(replica(Changed, self.key, &self.replica));
         if changed.lost {
+            planted!(DeposedLeaderAcks, return self.waiters.committed(i64::MAX));
             return self.waiters.fail(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
         let mut wakeups = Wakeups::default();

@@ -2,6 +2,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use planted_bugs::planted;
 use protocol::messages::fetch_request::FetchPartition;
 use protocol::{ErrorCode, Segment};
 use replica::{Divergence, FollowerFetch, Noted, ReadRange, Registration, ServeError};
@@ -12,6 +13,7 @@ use storage::log::{
 
 use super::hosted::Partition;
 use super::waiters::{PartitionEvent, Wakeups};
+use crate::platform::observe;
 
 /// Interval for rechecking replica liveness while DeleteRecords waits.
 const LIVENESS_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -191,11 +193,13 @@ impl Partition {
                 Reader::Consumer { committed_only: true, .. } => {
                     let search = inner.replica.log().aborted_between(request.range.offset, stable);
                     aborted = Some(search).filter(|search| !search.is_empty());
+                    planted!(AbortsNotListed, aborted = None);
                     inner.replica.read_stable(&request.range)
                 }
                 Reader::Consumer { .. } => inner.replica.read_committed(&request.range),
                 Reader::Follower { .. } | Reader::Local => inner.replica.read_all(&request.range),
             };
+            planted!(UncommittedServed, read => read.and(inner.replica.read_all(&request.range)));
             (read, aborted, out)
         };
         match read.and_then(|read| out.take(read, aborted, cached)) {
@@ -381,6 +385,7 @@ impl Partition {
         let mut inner = self.inner.lock();
         inner.replica.serve(-1).map_err(ServeError::code)?;
         let high_watermark = inner.replica.high_watermark().offset;
+        planted!(UncommittedDeleted, high_watermark => inner.replica.log().end_offset());
         let requested = if offset == -1 { high_watermark } else { offset };
         if requested < 0 || requested > high_watermark {
             return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
@@ -389,6 +394,7 @@ impl Partition {
             return Err(ErrorCode::POLICY_VIOLATION);
         }
         let start = inner.replica.log_mut().advance_start(requested);
+        observe!(replica(Changed, (self.topic_id, self.index), &inner.replica));
         // Wake followers immediately. Their next fetch acknowledges the new start.
         let mut wakeups = Wakeups::default();
         inner.waiters.notify(PartitionEvent::Appended, &mut wakeups);

@@ -24,6 +24,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
+use planted_bugs::planted;
 use protocol::{ErrorCode, Uuid};
 use quorum::MetadataImage;
 use quorum::image::{PartitionImage, TopicChange, TopicImage};
@@ -40,6 +41,7 @@ use super::settings::TopicSettings;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::metrics::Metrics;
+use crate::platform::thread;
 use crate::throttle::{Marks, Throttles};
 
 pub(super) use view::Slot;
@@ -243,6 +245,7 @@ impl Partitions {
                 removed.push(((topic.id, index), dir));
             }
         }
+        planted!(DeletedLogsKept, removed.clear());
         self.remove_logs(&removed);
     }
 
@@ -275,9 +278,9 @@ impl Partitions {
         if partitions.len() <= OPEN_INLINE {
             return host_chunk(partitions);
         }
-        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        let cpus = thread::available_parallelism().map_or(1, usize::from);
         let chunk_size = partitions.len().div_ceil(cpus * OPENERS_PER_CPU).max(1);
-        std::thread::scope(|scope| {
+        thread::scope(|scope| {
             let chunks: Vec<_> = partitions
                 .chunks(chunk_size)
                 .map(|chunk| (scope.spawn(|| host_chunk(chunk)), chunk))
@@ -294,6 +297,7 @@ impl Partitions {
     fn host(&self, (topic, existing, settings, index): &DesiredPartition<'_>) -> Slot {
         let index = *index;
         let slot = existing.and_then(|existing| existing.slots.get(index as usize));
+        planted!(AddedPartitionsIgnored, slot => slot.or(existing.and(Some(&Slot::Offline))));
         let Some(partition) = topic.partition(index) else { return Slot::NotHosted };
         if !partition.replicas.contains(&self.node_id) {
             return Slot::NotHosted;
@@ -334,6 +338,7 @@ impl Partitions {
             return Slot::Lost;
         }
         let (id, config) = (topic.id.to_string(), settings.log.clone());
+        planted!(DirectoryMatchedByName, id => Uuid::ZERO.to_string());
         match directory.log_dir.open_log(&topic.name, index, &id, config, self.clock.now_ms()) {
             Ok((log, report)) => {
                 if report.truncated_bytes > 0 {
@@ -359,6 +364,7 @@ impl Partitions {
             }
             Err(error) => {
                 tracing::error!(topic = %topic.name, partition = index, "partition is offline: {error}");
+                planted!(UnreadableLogReplaced if directory.log_dir.put_aside(&topic.name, index, None).is_ok() => return self.open(topic, index, partition, settings));
                 match error {
                     OpenError::Disk(error) if error.is_transient() => {
                         directory.gate.report_error(&error);
@@ -487,6 +493,7 @@ impl Partitions {
     ///
     /// With several log directories, also locates each replica and sets aside duplicates.
     pub(crate) fn rename_stray_logs(&self, image: &MetadataImage) -> Result<(), DiskError> {
+        planted!(StrayLogsKept, return Ok(()));
         let mut found: HashMap<Key, Vec<usize>> = HashMap::new();
         for (at, directory) in self.directories.open().iter().enumerate() {
             let dirs = match self.scan_directory(directory, image) {

@@ -13,6 +13,7 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 use std::time::Duration;
 
+use planted_bugs::planted;
 use protocol::Uuid;
 use quorum::MetadataImage;
 use quorum::image::{PartitionImage, TopicImage};
@@ -93,6 +94,7 @@ impl Partitions {
         index: i32,
         partition: &PartitionImage,
     ) -> bool {
+        planted!(LostLogRecreated, return false);
         // If the lookup fails, opening fails too and reports the cause.
         let is_lost = || log_dir.has_lost(&topic.name, index).unwrap_or(false);
         let lost = self.must_report_loss((topic.id, index), partition) && is_lost();

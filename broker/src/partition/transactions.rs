@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use planted_bugs::planted;
 use protocol::ErrorCode;
 use protocol::records::{Batch, TransactionMarker};
 use storage::producers::{MarkerError, ProducerState, SequenceCheck, SequenceError, Verification};
@@ -41,6 +42,7 @@ impl Partitions {
         let wait = CommitWait::new();
         let accepted = partition.append_marker(&marker, &wait, self.now_ms());
         let accepted = accepted.map_err(|error| error.code)?;
+        planted!(MarkerAckedBeforeCommit, return Ok(accepted.base_offset));
         wait.wait_timeout(MARKER_TIMEOUT).await.all()?;
         Ok(accepted.base_offset)
     }

@@ -1,7 +1,7 @@
 //! Connects to a peer that has several candidate addresses.
 
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use protocol::frame;
@@ -10,9 +10,10 @@ use quorum::places::Address;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
-use transport::{ClientSecurity, ConnectError, Secured, Stream};
+use transport::{ClientSecurity, ConnectError};
 
 use super::{LinkSecurity, PeerError, PeerSettings};
+use crate::platform::{Instant, Stream, secure};
 
 /// Delay before also trying the next address, since a dead host sends no error.
 const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
@@ -20,6 +21,9 @@ const CONNECTION_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 const SECURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Minimum interval between warnings that peers reject this node.
 const WARN_INTERVAL: Duration = Duration::from_secs(10);
+
+/// An authenticated connection, and the lifetime of its session.
+type Secured = (Stream, Option<Duration>);
 
 /// Connects to the first reachable address, calling `failed` for unreachable ones. Returns the
 /// first address's error, or `None` if there are no addresses.
@@ -68,9 +72,9 @@ async fn connect_securely(
     let security = link.client.as_ref().map_err(|reason| io::Error::other(reason.clone()))?;
     let socket = connect(address, connect_timeout).await?;
     let securing = async {
-        let mut secured = security.secure(socket, &address.0).await?;
+        let mut secured = secure(security, socket, &address.0).await?;
         if link.allows_plaintext {
-            probe_api_versions(&mut secured.stream).await?;
+            probe_api_versions(&mut secured.0).await?;
         }
         Ok::<_, ConnectError>(secured)
     };
@@ -84,7 +88,7 @@ async fn connect_securely(
         return Err(io::Error::other(error));
     }
     let socket = connect(address, connect_timeout).await?;
-    ClientSecurity::default().secure(socket, &address.0).await.map_err(io::Error::other)
+    secure(&ClientSecurity::default(), socket, &address.0).await.map_err(io::Error::other)
 }
 
 /// Sends ApiVersions, since TLS 1.3 reports a rejected client certificate only on the first read.
@@ -100,8 +104,11 @@ async fn probe_api_versions(stream: &mut Stream) -> io::Result<()> {
 /// Logs a rejected certificate or login. Rate-limited, because every link keeps retrying.
 pub(super) fn warn_about_auth_failure((host, port): &Address, error: &ConnectError) {
     static REPORTED: Mutex<Option<Instant>> = Mutex::new(None);
+    if !error.is_authentication() {
+        return;
+    }
     let mut reported = REPORTED.lock();
-    if error.is_authentication() && reported.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
+    if reported.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
         *reported = Some(Instant::now());
         tracing::warn!("no secure connection to the node at {host}:{port}: {error}");
     }
@@ -138,6 +145,6 @@ mod tests {
         let both =
             async { tokio::join!(rejecting, connect_securely(&address, &link, SECURE_TIMEOUT)) };
         let (accepted, secured) = tokio::time::timeout(6 * SECURE_TIMEOUT, both).await.unwrap();
-        assert!(accepted.is_err() && secured.unwrap().stream.as_plain().is_some());
+        assert!(accepted.is_err() && secured.unwrap().0.as_plain().is_some());
     }
 }

@@ -8,9 +8,9 @@ use bytes::{Bytes, BytesMut};
 use protocol::frame;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};
-use transport::Stream;
 
 use crate::connection::Frames;
+use crate::platform::Stream;
 
 /// A request queued for the connection's task.
 #[derive(Debug)]

@@ -137,11 +137,10 @@ impl Link {
         let connected = connect_to_any(addresses, &peers.settings, |address| {
             peers.failed(self.node, address);
         });
-        let (address, secured) = connected.await.ok_or(PeerError::Unknown(self.node))??;
+        let (address, (stream, lifetime)) =
+            connected.await.ok_or(PeerError::Unknown(self.node))??;
         // Leave a margin for queued requests.
-        let renew_at =
-            secured.session_lifetime.and_then(|time| Instant::now().checked_add(time / 4 * 3));
-        let stream = secured.stream;
+        let renew_at = lifetime.and_then(|time| Instant::now().checked_add(time / 4 * 3));
         if let Ok(peer_addr) = stream.tcp().peer_addr() {
             peers.record_node_ip(peer_addr.ip());
         }

@@ -2,11 +2,12 @@
 
 use std::future::poll_fn;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::{ApiKey, Decoder, Segment, frame};
 use security::quota::Kind;
+use tokio::time::Instant;
 
 use super::{Usage, quota_for, throttle_time, throttle_time_ms};
 use crate::connection::Reply;
@@ -122,7 +123,7 @@ impl Metered {
     fn pause(&self, delay_ms: u64) {
         if delay_ms > 0 {
             let delay = Duration::from_millis(throttle_time_ms(delay_ms).unsigned_abs().into());
-            self.ctx.identity.pause.extend_to(tokio::time::Instant::now() + delay);
+            self.ctx.identity.pause.extend_to(Instant::now() + delay);
             self.usage.metrics.quotas.throttled(self.key, delay);
         }
     }

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use backoff::Backoff;
+use planted_bugs::planted;
 use protocol::messages::fetch_request::ReplicaState;
 use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{FetchRequest, FetchResponse};
@@ -247,7 +248,10 @@ impl Fetcher {
                             if self.session.has(&key) {
                                 plan.forgotten.push(key);
                             }
-                            plan.pause(partition, now + Duration::from_millis(ms));
+                            let until = now + Duration::from_millis(ms);
+                            planted!(PauseNeverEnds, until => until + 9 * MAX_BACKOFF);
+                            planted!(PauseNeverEnds, _ = self.failing.insert(key, (0, until)));
+                            plan.pause(partition, until);
                             continue;
                         }
                     };

@@ -8,6 +8,7 @@ use storage::{Disk, LogDir, LogDirError, Reserve};
 use tokio_util::sync::CancellationToken;
 
 use crate::partition::LogDirGate;
+use crate::platform::thread;
 
 /// Reserves metadata space for roughly ten thousand partition changes.
 const RESERVE_FILE: &str = "metadata.reserve";
@@ -35,7 +36,7 @@ pub(super) fn lock_dir(
                     );
                 }
                 attempts += 1;
-                std::thread::sleep(LOCK_RETRY_DELAY);
+                thread::sleep(LOCK_RETRY_DELAY);
             }
             opened => return opened,
         }

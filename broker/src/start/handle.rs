@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use storage::DiskError;
@@ -14,6 +13,7 @@ use super::StartError;
 use crate::cluster::features;
 use crate::cluster::metadata::LatestImage;
 use crate::context::Broker;
+use crate::platform::thread;
 
 /// How long a failed broker waits to hand over, allowing for a controller failover.
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -37,7 +37,7 @@ pub struct BrokerHandle {
 #[derive(Debug)]
 pub(crate) struct Threads {
     pub(crate) latest_image: Arc<LatestImage>,
-    pub(crate) metadata: JoinHandle<()>,
+    pub(crate) metadata: thread::JoinHandle<()>,
 }
 
 impl BrokerHandle {

@@ -6,8 +6,8 @@ use std::sync::{Arc, Weak};
 use protocol::Str;
 use quorum::controller::Entropy;
 use quorum::identity::{Identity, METADATA_DIR};
-use quorum::node::{self, NodeConfig, QuorumNode};
-use storage::{BoundedDisk, Disk, EpochFile, Flusher, LogDir, OsDisk, Reserve, ReservedDisk};
+use quorum::node::{NodeConfig, QuorumNode};
+use storage::{BoundedDisk, Disk, EpochFile, Flusher, LogDir, Reserve, ReservedDisk};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -41,6 +41,7 @@ use crate::listener::Listeners;
 use crate::metrics::Metrics;
 use crate::partition::{Directories, Directory, LogDirGate, Partitions, Probe};
 use crate::peers::Peers;
+use crate::platform;
 use crate::producer_ids::ProducerIds;
 use crate::quotas::Usage;
 use crate::replication::fetch_from_follower;
@@ -76,7 +77,7 @@ impl Parts {
     /// Locks the directory, replays the metadata and joins the quorum.
     pub(super) fn open(self) -> Result<(Arc<Broker>, Threads), StartError> {
         let disk: Arc<dyn Disk> =
-            Arc::new(BoundedDisk::new(Arc::new(OsDisk), descriptors::log_files(self.descriptors)));
+            Arc::new(BoundedDisk::new(platform::disk(), descriptors::log_files(self.descriptors)));
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let dir = self.config.data_dir.clone();
         let log_dir = Arc::new(lock_dir(&disk, &dir, &self.stop)?);
@@ -303,7 +304,7 @@ impl Parts {
         let dir = self.config.data_dir.join(METADATA_DIR);
         let now_ms = clock.monotonic_ms();
         let (schema, limits) =
-            (Arc::new(TableSchema::new(Arc::clone(&self.configs))), node::Limits::default());
+            (Arc::new(TableSchema::new(Arc::clone(&self.configs))), platform::metadata_limits());
         let policy = self.startup_mode.bootstrap_policy();
         let node = QuorumNode::open_as(policy, config, schema, disk, &dir, now_ms, limits)?;
         self.sasl.start_with(node.credentials());

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use planted_bugs::planted;
 use protocol::messages::list_transactions_response::TransactionState as Listed;
 use protocol::messages::{ListTransactionsRequest, describe_transactions_response as described};
 use protocol::records::{Batch, BatchBuilder, Compression};
@@ -353,6 +354,7 @@ impl Inner {
 
     /// Starts a coordinator from the loaded state.
     pub(super) fn serve(self: &Arc<Self>, slot: &Arc<Slot>, replay: Replay) {
+        planted!(TransactionsNotLoaded, replay => Replay::default());
         let (epoch, cluster) = (slot.leadership.epoch, version(&self.image()));
         let (mut coordinator, outputs) =
             Coordinator::new(replay, epoch, cluster, self.settings, self.now());
@@ -365,6 +367,7 @@ impl Inner {
         let (wake_at, woken) = watch::channel(u64::MAX);
         self.spawn(Arc::clone(self).run_timer(Arc::clone(slot), woken));
         let mut active = ActiveCoordinator { coordinator, wake_at };
+        planted!(MarkersNotResumed, mut outputs => outputs.retain(|o| !matches!(o, Output::Mark(_))));
         self.execute(slot, &mut active, outputs);
         *state = SlotState::Ready(active);
     }
@@ -425,6 +428,7 @@ impl Inner {
 
     /// Wakes the coordinator at its latest deadline. Each wakeup sets the next.
     async fn run_timer(self: Arc<Self>, slot: Arc<Slot>, mut wake_at: watch::Receiver<u64>) {
+        planted!(TransactionTimersIgnored, return);
         loop {
             let at_ms = *wake_at.borrow_and_update();
             let wait = Duration::from_millis(at_ms.saturating_sub(self.now().monotonic_ms));
@@ -506,6 +510,7 @@ impl Inner {
         // Spawn a task, so that appended records are applied even if the client disconnects.
         self.spawn(async move {
             let mut committed = appended.committed;
+            planted!(OutcomeFinalBeforeCommit, committed = Box::pin(async { Ok(()) }));
             let waited = tokio::time::timeout(inner.write_timeout, &mut committed).await.ok();
             if waited != Some(Ok(())) {
                 let error = waited.and_then(Result::err).unwrap_or(ErrorCode::REQUEST_TIMED_OUT);

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::messages::write_txn_markers_response::WritableTxnMarkerResult;
 use protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::{ErrorCode, Str};
@@ -67,6 +68,7 @@ impl Inner {
                 };
                 let results: MarkerResults =
                     partitions.into_iter().map(|entry| (entry.clone(), code(&entry))).collect();
+                planted!(MarkersNotRetried, mut results => for r in &mut results { r.1.0 = 0 });
                 self.drive(&slot, |entry, now| entry.marked(&markers, results, now)).ok();
             }
         }

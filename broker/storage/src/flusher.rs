@@ -12,9 +12,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::JoinHandle;
+#[cfg(not(feature = "simulation"))]
+use std::thread;
 
 use parking_lot::{Condvar, Mutex};
+#[cfg(feature = "simulation")]
+use sim_runtime::thread;
 
 use crate::DiskError;
 
@@ -51,7 +54,7 @@ struct Queue {
 /// queued.
 pub struct Flusher {
     shared: Arc<Shared>,
-    threads: Vec<JoinHandle<()>>,
+    threads: Vec<thread::JoinHandle<()>>,
 }
 
 impl Flusher {
@@ -69,7 +72,7 @@ impl Flusher {
         let mut flusher = Self { shared, threads: Vec::with_capacity(THREADS) };
         for i in 0..THREADS {
             let shared = flusher.shared.clone();
-            let thread = std::thread::Builder::new().name(format!("flush-{i}"));
+            let thread = thread::Builder::new().name(format!("flush-{i}"));
             flusher.threads.push(thread.spawn(move || run(&shared))?);
         }
         Ok(flusher)
@@ -122,7 +125,7 @@ impl Drop for Flusher {
     fn drop(&mut self) {
         self.shared.queue.lock().closed = true;
         self.shared.wake.notify_all();
-        let me = std::thread::current().id();
+        let me = thread::current().id();
         for thread in self.threads.drain(..) {
             // The last owner may be a flusher thread, which cannot join itself. Panics have already
             // been reported.

@@ -32,6 +32,9 @@
 //! - A new directory entry gets exactly one directory sync, from any caller (`dir_entries`).
 //! - Kafka's `kafka-dump-log` reads every file that is written here.
 
+#[cfg(feature = "simulation")]
+extern crate sim_runtime as parking_lot;
+
 pub mod checkpoint;
 mod dir_entries;
 pub mod disk;

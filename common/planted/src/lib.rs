@@ -22,10 +22,21 @@ macro_rules! planted {
 #[cfg(feature = "enabled")]
 pub use expand as planted;
 
-/// Executes a statement while the named bug is active. The form `name => value` shadows an
-/// immutable variable instead.
+/// Executes a statement while the named bug is active, and while the condition after `if` holds.
+///
+/// The form `name => value` shadows an immutable variable instead, and `mut name => statement` lets
+/// the statement modify one.
 #[macro_export]
 macro_rules! expand {
+    ($bug:ident if $condition:expr => $statement:stmt) => {
+        if $crate::is_active(stringify!($bug)) && $condition {
+            $statement
+        }
+    };
+    ($bug:ident, mut $name:ident => $statement:stmt) => {
+        let mut $name = $name;
+        $crate::expand!($bug, $statement);
+    };
     ($bug:ident, $name:ident => $value:expr) => {
         let $name = if $crate::is_active(stringify!($bug)) { $value } else { $name };
     };

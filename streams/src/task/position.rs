@@ -118,19 +118,8 @@ impl InputState {
             epoch: committed.leader_epoch,
         };
         let from_group = |basis, reset| Some(Start { basis, position, reset });
-        planted!(
-            StateOverridesGroup,
-            if self.position.is_some() && Receipt::of(committed).is_some_and(|of| of.reset == reset)
-            {
-                return Ok(from_state(Basis::OffsetBehind));
-            }
-        );
-        planted!(
-            ResetIgnored,
-            if self.position.is_some() && is_reset(committed) {
-                return Ok(from_state(Basis::OffsetBehind));
-            }
-        );
+        planted!(StateOverridesGroup if self.position.is_some() && Receipt::of(committed).is_some_and(|of| of.reset == reset) => return Ok(from_state(Basis::OffsetBehind)));
+        planted!(ResetIgnored if self.position.is_some() && is_reset(committed) => return Ok(from_state(Basis::OffsetBehind)));
         let is_state_ahead = self.position.is_some_and(|own| own.is_after(&position));
         // The first release commits no leader epoch, so its interrupted commit resembles a rewind.
         if is_reset(committed) && (self.reset.is_some() || !is_state_ahead) {
@@ -204,12 +193,7 @@ impl Task {
         let is_from_older_release = self.progress.variables.insert(name, reset).is_none();
         // An upgrade alone must not write to the changelogs.
         let unchanged = self.position(&id.topic, id.partition).filter(|_| is_from_older_release);
-        planted!(
-            StatePositionIgnored,
-            if start.is_none() {
-                self.progress.positions.clear();
-            }
-        );
+        planted!(StatePositionIgnored if start.is_none() => self.progress.positions.clear());
         if reset != 0 {
             self.resets.insert(id.topic.clone(), reset.cast_unsigned());
             planted!(OriginsIgnoreReset, self.resets.clear());

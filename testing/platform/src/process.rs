@@ -1,10 +1,11 @@
 //! Simulated processes, their requests and their faults.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
-use crate::scheduler::current;
 use crate::time::{elapsed_ms, sleep};
-use crate::{Cluster, cluster, thread, trace};
+use crate::{Cluster, cluster, trace};
 
 const MAX_LATENCY_MS: u64 = 4;
 /// Interval at which a blocked request is retried.
@@ -12,7 +13,7 @@ pub(crate) const RETRY: Duration = Duration::from_millis(200);
 
 /// A group of threads that fail together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Process(pub(crate) usize);
+pub struct Process(sim_runtime::Process);
 
 /// A kind of request to the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +36,7 @@ pub enum Moment {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Health {
+enum Health {
     #[default]
     Running,
     Offline,
@@ -44,37 +45,37 @@ pub(crate) enum Health {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct ProcessState {
-    pub health: Health,
-    breakpoint: Option<(Request, Moment)>,
+struct ProcessState {
+    health: Cell<Health>,
+    breakpoint: Cell<Option<(Request, Moment)>>,
 }
 
 impl Process {
-    pub fn start(main: impl FnOnce() + Send + 'static) -> Process {
-        let world = &current().world;
-        let process = Process(world.processes.lock().len());
-        world.processes.lock().push(ProcessState::default());
-        world.spawn(process, main);
-        process
+    pub fn start(main: impl FnOnce() + 'static) -> Process {
+        let process = sim_runtime::Process::new();
+        process.spawn(main);
+        Process(process)
     }
 
-    fn with<T>(self, access: impl FnOnce(&mut ProcessState) -> T) -> T {
-        access(&mut current().world.processes.lock()[self.0])
+    pub(crate) fn current() -> Process {
+        Process(sim_runtime::Process::current())
     }
 
-    pub(crate) fn health(self) -> Health {
-        self.with(|state| state.health)
+    fn state(self) -> Rc<ProcessState> {
+        self.0.local_or_default()
     }
 
     fn set_health(self, health: Health) {
-        if self
-            .with(|state| std::mem::replace(state, ProcessState { health, breakpoint: None }))
-            .health
-            != health
-        {
+        self.state().breakpoint.set(None);
+        if self.state().health.replace(health) != health {
             trace(format_args!("{self:?} is {health:?}"));
             let since_ms = (health != Health::Running).then(elapsed_ms);
             cluster(|cluster| cluster.group.set_silent(self, since_ms));
+        }
+        match health {
+            Health::Running | Health::Offline => self.0.resume(),
+            Health::Frozen => self.0.freeze(),
+            Health::Killed => self.0.kill(),
         }
     }
 
@@ -85,11 +86,11 @@ impl Process {
 
     /// Freezes the process at one of its next requests of this kind.
     pub fn freeze_at(self, breakpoint: (Request, Moment)) {
-        self.with(|state| state.breakpoint = Some(breakpoint));
+        self.state().breakpoint.set(Some(breakpoint));
     }
 
     pub fn is_frozen(self) -> bool {
-        self.health() == Health::Frozen
+        self.0.is_frozen()
     }
 
     /// Cuts the process off from the cluster.
@@ -105,19 +106,15 @@ impl Process {
     /// Unwinds all threads, which make no further request.
     pub fn kill(self) {
         self.set_health(Health::Killed);
-        current().world.threads_of(self).iter().for_each(|thread| thread.wake_at(0));
-        while !self.has_exited() {
-            thread::sleep(Duration::from_millis(1));
-        }
     }
 
     pub fn has_exited(self) -> bool {
-        current().world.threads_of(self).is_empty()
+        self.0.has_exited()
     }
 }
 
 pub(crate) fn is_offline() -> bool {
-    current().process.health() == Health::Offline
+    Process::current().state().health.get() == Health::Offline
 }
 
 impl Request {
@@ -134,14 +131,9 @@ impl Request {
     }
 
     fn pass(self, moment: Moment) {
-        let thread = current();
-        if thread.process.with(|state| state.breakpoint) == Some((self, moment)) && fastrand::bool()
-        {
-            thread.process.freeze();
-            thread.wake_at(0);
-            thread.suspend();
-            // Suspending has consumed any wakeup of the enclosing future.
-            thread.wake_at(0);
+        let process = Process::current();
+        if process.state().breakpoint.get() == Some((self, moment)) && fastrand::bool() {
+            process.freeze();
         }
     }
 }

@@ -127,6 +127,86 @@ catalog! {
         FailedSyncRetried: "A failed sync is retried, although the kernel has dropped the pages.",
     }
 
+    /// Bugs in the broker's executors. The scenario injects `CopyMistakenForOriginal`.
+    BROKER {
+        AckBeforeCommit: "A write with acks=all is acknowledged after only the leader's append.",
+        DuplicateAckedEarly: "A retried batch is acknowledged before the original is committed.",
+        DeposedLeaderAcks: "A leader that loses its leadership acknowledges pending writes.",
+        SequencesIgnored: "A leader does not check the sequence numbers of producers.",
+        ProducersLost: "A new leader lacks the producer state of replicated records.",
+        ResponsesReordered: "A connection sends pending responses in the wrong order.",
+        FlushCoversLaterAppends: "Records appended during a sync are treated as durable.",
+        TruncationSkipped: "A follower does not perform a truncation.",
+        UncommittedServed: "Consumers receive records above the high watermark.",
+        UncommittedDeleted: "DeleteRecords deletes uncommitted records.",
+        UncommittedCompacted: "Uncommitted records supersede older ones during compaction.",
+        InSyncReplicaThrottled: "The replication throttle applies to in-sync replicas.",
+        PauseNeverEnds: "A follower does not resume a throttled partition.",
+        SnapshotsNotServed: "A node that needs pruned metadata receives no snapshot.",
+        UnflushedEpochRecorded: "The broker epoch is stored although records may be unflushed.",
+        LogsOpenedUnregistered: "Logs are opened with metadata from before the registration.",
+        BootstrapsAgain: "A node that has lost its disk may bootstrap a new cluster.",
+        LostMetadataAccepted: "A node starts although its metadata directory was removed.",
+        LostLogRecreated: "A removed log that the cluster relies on is recreated empty.",
+        UnreadableLogReplaced: "An unreadable log is replaced with an empty one.",
+        RecoveredTailUnsynced: "A killed process's unsynced writes are treated as durable.",
+        CopyMistakenForOriginal: "A copy of a disk has the file identities of the original.",
+        DirectoryMatchedByName: "Partition directories do not record their topic id.",
+        UnknownTopicIdServed: "A request for a deleted topic is served by another topic.",
+        StrayLogsKept: "A topic deleted while the broker was down keeps its directories.",
+        StrayCheckpointsKept: "Checkpoints keep the partitions deleted while the broker was down.",
+        DeletedLogsKept: "A deleted topic keeps its directories, which its successor then finds.",
+        AddedPartitionsIgnored: "Partitions that are added to a topic are not opened.",
+    }
+
+    /// Bugs in the group coordinator.
+    GROUPS {
+        GroupWriteAckedEarly: "Offsets and assignments take effect before they are committed.",
+        GroupsNotLoaded: "A group coordinator starts without loading its log.",
+        UncommittedOffsetsLoaded: "A coordinator serves its predecessor's uncommitted offsets.",
+        OutdatedOffsetsServed: "A read-only coordinator serves offsets that may have been replaced.",
+        PendingCommitExpired: "An offset expires while a newer one awaits replication.",
+        OffsetsMatchedByName: "The offsets of a deleted topic apply to the recreated topic.",
+        OldGenerationCommits: "A classic group accepts offsets from any generation.",
+        RemovedMemberCommits: "A consumer group accepts offsets from members that it has removed.",
+        RevocationNotAwaited: "Any heartbeat is treated as completing all revocations.",
+        TargetsNotPersisted: "A group's target assignment is not persisted.",
+        StaticMemberRemoved: "A static member's temporary leave is treated as permanent.",
+        SessionsNotRestarted: "A new coordinator never expires the members that it has loaded.",
+    }
+
+    /// Bugs in the handling of transactions.
+    TRANSACTIONS {
+        OutcomeFinalBeforeCommit: "A transaction's outcome takes effect before it is committed.",
+        TransactionsNotLoaded: "A transaction coordinator starts without loading its log.",
+        TransactionTimersIgnored: "A coordinator neither times out transactions nor retries.",
+        MarkersNotResumed: "A new coordinator does not complete prepared transactions.",
+        VerificationIgnored: "A partition accepts records that are in no transaction.",
+        FencedProducerAccepted: "A partition accepts records of a producer reported as fenced.",
+        MarkerAckedBeforeCommit: "A marker is acknowledged after only the leader's append.",
+        MarkersNotRetried: "A rejected marker is treated as written.",
+        OpenTransactionServed: "`read_committed` consumers receive records of open transactions.",
+        AbortsNotListed: "`read_committed` consumers do not receive the aborted transactions.",
+        OpenTransactionCompacted: "Records of open transactions supersede older ones.",
+        UnstableOffsetsServed: "An offset is returned although an open transaction may replace it.",
+        TransactionalOffsetsImmediate: "A transactional offset commit takes effect immediately.",
+    }
+
+    /// Bugs in the Streams runtime, and one in its model of Kafka.
+    STREAMS {
+        StateOverridesGroup: "A task resumes from its state's position after an edit or rollback.",
+        ResetIgnored: "A stateful task ignores a reset of the group's offsets.",
+        StatePositionIgnored: "A task ignores its state's position when the group's offset has expired.",
+        OriginsIgnoreReset: "Rewound input is dropped as a duplicate after a repartition topic.",
+        OutdatedGlobalKept: "A global table resumes after its tombstones have been compacted away.",
+        OutdatedStoreKept: "A store resumes after its tombstones have been compacted away.",
+        CleanupPolicyUnchecked: "An existing changelog keeps `cleanup.policy=delete`.",
+        ChangelogsOutsideTransaction: "`at_least_once` writes changelogs without a transaction.",
+        OriginsIgnored: "Readers of a repartition topic do not drop duplicates.",
+        ResultsUnflushed: "A commit does not wait for the results.",
+        AbortedVisible: "Consumers receive the records of aborted transactions.",
+    }
+
     /// Bugs in `connect-group`.
     CONNECT_GROUP {
         LeaseStartsAtResponse: "The lease starts at the response instead of at the request.",

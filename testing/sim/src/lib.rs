@@ -3,15 +3,15 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`log_crash`] | partition log crashes: no durable data is lost and no corrupt data is read |
-//! | [`many`] | runs seeds in parallel |
+//! | [`runner`] | runs seeds in parallel |
 //! | [`metadata_crash`] | metadata log crashes: commands are atomic, and durable once acknowledged |
-//! | [`cluster`] | whole clusters: quorum, controllers, replicas, producers, consumers, groups, reassignments |
+//! | [`cluster`] | real brokers with producers, consumers, groups, transactions and an administrator |
 //! | [`connect`] | Connect workers and their coordinator: no task runs twice concurrently, and all run after healing |
 //! | [`streams`](mod@streams) | the Streams runtime on a model of Kafka: results are exact across faults, edits and resets |
 //! | [`quorum`](mod@quorum) | a whole metadata quorum: network, clocks, disks, changes of the voters |
 //! | `network`, `clock`, `seams`, `metadata_check` | shared components |
 //!
-//! Scenarios run production code (`storage`, `quorum`, `connect-group`, `streams`) on simulated
+//! Scenarios run production code (`broker`, `connect-group`, `streams`) on simulated
 //! time, so a seed always reproduces the same run.
 //!
 //! Each scenario can run with a planted bug from [`bugs`], and tests verify that its checks detect
@@ -24,11 +24,11 @@ mod clock;
 pub mod cluster;
 pub mod connect;
 pub mod log_crash;
-pub mod many;
 mod metadata_check;
 pub mod metadata_crash;
 mod network;
 pub mod quorum;
+pub mod runner;
 mod seams;
 pub mod streams;
 
@@ -60,4 +60,35 @@ pub(crate) fn simulate<T>(
         let message = message.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
         Err(Violation { seed, step: 0, what: format!("panic: {message}") })
     })
+}
+
+/// Like [`simulate`], for a scenario that runs on the threads of `sim_runtime`.
+pub(crate) fn simulate_threads<T: Send + 'static>(
+    seed: u64,
+    bug: Option<Bug>,
+    trace: bool,
+    scenario: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Violation> {
+    let result = sim_runtime::simulate(seed, trace, move || {
+        // Both apply to the OS thread, which all simulated threads share and which ends with the run.
+        planted_bugs::activate(bug.map(|bug| bug.name));
+        let logs = tracing_subscriber::fmt().without_time().with_writer(|| TraceWriter);
+        let _logs = trace.then(|| tracing::subscriber::set_default(logs.with_ansi(false).finish()));
+        scenario()
+    });
+    result.map_err(|panic| Violation { seed, step: panic.time_ms as u32, what: panic.message })
+}
+
+/// Adds the product's log lines to the trace.
+struct TraceWriter;
+
+impl std::io::Write for TraceWriter {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        sim_runtime::trace(format_args!("{}", String::from_utf8_lossy(line).trim()));
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
 }

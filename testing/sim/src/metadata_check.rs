@@ -18,6 +18,15 @@ pub(crate) struct MetadataChecker {
 }
 
 impl MetadataChecker {
+    /// Checks that all nodes commit the same image at an offset.
+    pub(crate) fn record_image(&mut self, image: &Arc<MetadataImage>) -> Result<(), String> {
+        let offset = image.offset();
+        match self.images.entry(offset).or_insert_with(|| Arc::clone(image)) {
+            known if known == image => Ok(()),
+            _ => Err(format!("two committed images at offset {offset}")),
+        }
+    }
+
     /// Returns the newest image that any node considered committed.
     pub(crate) fn newest(&self) -> Option<&Arc<MetadataImage>> {
         self.images.last_key_value().map(|(_, image)| image)
@@ -44,13 +53,7 @@ impl MetadataChecker {
         if offset <= before {
             return Err(format!("committed offset went from {before} to {offset}"));
         }
-        match self.images.get(&offset) {
-            None => {
-                self.images.insert(offset, Arc::clone(image));
-            }
-            Some(known) if known == image => {}
-            Some(_) => return Err(format!("two committed images at offset {offset}")),
-        }
+        self.record_image(image)?;
         self.frames_agree(node, before.max(node.log().start_offset())..offset, committed)
     }
 

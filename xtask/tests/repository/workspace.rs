@@ -15,7 +15,8 @@ fn is_allowed(from: &Path, to: &Path) -> bool {
         "e2e" | "testing" | "xtask" => return true,
         "cli" => &["broker", "connect", "crds", "operator", "services", "streams"],
         "crds" | "operator" => &["crds", "streams/spec"],
-        // Only the feature `simulation` enables the platform.
+        // Only the feature `simulation` enables these.
+        "broker" => &["testing/runtime"],
         "streams" => &["testing/platform"],
         _ => &[],
     };
@@ -84,8 +85,9 @@ fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
     ])?;
     ensure!(tree.contains("storage v"), "{tree}");
     for (package, features) in tree.lines().filter_map(|line| line.rsplit_once(") ")) {
-        let is_hook =
-            |feature| ["fuzz", "fuzzing", "planted", "simulation", "testing"].contains(&feature);
+        let is_hook = |feature| {
+            ["enabled", "fuzz", "fuzzing", "planted", "simulation", "testing"].contains(&feature)
+        };
         ensure!(!features.split(',').any(is_hook), "{package} has the features {features}");
     }
     Ok(())

@@ -3,6 +3,7 @@
 //! ConsumerGroupDescribe.
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use planted_bugs::planted;
 use protocol::messages::consumer_group_describe_response::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
 };
@@ -228,6 +229,7 @@ impl ConsumerGroup {
         knows_epochs: bool,
         mut partitions: impl Iterator<Item = (Uuid, i32)>,
     ) -> Result<(), ErrorCode> {
+        planted!(RemovedMemberCommits, return Ok(()));
         if epoch < 0 && self.members.is_empty() {
             // An admin client, or a consumer with manual assignment.
             return Ok(());

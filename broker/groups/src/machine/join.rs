@@ -1,4 +1,5 @@
 use bytes::Bytes;
+use planted_bugs::planted;
 use protocol::{ErrorCode, Str};
 
 use super::member::timeout;
@@ -409,6 +410,7 @@ impl Group {
         if self.state == State::Dead {
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
+        planted!(OldGenerationCommits, return Ok(()));
         if generation < 0 && self.state == State::Empty {
             // An admin client, or a consumer with manual assignment.
             return Ok(());

@@ -363,6 +363,7 @@ impl QuorumNode {
                 self.outputs.push(Output::Response { to, id, response });
             }
             Effect::ServeSnapshot { to, id, response, snapshot, position, max_bytes } => {
+                planted!(SnapshotsNotServed, return Ok(()));
                 let part = self.log.read_snapshot(snapshot, position, max_bytes)?;
                 let response = with_chunk(response, part);
                 self.outputs.push(Output::Response { to, id, response });

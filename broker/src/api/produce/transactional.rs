@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use planted_bugs::planted;
 use protocol::messages::ProduceRequest;
 use protocol::messages::produce_response::TopicProduceResponse;
 use protocol::records::BatchHeader;
@@ -77,6 +78,8 @@ async fn verify_all(
         .await;
     for (position, partition) in requested {
         let code = codes.get(&partition).copied().unwrap_or(ErrorCode::NOT_COORDINATOR);
+        planted!(VerificationIgnored, continue);
+        planted!(FencedProducerAccepted if code == ErrorCode::INVALID_PRODUCER_EPOCH => continue);
         if code != ErrorCode::NONE {
             verifications[position] = Err(for_producer(code, ctx.api_version));
         }

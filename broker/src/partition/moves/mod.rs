@@ -29,6 +29,8 @@ use super::hosted::{Inner, Partition};
 use super::registry::Partitions;
 use copy::{Copier, Step};
 
+use crate::platform::thread;
+
 /// Sentinel for no pending truncation.
 const NO_TRUNCATION: i64 = i64::MAX;
 /// Delay while no target is writable, and the longest single throttle sleep.
@@ -204,7 +206,7 @@ impl Partitions {
                 step != Step::Finished
             });
             if is_waiting {
-                std::thread::sleep(POLL_INTERVAL);
+                thread::sleep(POLL_INTERVAL);
             }
             self.throttle(copied, is_stopped);
         }
@@ -216,7 +218,7 @@ impl Partitions {
         let Some(ms) = copied.saturating_mul(1000).checked_div(limit) else { return };
         let mut remaining = Duration::from_millis(ms);
         while !remaining.is_zero() && !is_stopped() {
-            std::thread::sleep(remaining.min(POLL_INTERVAL));
+            thread::sleep(remaining.min(POLL_INTERVAL));
             remaining = remaining.saturating_sub(POLL_INTERVAL);
         }
     }

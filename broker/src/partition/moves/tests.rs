@@ -65,7 +65,7 @@ fn moves_replica_during_writes() {
     let elsewhere = hosted.move_replica("t", 0, &path_of(root.path(), "elsewhere"));
     assert_eq!(elsewhere, Err(ErrorCode::LOG_DIR_NOT_FOUND));
     let done = AtomicBool::new(false);
-    let written = std::thread::scope(|scope| {
+    let written = thread::scope(|scope| {
         let writer = scope.spawn(|| {
             let mut next = 100;
             while !done.load(Ordering::SeqCst) {

@@ -158,7 +158,7 @@ fn concurrent_checkpoints_do_not_harm_recreated_topics() {
     let dir = tempfile::tempdir().unwrap();
     let (hosted, _) = flaky_partitions(dir.path(), &Arc::default());
     let done = AtomicBool::new(false);
-    std::thread::scope(|scope| {
+    thread::scope(|scope| {
         scope.spawn(|| {
             while !done.load(Ordering::SeqCst) {
                 hosted.checkpoint().unwrap();

@@ -2,6 +2,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use planted_bugs::planted;
+
 use super::claim::Claim;
 use super::compaction::progress;
 use super::config::{HotBudget, LogConfig};
@@ -106,6 +108,7 @@ impl Log {
         } else {
             state.recovery_point.min(end_offset)
         });
+        planted!(RecoveredTailUnsynced, shared.set_recovery_point(end_offset));
         // Count a directory entry for the existing file.
         shared.names().add();
         // A clean shutdown skips logs that never had a record.

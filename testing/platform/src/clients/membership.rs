@@ -11,9 +11,8 @@ use super::{Consumer, LEADER_EPOCH};
 use crate::cluster::committed_offset;
 use crate::cluster::group::{Group, Subtopology};
 use crate::process::{RETRY, is_offline};
-use crate::scheduler::current;
 use crate::time::{Instant, elapsed_ms, sleep};
-use crate::{Cluster, Request, cluster, trace};
+use crate::{Cluster, Process, Request, cluster, trace};
 
 #[derive(Debug, Default)]
 pub(super) struct Membership {
@@ -61,7 +60,7 @@ impl State {
             return (!lost.is_empty()).then_some(RebalanceEvent::Lost(lost));
         }
         let id =
-            *member.id.get_or_insert_with(|| group.join(member.name.clone(), current().process));
+            *member.id.get_or_insert_with(|| group.join(member.name.clone(), Process::current()));
         if member.generation == group.generation {
             return None;
         }

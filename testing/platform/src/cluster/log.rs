@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use client::ConsumerRecord;
+use planted_bugs::planted;
 
-use crate::Bug;
 use crate::time::elapsed_ms;
 
 #[derive(Debug, Default)]
@@ -28,7 +28,8 @@ impl Log {
 
     pub(super) fn end_transaction(&mut self, producer: u64, commits: bool) {
         let Some(offsets) = self.open.remove(&producer) else { return };
-        if !commits && !Bug::AbortedVisible.is_planted() {
+        planted!(AbortedVisible, commits => true);
+        if !commits {
             self.records.retain(|offset, _| !offsets.contains(offset));
         }
         self.end += 1;

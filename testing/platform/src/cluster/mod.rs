@@ -4,12 +4,12 @@ pub(crate) mod group;
 mod log;
 mod transactions;
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use client::{CommittedOffset, ConsumerRecord, ProducerRecord, RecordMetadata, partition_for_key};
 use protocol::{Str, TopicPartition, Uuid};
 
-use crate::scheduler::current;
 use crate::time::{elapsed_ms, now_ms};
 use crate::trace;
 use group::Group;
@@ -42,8 +42,9 @@ pub struct Cluster {
 
 /// Accesses the simulation's cluster, after expiring sessions and transactions.
 pub fn cluster<T>(access: impl FnOnce(&mut Cluster) -> T) -> T {
-    let (thread, now_ms) = (current(), elapsed_ms());
-    let mut cluster = thread.world.cluster.lock();
+    let now_ms = elapsed_ms();
+    let cluster = sim_runtime::Process::default().local_or_default::<RefCell<Cluster>>();
+    let mut cluster = cluster.borrow_mut();
     if std::mem::replace(&mut cluster.expired_ms, now_ms) != now_ms {
         cluster.group.expire(now_ms);
         cluster.expire_transactions(now_ms);

@@ -1,556 +1,352 @@
-//! A simulated administrator. It manages topics, configs, reassignments, elections and broker
-//! membership, and writes unique numbers (notes) to the metadata to detect lost writes.
-//!
-//! It reconciles the quorum's voter set one voter at a time, re-adding voters with replaced disks.
+//! The administrator: creates topics, repairs the quorum, and changes the cluster as a fault.
 
-use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
+use std::rc::Rc;
 
-use groups::streams::{StreamsConfigs, StreamsSettings};
-use groups::{ConsumerConfigs, ConsumerSettings, GroupConfigs, Migration};
-use protocol::Uuid;
-use quorum::MetadataImage;
-use quorum::controller::{MorePartitions, Reassignment};
-use quorum::image::{PartitionImage, TopicImage};
-use quorum::node::{ChangeDone, Input, VoterChange};
+use protocol::messages::{
+    AddRaftVoterRequest, AlterPartitionReassignmentsRequest, CreatePartitionsRequest,
+    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, ElectLeadersRequest,
+    FindCoordinatorRequest, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
+    UnregisterBrokerRequest, UpdateFeaturesRequest,
+    alter_partition_reassignments_request as reassignments, create_partitions_request as growth,
+    create_topics_request as creation, delete_records_request as trimming,
+    delete_topics_request as deletion, elect_leaders_request as elections,
+    incremental_alter_configs_request as configs, update_features_request as features,
+};
+use protocol::{Request, Str};
 use quorum::raft::Voter;
 use quorum::record::ConfigResource;
+use transactions::TRANSACTIONS_TOPIC;
 
-use super::coordinator::group_name;
-use super::event::Event;
-use super::message::{Call, Message};
+use super::checks::progress::voters_are_healthy;
+use super::clients::Client;
+use super::machine::Crash;
 use super::plan::VOTERS;
-use super::world::World;
-use super::{CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC};
+use super::world::{Phase, World};
+use super::{
+    CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC, Scenario, one_in, pick, sleep_ms,
+};
 
-pub(super) const MIN_ISR_KEY: &str = "min.insync.replicas";
-/// Interval between broker restarts in a rolling restart.
-const ROLL_MS: u64 = 900;
-/// Minimum session timeout of a group.
-pub(super) const SHORTEST_SESSION_MS: u64 = 900;
-const SESSION: &str = "consumer.session.timeout.ms";
-const INTERVAL: &str = "consumer.assignment.interval.ms";
+const TIMEOUT_MS: i32 = 700;
+const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
+const GROUP_RESOURCE: i8 = 32;
+const PREFERRED_ELECTION: i8 = 0;
+const UNCLEAN_ELECTION: i8 = 1;
 
-#[derive(Debug, Default)]
-pub(super) struct Admin {
-    next_id: u64,
-    next_note: u64,
-    /// Note numbers by request id.
-    notes: BTreeMap<u64, u64>,
-    /// The first note number written after healing.
-    pub(super) after_healing: u64,
+/// Sends a request to the controller, or sometimes to a broker that must forward it.
+fn send<R: Request>(world: &World, version: i16, request: &R) -> Option<R::Response> {
+    let controller = world.controller().filter(|_| !one_in(4));
+    let machine = controller.unwrap_or_else(|| fastrand::usize(..world.machines.len()));
+    Client::default().call(machine, version, request)
 }
 
-impl Admin {
-    pub(super) fn note_of(&self, id: u64) -> Option<u64> {
-        self.notes.get(&id).copied()
+/// Keeps creating missing topics, repairing the voters and replacing lost replicas.
+pub(super) fn reconcile(world: &Rc<World>) {
+    let mut is_throttled = false;
+    for round in 0.. {
+        sleep_ms(fastrand::u64(50..250));
+        reconcile_voters(world);
+        if world.phase.get() == Phase::Starting
+            && !world.machines.iter().all(|m| m.is_serving.get())
+        {
+            continue;
+        }
+        create_topics(world);
+        if world.plan.throttle.is_some() && is_throttled == world.is_healed() {
+            is_throttled ^= set_throttle(world, world.plan.throttle.filter(|_| !is_throttled));
+        }
+        match world.phase.get() {
+            Phase::Starting => {}
+            Phase::Healed => repair_partitions(world),
+            _ if world.plan.trims && one_in(4) => trim(world),
+            _ if one_in(3) => write_metadata(world, round),
+            _ => {}
+        }
     }
-
-    pub(super) fn healed(&mut self) {
-        self.after_healing = self.next_note + 1;
-    }
 }
 
-/// Returns the effective minimum: the topic config, else the cluster default, else the static
-/// config.
-pub(super) fn min_isr_of(image: &MetadataImage, topic: &TopicImage, started_with: usize) -> usize {
-    let cluster = || image.configs(&ConfigResource::Broker(None))?.get(MIN_ISR_KEY);
-    let set = topic.configs.get(MIN_ISR_KEY).or_else(cluster);
-    set.and_then(|value| value.parse().ok()).unwrap_or(started_with).max(1)
-}
-
-/// Returns defaults and per-group overrides, mirroring `broker::group::settings`.
-pub(super) fn configs(image: &MetadataImage, migration: Migration) -> Arc<ConsumerConfigs> {
-    let all = ConsumerSettings {
-        session_timeout_ms: 1_200,
-        session_timeouts_ms: 100..=60_000,
-        heartbeat_interval_ms: 250,
-        heartbeat_intervals_ms: 100..=1_000,
-        assignment_interval_ms: 100,
-        migration,
-        ..ConsumerSettings::default()
+fn reconcile_voters(world: &World) {
+    let (image, desired) = (world.image(), world.desired_voters.borrow().clone());
+    let Some(voters) = world.checker.borrow().voters.clone() else { return };
+    let registered = |id: usize| {
+        let broker = image.broker(id as i32).filter(|_| world.machines[id].is_serving.get())?;
+        Some(Voter { id: broker.id, directory_id: broker.directory_id })
     };
-    let own = |group| {
-        let name = group_name(group);
-        let set = image.configs(&ConfigResource::Group(name.to_string()))?;
-        let ms = |key: &str| set.get(key)?.parse().ok();
-        let own = GroupConfigs {
-            session_timeout_ms: ms(SESSION),
-            assignment_interval_ms: ms(INTERVAL),
-            ..GroupConfigs::default()
-        };
-        Some((name, own))
+    let has_new_disk = |voter: &Voter| {
+        let current = registered(voter.id as usize).filter(|_| !voter.directory_id.is_zero());
+        current.is_some_and(|current| current != *voter)
     };
-    let groups: HashMap<_, _> = (0..2).filter_map(own).collect();
-    Arc::new(ConsumerConfigs { all, groups })
+    let mut missing = desired.iter().filter(|id| voters.directory(**id as i32).is_none());
+    let replaced = voters.iter().find(has_new_disk);
+    let surplus = voters.iter().find(|voter| !desired.contains(&(voter.id as usize)));
+    if let (None, Some(voter)) = (replaced, missing.find_map(|id| registered(*id))) {
+        let request = AddRaftVoterRequest {
+            cluster_id: None,
+            timeout_ms: TIMEOUT_MS,
+            voter_id: voter.id,
+            voter_directory_id: voter.directory_id,
+            ..Default::default()
+        };
+        send(world, 0, &request);
+    } else if let Some(Voter { id: voter_id, directory_id }) = replaced.or(surplus) {
+        let voter_directory_id = directory_id;
+        send(world, 0, &RemoveRaftVoterRequest { cluster_id: None, voter_id, voter_directory_id });
+    }
 }
 
-pub(super) fn streams_configs() -> Arc<StreamsConfigs> {
-    let all = StreamsSettings {
-        session_timeout_ms: 1_200,
-        heartbeat_interval_ms: 250,
-        assignment_interval_ms: 100,
-        initial_rebalance_delay_ms: 100,
-        ..StreamsSettings::default()
-    };
-    Arc::new(StreamsConfigs { all, groups: HashMap::new() })
+/// Replaces a voter with the spare controller.
+pub(super) fn change_voters(world: &World) {
+    if world.plan.controllers > VOTERS && voters_are_healthy(world) {
+        world.count("voter changes");
+        let spare = fastrand::usize(..world.plan.controllers);
+        world.desired_voters.replace((0..=VOTERS).filter(|id| *id != spare).collect());
+    }
 }
 
-impl World {
-    /// Sends a call to the controller or a random node.
-    pub(super) fn ask(&mut self, call: Call) -> u64 {
-        self.admin.next_id += 1;
-        let id = self.admin.next_id;
-        let anybody = self.random.usize(..self.machines.len());
-        let to = match self.random.u8(..10) {
-            0 => anybody,
-            _ => self.controller().unwrap_or(anybody),
+fn create_topics(world: &World) {
+    let (plan, image) = (&world.plan, world.image());
+    for (name, partitions) in plan.topics().filter(|(name, _)| image.topic(name).is_none()) {
+        let config = |name: &str, value: String| creation::CreatableTopicConfig {
+            name: Str::copy(name),
+            value: Some(value.into()),
         };
-        if let Call::Note(number) = &call {
-            self.admin.notes.insert(id, *number);
+        let is_unclean = plan.scenario == Scenario::AnyLeader;
+        let mut configs = vec![
+            config("retention.bytes", plan.retention_bytes.to_string()),
+            config("unclean.leader.election.enable", is_unclean.to_string()),
+            config("leader.replication.throttled.replicas", "*".to_owned()),
+            config("follower.replication.throttled.replicas", "*".to_owned()),
+        ];
+        // Otherwise the topic inherits the brokers' static config.
+        if fastrand::bool() {
+            configs.push(config("min.insync.replicas", plan.min_isr.to_string()));
         }
-        let from = self.admin_address();
-        self.send(from, to, Message::Call { id, call });
-        id
-    }
-
-    pub(super) fn admin_hears(&mut self, message: Message) -> Result<(), String> {
-        if let Message::Reply { id, reply } = message {
-            self.say(|| format!("the administrator's {id}: {reply:?}"));
-        }
-        Ok(())
-    }
-
-    pub(super) fn note(&mut self) -> Result<(), String> {
-        let delay = self.random.u64(5..=self.plan.note_every_ms.max(6));
-        self.at(delay, Event::Note);
-        self.admin.next_note += 1;
-        self.ask(Call::Note(self.admin.next_note));
-        Ok(())
-    }
-
-    pub(super) fn admin_acts(&mut self) -> Result<(), String> {
-        let delay = self.random.u64(60..250);
-        self.at(delay, Event::Admin);
-        let newest = self.checker.metadata.newest();
-        let is_missing = |topic: &&str| newest.is_none_or(|image| image.topic(topic).is_none());
-        let missing: Vec<String> = self.plan.topics().filter(is_missing).map(Into::into).collect();
-        if !missing.is_empty() {
-            self.create_topics(&missing.iter().map(String::as_str).collect::<Vec<_>>());
-        }
-        if self.is_lost_empty() {
-            self.ask(Call::DeleteTopic(CHURN_TOPIC.to_owned()));
-        }
-        if self.plan.trims && self.random.u8(..12) == 0 {
-            self.delete_some();
-        }
-        if self.healed {
-            self.restore_minimum();
-            self.elect_where_nothing_was();
-            self.evacuate();
-        }
-        self.repair_voters()
-    }
-
-    /// Deletes a partition's oldest records, all committed ones, or more (which is rejected).
-    fn delete_some(&mut self) {
-        let index = self.random.i32(0..self.plan.data_partitions);
-        let Some(topic) = self.checker.metadata.newest().and_then(|image| image.topic(DATA_TOPIC))
-        else {
-            return;
+        let topic = creation::CreatableTopic {
+            name: Str::copy(name),
+            num_partitions: if name == CHURN_TOPIC { fastrand::i32(1..3) } else { partitions },
+            replication_factor: plan.replication_factor as i16,
+            assignments: Vec::new(),
+            configs,
         };
-        let Some(of) = topic.partition(index) else { return };
-        let (key, leader_epoch) = ((topic.id, index), of.leader_epoch);
-        let Ok(leader) = usize::try_from(of.leader) else { return };
-        let end = self.checker.end_of(key);
-        let before = match self.random.u8(..3) {
-            0 => end + self.random.i64(0..20),
-            1 => end,
-            _ => self.random.i64(0..=end),
-        };
-        let from = self.admin_address();
-        self.send(from, leader, Message::DeleteRecords { key, leader_epoch, before });
+        let topics = vec![topic];
+        send(
+            world,
+            7,
+            &CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false },
+        );
     }
-
-    pub(super) fn create_topics(&mut self, missing: &[&str]) {
-        let churns = missing.contains(&CHURN_TOPIC);
-        let churn_partitions = if churns { self.random.i32(1..=CHURN_PARTITIONS) } else { 0 };
-        let all = self.brokers();
-        let mut assign = |count: i32| -> Vec<Vec<i32>> {
-            (0..count)
-                .map(|_| {
-                    let mut replicas = all.clone();
-                    self.random.shuffle(&mut replicas);
-                    replicas.truncate(self.plan.replication_factor);
-                    replicas
-                })
-                .collect()
-        };
-        let topics = missing.iter().map(|name| {
-            let partitions = match *name {
-                DATA_TOPIC => assign(self.plan.data_partitions),
-                CHURN_TOPIC => assign(churn_partitions),
-                _ => assign(1),
-            };
-            ((*name).to_owned(), partitions)
-        });
-        let topics = topics.collect();
-        let min_isr = self.plan.topics_say_min_isr.then_some(self.plan.min_isr);
-        let any_leader = self.plan.takes_any_leader();
-        // Replicas can only be assigned to live brokers.
-        let newest = self.checker.metadata.newest();
-        if newest.is_some_and(|image| self.brokers().iter().all(|id| image.broker(*id).is_some())) {
-            self.ask(Call::CreateTopics { topics, min_isr, any_leader });
+    // Looking for a coordinator creates its topic.
+    for (key_type, topic) in (0..).zip(internal_topics(world)) {
+        if image.topic(topic).is_none() {
+            let key = Str::copy("any");
+            send(world, 3, &FindCoordinatorRequest { key, key_type, ..Default::default() });
         }
     }
+}
 
-    /// Moves leadership away from `brokers`.
-    pub(super) fn drain(&mut self, brokers: Vec<i32>) {
-        if !self.healed {
-            self.ask(Call::Drain(brokers));
-        }
+pub(super) fn internal_topics(world: &World) -> impl Iterator<Item = &'static str> + use<> {
+    let transactions = (world.plan.transactional_ids > 0).then_some(TRANSACTIONS_TOPIC);
+    [OFFSETS_TOPIC].into_iter().chain(transactions)
+}
+
+/// Returns whether the change was acknowledged.
+fn set_configs(world: &World, resource: (i8, &str), values: &[(&str, u64)]) -> bool {
+    let configs = values.iter().map(|(name, value)| configs::AlterableConfig {
+        name: Str::copy(name),
+        config_operation: 0,
+        value: Some(value.to_string().into()),
+    });
+    let resources = vec![configs::AlterConfigsResource {
+        resource_type: resource.0,
+        resource_name: Str::copy(resource.1),
+        configs: configs.collect(),
+    }];
+    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+    send(world, 1, &request).is_some_and(|response| response.responses[0].error_code == 0)
+}
+
+/// Checks that an acknowledged change of the metadata is committed.
+fn write_metadata(world: &World, round: u32) {
+    let group = format!("config-{round}");
+    if set_configs(world, (GROUP_RESOURCE, &group), &[("consumer.session.timeout.ms", 2_000)]) {
+        world.count("metadata writes");
+        let is_committed = world.image().configs(&ConfigResource::Group(group.clone())).is_some();
+        assert!(is_committed, "the config of {group} is acknowledged, but not committed");
     }
+}
 
-    pub(super) fn all_but(&self, machine: usize) -> Vec<i32> {
-        (0..self.machines.len() as i32).filter(|id| *id != machine as i32).collect()
+fn set_throttle(world: &World, bytes_per_second: Option<u64>) -> bool {
+    let rate = bytes_per_second.unwrap_or(1 << 40);
+    let rates = [
+        ("leader.replication.throttled.rate", rate),
+        ("follower.replication.throttled.rate", rate),
+    ];
+    set_configs(world, (BROKER_RESOURCE, ""), &rates)
+}
+
+pub(super) fn set_min_isr(world: &World, min_isr: usize) {
+    set_configs(world, (TOPIC_RESOURCE, DATA_TOPIC), &[("min.insync.replicas", min_isr as u64)]);
+}
+
+pub(super) fn change_min_isr(world: &World) {
+    world.count("min ISR changes");
+    let min_isr = fastrand::usize(world.plan.lowest_min_isr..=3) as u64;
+    let resource = pick(&[(TOPIC_RESOURCE, DATA_TOPIC), (BROKER_RESOURCE, "")]);
+    set_configs(world, resource, &[("min.insync.replicas", min_isr)]);
+}
+
+pub(super) fn change_transaction_version(world: &World) {
+    let level = fastrand::i16(1..=2);
+    let feature_updates = vec![features::FeatureUpdateKey {
+        feature: Str::copy("transaction.version"),
+        max_version_level: level,
+        upgrade_type: if level == 1 { 2 } else { 1 },
+        ..Default::default()
+    }];
+    let request =
+        UpdateFeaturesRequest { timeout_ms: TIMEOUT_MS, feature_updates, validate_only: false };
+    send(world, 1, &request);
+}
+
+fn set_replicas(world: &World, topic: &str, partition_index: i32, replicas: Option<Vec<i32>>) {
+    let partitions = vec![reassignments::ReassignablePartition { partition_index, replicas }];
+    let topics = vec![reassignments::ReassignableTopic { name: Str::copy(topic), partitions }];
+    let request =
+        AlterPartitionReassignmentsRequest { timeout_ms: TIMEOUT_MS, topics, ..Default::default() };
+    send(world, 0, &request);
+}
+
+fn random_partition(world: &World) -> Option<(Str, i32)> {
+    let image = world.image();
+    let topics = image.topics().iter();
+    let partitions =
+        topics.flat_map(|topic| topic.iter().map(|(index, _)| (topic.name.clone(), index)));
+    fastrand::choice(partitions.collect::<Vec<_>>())
+}
+
+/// Starts, changes or cancels a reassignment.
+pub(super) fn reassign(world: &World) {
+    let Some((topic, index)) = random_partition(world) else { return };
+    let mut replicas: Vec<i32> = (0..world.machines.len() as i32).collect();
+    fastrand::shuffle(&mut replicas);
+    replicas.truncate(world.plan.replication_factor);
+    world.count("reassignments");
+    set_replicas(world, &topic, index, Some(replicas).filter(|_| !one_in(6)));
+}
+
+fn request_election(world: &World, election_type: i8, topic: &str, index: i32) {
+    let partitions =
+        elections::TopicPartitions { topic: Str::copy(topic), partitions: vec![index] };
+    let topic_partitions = Some(vec![partitions]);
+    send(
+        world,
+        2,
+        &ElectLeadersRequest { election_type, topic_partitions, timeout_ms: TIMEOUT_MS },
+    );
+}
+
+/// Makes a replica the preferred leader, and elects it.
+pub(super) fn move_leader(world: &World, topic: &str, index: i32, leader: usize) {
+    let Some((_, partition)) = world.partition(topic, index) else { return };
+    let mut replicas = partition.replicas.to_vec();
+    replicas.sort_by_key(|id| *id != leader as i32);
+    if !partition.is_reassigning() {
+        set_replicas(world, topic, index, Some(replicas));
+        request_election(world, PREFERRED_ELECTION, topic, index);
     }
+}
 
-    /// Returns the brokers that are not permanently lost.
-    pub(super) fn brokers(&self) -> Vec<i32> {
-        (0..self.plan.machines).filter(|id| !self.is_gone(*id)).map(|id| id as i32).collect()
+pub(super) fn elect(world: &World) {
+    if let Some((topic, index)) = random_partition(world) {
+        move_leader(world, &topic, index, fastrand::usize(..world.machines.len()));
     }
+}
 
-    /// Reassigns a permanently lost machine's partitions, one at a time.
-    pub(super) fn evacuate(&mut self) {
-        let Some(gone) = self.absent.filter(|machine| self.is_gone(*machine)) else { return };
-        let Some(image) = self.checker.metadata.newest() else { return };
-        let has_some = image.topics().iter().find_map(|topic| {
-            let stays = |of: &PartitionImage| of.target_replicas().contains(&(gone as i32));
-            let (partition, of) = topic.iter().find(|(_, of)| stays(of))?;
-            Some((topic.name.to_string(), partition, of.target_replicas()))
-        });
-        let Some((topic, partition, mut replicas)) = has_some else { return };
-        replicas.retain(|id| *id != gone as i32);
-        let others = self.brokers().into_iter().filter(|id| !replicas.contains(id));
-        let other = others.min();
-        replicas.extend(other);
-        let replicas = Some(replicas);
-        self.ask(Call::Reassign(Reassignment { topic, partition, replicas }));
+/// Moves the group coordinator, and waits until the members have heard from the new one.
+pub(super) fn move_coordinator(world: &World) {
+    let Some((_, partition)) = world.partition(OFFSETS_TOPIC, 0) else { return };
+    if let Some(next) = partition.isr.iter().find(|id| **id != partition.leader) {
+        move_leader(world, OFFSETS_TOPIC, 0, *next as usize);
+        sleep_ms(800);
     }
+}
 
-    fn any_partition(&mut self) -> (String, i32) {
-        match self.random.i32(0..=self.plan.lanes()) {
-            0 => (OFFSETS_TOPIC.to_owned(), 0),
-            lane => {
-                let (topic, index) = self.plan.lane(lane - 1);
-                (topic.to_owned(), index)
+pub(super) fn elect_uncleanly(world: &World) {
+    let index = fastrand::i32(0..world.plan.data_partitions);
+    if world.plan.unclean && world.last(200) {
+        request_election(world, UNCLEAN_ELECTION, DATA_TOPIC, index);
+    }
+}
+
+/// Replaces the replicas of a lost machine, and elects a leader for a partition that has never
+/// committed a record and has lost its eligible replicas.
+fn repair_partitions(world: &World) {
+    let lost = world.lost_machine.get().map(|id| id as i32);
+    let image = world.image();
+    for topic in image.topics().iter() {
+        for (index, partition) in topic.iter() {
+            if lost.is_some_and(|lost| partition.replicas.contains(&lost)) {
+                let others = (0..world.machines.len() as i32).filter(|id| Some(*id) != lost);
+                let replicas = others.take(world.plan.replication_factor).collect();
+                set_replicas(world, &topic.name, index, Some(replicas));
+            }
+            let is_empty = world.checker.borrow().committed_end((topic.id, index)) == 0;
+            if partition.leader < 0 && is_empty {
+                request_election(world, UNCLEAN_ELECTION, &topic.name, index);
             }
         }
     }
+}
 
-    /// Starts or cancels a reassignment.
-    pub(super) fn reassign(&mut self) {
-        let (topic, partition) = self.any_partition();
-        let mut all: Vec<i32> = (0..self.plan.machines as i32).collect();
-        self.random.shuffle(&mut all);
-        all.truncate(self.plan.replication_factor);
-        let replicas = (self.random.u8(..4) > 0).then_some(all);
-        self.say(|| format!("{topic}-{partition} shall be on {replicas:?}"));
-        self.report.reassignments += 1;
-        self.ask(Call::Reassign(Reassignment { topic, partition, replicas }));
+/// Deletes the churn topic. Sometimes it is recreated before the brokers notice.
+pub(super) fn delete_topic(world: &World) {
+    let Some(((topic_id, _), _)) = world.partition(CHURN_TOPIC, 0) else { return };
+    world.count("deleted topics");
+    let topics = vec![deletion::DeleteTopicState { name: None, topic_id }];
+    send(world, 6, &DeleteTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() });
+    if fastrand::bool() {
+        create_topics(world);
     }
+}
 
-    pub(super) fn elect(&mut self) {
-        let call = match self.random.u8(..3) {
-            0 => Call::Elect { partitions: vec![self.any_partition()], unclean: false },
-            1 => Call::Balance,
-            _ => Call::Drain(vec![self.random.i32(0..self.plan.machines as i32)]),
-        };
-        self.ask(call);
+pub(super) fn add_partition(world: &World) {
+    let count = world.image().topic(CHURN_TOPIC).map_or(i32::MAX, |t| t.partitions.len() as i32);
+    if count < CHURN_PARTITIONS {
+        world.count("added partitions");
+        let name = Str::copy(CHURN_TOPIC);
+        let topics =
+            vec![growth::CreatePartitionsTopic { name, count: count + 1, assignments: None }];
+        let request =
+            CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: false };
+        send(world, 3, &request);
     }
+}
 
-    /// Requests an unclean leader election.
-    pub(super) fn elect_uncleanly(&mut self) {
-        let newest = self.checker.metadata.newest().filter(|_| self.plan.unclean);
-        let Some(topic) = newest.and_then(|image| image.topic(DATA_TOPIC)) else { return };
-        let leaderless = topic.iter().find(|(_, of)| of.leader < 0).map(|(index, _)| index);
-        let Some(partition) = leaderless else { return };
-        self.say(|| format!("{DATA_TOPIC}-{partition} shall have any leader"));
-        self.checker.elections.ask_for_any((topic.id, partition));
-        let partitions = vec![(DATA_TOPIC.to_owned(), partition)];
-        self.ask(Call::Elect { partitions, unclean: true });
-    }
-
-    /// Elects any leader for a partition that lost its only in-sync disk before committing
-    /// anything.
-    pub(super) fn elect_where_nothing_was(&mut self) {
-        let Some(image) = self.checker.metadata.newest() else { return };
-        let partitions = image.topics().iter().flat_map(|topic| {
-            topic.iter().map(move |(index, of)| ((topic.id, index), topic.name.to_string(), of))
-        });
-        let mut lost = partitions.filter(|(key, _, of)| {
-            let mut heirs = of.isr.iter().chain(of.elr.iter()).chain(of.last_known_elr.iter());
-            of.leader < 0 && heirs.next().is_none() && self.checker.end_of(*key) == 0
-        });
-        let found = lost.next().map(|(key, topic, _)| (key, topic));
-        drop(lost);
-        let Some((key, topic)) = found else { return };
-        self.say(|| format!("{topic}-{} never had anything, and shall have any leader", key.1));
-        self.checker.elections.ask_for_first(key);
-        self.ask(Call::Elect { partitions: vec![(topic, key.1)], unclean: true });
-    }
-
-    /// Unregisters a broker, which then returns with its old disk or a new one.
-    pub(super) fn unregister(&mut self, victim: usize) {
-        if !self.is_spare(victim) {
-            return;
-        }
-        let longest = if self.random.bool() {
-            self.replace_disk(victim, 4_000);
-            2_000
-        } else {
-            1
-        };
-        let delay = self.random.u64(0..longest);
-        self.at(delay, Event::Unregister(victim));
-        self.and_others(victim);
-    }
-
-    /// Sends the request unless the cluster has been healed.
-    pub(super) fn unregister_now(&mut self, victim: usize) {
-        if !self.healed {
-            self.say(|| format!("{victim} shall be unregistered"));
-            self.report.unregistered += 1;
-            let newest = self.checker.metadata.newest();
-            let epoch = newest.and_then(|image| Some(image.broker(victim as i32)?.epoch));
-            self.machines[victim].unregistered_in = epoch;
-            self.ask(Call::Unregister(victim as i32));
+/// Stops a broker and unregisters it. It later registers again.
+pub(super) fn unregister(world: &World, id: usize) {
+    if world.machines[id].is_serving.get() && world.is_redundant(id) {
+        world.count("unregistrations");
+        world.machines[id].has_lost_data.set(true);
+        world.stop(id, Crash::Process, fastrand::u64(1_200..3_000), |_| {});
+        sleep_ms(200);
+        if let Some(controller) = world.controller() {
+            Client::default().call(
+                controller,
+                0,
+                &UnregisterBrokerRequest { broker_id: id as i32 },
+            );
         }
     }
+}
 
-    /// Changes the minimum for a topic, for the cluster, or in the static broker config.
-    pub(super) fn change_minimum(&mut self) {
-        let most = self.plan.replication_factor;
-        let minimum = self.random.usize(self.plan.least_min_isr.min(most)..=most);
-        let resource = match self.random.u8(..4) {
-            0 => return self.roll_minimum(minimum),
-            1 => ConfigResource::Broker(None),
-            2 => ConfigResource::Topic(OFFSETS_TOPIC.to_owned()),
-            _ => ConfigResource::Topic(DATA_TOPIC.to_owned()),
-        };
-        let unset = self.random.u8(..4) == 0;
-        self.set_minimum(resource, (!unset).then_some(minimum));
-    }
-
-    /// Sets the data topic's minimum during the fault phase.
-    pub(super) fn data_minimum(&mut self, minimum: usize) {
-        if !self.healed {
-            self.set_minimum(ConfigResource::Topic(DATA_TOPIC.to_owned()), Some(minimum));
-        }
-    }
-
-    pub(super) fn set_minimum(&mut self, resource: ConfigResource, minimum: Option<usize>) {
-        let value = minimum.map(|minimum| minimum.to_string());
-        self.say(|| format!("{MIN_ISR_KEY} of {resource:?} shall be {value:?}"));
-        self.report.minimums += 1;
-        self.ask(Call::Configure { resource, key: MIN_ISR_KEY, value });
-    }
-
-    fn roll_minimum(&mut self, minimum: usize) {
-        self.say(|| format!("brokers are started with {MIN_ISR_KEY}={minimum} from now on"));
-        self.report.minimums += 1;
-        self.started_with = minimum;
-        for machine in 0..self.machines.len() {
-            self.at(machine as u64 * ROLL_MS, Event::Restart(machine));
-        }
-    }
-
-    /// Restores the initial minimum after healing, so that permanently lost brokers do not block
-    /// writes.
-    pub(super) fn restore_minimum(&mut self) {
-        let Some(image) = self.checker.metadata.newest() else { return };
-        let minimum = self.plan.min_isr;
-        let wanted = minimum.to_string();
-        let topics = image.topics().iter();
-        let differs = |topic: &&Arc<TopicImage>| topic.configs.get(MIN_ISR_KEY) != Some(&wanted);
-        let changed = topics.filter(differs).map(|topic| topic.name.to_string()).next();
-        if let Some(name) = changed {
-            self.set_minimum(ConfigResource::Topic(name), Some(minimum));
-        }
-    }
-
-    /// Deletes the topic, which is recreated immediately or soon after.
-    pub(super) fn delete_topic(&mut self) {
-        let newest = self.checker.metadata.newest();
-        if !self.plan.churns || newest.is_none_or(|image| image.topic(CHURN_TOPIC).is_none()) {
-            return;
-        }
-        self.ask(Call::DeleteTopic(CHURN_TOPIC.to_owned()));
-        if self.random.bool() {
-            self.create_topics(&[CHURN_TOPIC]);
-        }
-    }
-
-    /// Returns whether an empty partition lost its only live replica just after creation. It can
-    /// never elect a leader, so the topic must be recreated.
-    pub(super) fn is_lost_empty(&self) -> bool {
-        let newest = self.checker.metadata.newest();
-        let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
-        topic.is_some_and(|topic| {
-            topic.iter().any(|(index, of)| {
-                let mut heirs = of.isr.iter().chain(of.elr.iter());
-                let nobody = of.leader < 0 && heirs.all(|id| self.is_gone(*id as usize));
-                nobody && self.checker.end_of((topic.id, index)) == 0
-            })
-        })
-    }
-
-    /// Adds a partition, with automatic or manual replica assignment.
-    pub(super) fn add_partition(&mut self) {
-        let newest = self.checker.metadata.newest();
-        let topic = newest.and_then(|image| image.topic(CHURN_TOPIC));
-        let Some(have) = topic.map(|topic| topic.partitions.len() as i32) else { return };
-        if !self.plan.churns || have >= CHURN_PARTITIONS {
-            return;
-        }
-        let mut all: Vec<i32> = (0..self.plan.machines as i32).collect();
-        self.random.shuffle(&mut all);
-        all.truncate(self.plan.replication_factor);
-        let assignments = self.random.bool().then(|| vec![all]);
-        let topic = CHURN_TOPIC.to_owned();
-        self.ask(Call::AddPartitions(MorePartitions { topic, count: have + 1, assignments }));
-    }
-
-    /// Returns the topics in a request to the newest controller whose deletion is committed. A
-    /// deposed controller may still report unchanged state.
-    pub(super) fn gone_topics(&self, controller: usize, call: &Call) -> Vec<Uuid> {
-        let Call::Alter { changes, .. } = call else { return Vec::new() };
-        if self.controller() != Some(controller) {
-            return Vec::new();
-        }
-        let Some(image) = self.checker.metadata.newest() else { return Vec::new() };
-        let ids = changes.iter().map(|change| change.topic_id);
-        ids.filter(|id| image.topic_by_id(id).is_none()).collect()
-    }
-
-    /// Returns whether a machine is a current or desired voter.
-    pub(super) fn votes(&self, machine: usize) -> bool {
-        machine < self.plan.controllers
-    }
-
-    fn wanted_voters(&self) -> impl Iterator<Item = Voter> + Clone {
-        self.voters.iter().map(|machine| self.machines[*machine].replica())
-    }
-
-    /// Returns whether every leader has the desired voter set committed and no change is pending.
-    pub(super) fn voters_are_whole(&self) -> bool {
-        let active = self.machines.iter().filter_map(|machine| machine.process.as_ref());
-        let mut active = active.map(|process| &process.quorum).filter(|node| node.is_active());
-        self.controller().is_some()
-            && Arc::strong_count(&self.voter_requests) == 1
-            && active.all(|node| {
-                // An uncommitted voter set is already in effect, but may be lost with the leader's
-                // disk.
-                node.committed_voters().is_some_and(|voters| {
-                    voters == node.voters()
-                        && self.wanted_voters().all(|voter| voters.contains(voter))
-                        && voters.len() == self.voters.len()
-                })
-            })
-    }
-
-    /// Moves the voter set one step toward the desired set.
-    pub(super) fn repair_voters(&mut self) -> Result<(), String> {
-        let Some(leader) = self.controller() else { return Ok(()) };
-        if self.voters_are_whole() {
-            return Ok(());
-        }
-        let Some(process) = &self.machines[leader].process else { return Ok(()) };
-        let voters = process.quorum.voters();
-        let missing = self.wanted_voters().find(|voter| voters.directory(voter.id).is_none());
-        let is_wanted = |of: &Voter| {
-            self.wanted_voters().any(|wanted| wanted.id == of.id && voters.contains(wanted))
-        };
-        // Remove voters with lost disks first: the others may be needed for a majority.
-        let has_disk = |of: &Voter| self.machines[of.id as usize].replica() == *of;
-        let old = voters.iter().filter(|of| !is_wanted(of)).min_by_key(has_disk);
-        match (old, missing) {
-            (Some(old), _) => self.ask_for_voters(leader, VoterChange::Remove(old)),
-            (None, Some(missing)) => self.ask_for_voters(leader, VoterChange::Add(missing)),
-            (None, None) => Ok(()),
-        }
-    }
-
-    fn ask_for_voters(&mut self, leader: usize, change: VoterChange) -> Result<(), String> {
-        if self.machines[leader].paused_until > self.now() {
-            return Ok(());
-        }
-        self.say(|| format!("the administrator asks {leader}: {change:?}"));
-        let unanswered = Arc::clone(&self.voter_requests);
-        let done = ChangeDone::new(move |_| drop(unanswered));
-        self.hand_in(leader, vec![Input::ChangeVoters { change, done }])
-    }
-
-    /// Permanently replaces a voter, or requests a change that would lose the majority: adding a
-    /// node that never votes, or removing a required voter.
-    pub(super) fn change_voters(&mut self) -> Result<(), String> {
-        let spare = (0..self.plan.controllers).find(|machine| !self.voters.contains(machine));
-        match spare {
-            Some(spare) if self.random.bool() && self.voters_are_whole() => {
-                let leaves = self.random.usize(..self.voters.len());
-                self.say(|| format!("{spare} shall vote, and {} no more", self.voters[leaves]));
-                self.voters[leaves] = spare;
-                self.repair_voters()
-            }
-            _ => self.ask_for_wrong_voters(),
-        }
-    }
-
-    /// Requests a change that the quorum should reject. A harmless accepted change is soon
-    /// reverted.
-    pub(super) fn ask_for_wrong_voters(&mut self) -> Result<(), String> {
-        let Some(leader) = self.controller() else { return Ok(()) };
-        let brokers = self.plan.controllers..self.plan.machines;
-        if !brokers.is_empty() && self.random.bool() {
-            let broker = self.random.usize(brokers);
-            let replica = self.machines[broker].replica();
-            return self.ask_for_voters(leader, VoterChange::Add(replica));
-        }
-        let Some(process) = &self.machines[leader].process else { return Ok(()) };
-        let alive = |voter: &Voter| {
-            let machine = self.machines.get(voter.id as usize);
-            voter.id != leader as i32 && machine.is_some_and(|machine| machine.process.is_some())
-        };
-        let Some(voter) = process.quorum.voters().iter().find(alive) else { return Ok(()) };
-        self.ask_for_voters(leader, VoterChange::Remove(voter))
-    }
-
-    /// Permanently loses a machine and replaces it as a voter if possible. The administrator may
-    /// first try to remove the wrong voter.
-    pub(super) fn loses_permanently(&mut self, machine: usize) {
-        self.say(|| format!("{machine} is permanently lost"));
-        self.lose_messages_of(machine);
-        self.voters.retain(|voter| *voter != machine);
-        let others = (0..self.plan.controllers).filter(|other| *other != machine);
-        let spare = others.into_iter().find(|other| !self.voters.contains(other));
-        self.voters.extend(spare.filter(|_| self.voters.len() < VOTERS));
-        if self.random.bool() {
-            self.at(20, Event::WrongVoters);
-        }
-    }
-
-    /// Sets or clears a group's timing overrides.
-    pub(super) fn change_group(&mut self, group: usize) {
-        let draw = self.random.usize(..4);
-        let (key, value) = match draw {
-            0 => (SESSION, Some(SHORTEST_SESSION_MS)),
-            1 => (INTERVAL, Some(600)),
-            2 => (SESSION, None),
-            _ => (INTERVAL, None),
-        };
-        let resource = ConfigResource::Group(group_name(group).to_string());
-        let value = value.map(|ms| ms.to_string());
-        self.say(|| format!("{key} of {resource:?} shall be {value:?}"));
-        self.ask(Call::Configure { resource, key, value });
-    }
+/// Deletes the oldest records of a partition, or tries to delete uncommitted ones.
+fn trim(world: &World) {
+    let partition_index = fastrand::i32(0..world.plan.data_partitions);
+    let Some((key, _)) = world.partition(DATA_TOPIC, partition_index) else { return };
+    let Some(leader) = world.leader(DATA_TOPIC, partition_index) else { return };
+    let Some(end) = world.checker.borrow().log_end(leader, key) else { return };
+    let offset = pick(&[-1, end, (end - 10).max(0)]);
+    let partitions = vec![trimming::DeleteRecordsPartition { partition_index, offset }];
+    let topics = vec![trimming::DeleteRecordsTopic { name: Str::copy(DATA_TOPIC), partitions }];
+    Client::default().call(leader, 2, &DeleteRecordsRequest { topics, timeout_ms: 100 });
 }

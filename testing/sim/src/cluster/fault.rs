@@ -19,6 +19,8 @@ pub(super) enum Fault {
     PowerAndDisk,
     /// A machine loses power between two disk calls.
     PowerInCall,
+    /// All or half of the machines lose power at the instant of a commit.
+    PowerAtCommit,
     /// A group of machines is partitioned from the rest.
     Split,
     /// A machine loses inbound or outbound traffic.
@@ -31,11 +33,11 @@ pub(super) enum Fault {
     /// A machine restarts with an old copy of its disk.
     OldDisk,
     /// The metadata directory is emptied, but the disk's identity file remains.
-    EmptiedFolder,
+    RemovedMetadata,
     /// A stopped broker's partition directories are removed, as the corrupt-log error advises.
-    RemovedFolders,
+    RemovedPartitions,
     /// A follower loses its disk while its message is in flight.
-    Ambush,
+    StaleFollowerRequest,
     FullDisk,
     /// Writes are lost and the next sync fails.
     FailedSync,
@@ -49,47 +51,60 @@ pub(super) enum Fault {
     Elect,
     /// An unclean leader election is requested.
     Unclean,
-    /// The controller resigns or transfers leadership.
+    /// The controller resigns.
     Resign,
     /// A topic is deleted and possibly recreated immediately.
     Delete,
     AddPartition,
     /// `min.insync.replicas` changes for a topic, for the cluster, or in the static config.
-    Minimum,
+    MinIsr,
     /// A broker is unregistered and then rejoins.
     Unregister,
     /// The voter set changes.
     Voters,
+    /// The feature `transaction.version` is raised or lowered.
+    TransactionVersion,
     /// A broker applies metadata late and may miss an entire leader epoch.
-    Behind,
+    MetadataLag,
     /// A leader's stale controller request is redelivered.
-    Echo,
+    StaleIsrChange,
     /// Leadership passes briefly to a replica with unreplicated records.
-    Heir,
+    InterimLeader,
     /// A leader is isolated from its followers and dies as the only ISR member.
-    Alone,
+    IsolatedLeader,
 }
 
 impl Scenario {
     /// Returns relative fault weights. Each scenario mixes in faults that aggravate its main ones.
-    pub(super) fn faults(self) -> &'static [(Fault, u32)] {
+    pub(super) fn faults(self) -> &'static [(Fault, usize)] {
         match self {
-            Scenario::Kills => {
-                &[(Kill, 8), (KillInCall, 2), (Elect, 1), (Minimum, 2), (Alone, 2), (Unclean, 1)]
-            }
-            Scenario::PowerLoss => {
-                &[(Power, 6), (AllPower, 2), (PowerInCall, 3), (KillInCall, 3), (Behind, 2)]
-            }
-            Scenario::Partitions => &[(Split, 4), (Cut, 4), (Kill, 1), (Minimum, 1)],
+            Scenario::Kills => &[
+                (Kill, 8),
+                (KillInCall, 2),
+                (Elect, 1),
+                (MinIsr, 2),
+                (IsolatedLeader, 2),
+                (Unclean, 1),
+            ],
+            Scenario::PowerLoss => &[
+                (Power, 5),
+                (AllPower, 1),
+                (PowerAtCommit, 3),
+                (SlowDisk, 3),
+                (PowerInCall, 3),
+                (KillInCall, 3),
+                (MetadataLag, 2),
+            ],
+            Scenario::Partitions => &[(Split, 4), (Cut, 4), (Kill, 1), (MinIsr, 1)],
             Scenario::Pauses => &[(Pause, 8), (Kill, 1)],
             Scenario::Disks => &[
                 (LostDisk, 4),
                 (OldDisk, 6),
-                (EmptiedFolder, 1),
-                (RemovedFolders, 3),
-                (Ambush, 4),
+                (RemovedMetadata, 1),
+                (RemovedPartitions, 3),
+                (StaleFollowerRequest, 4),
                 (Unregister, 2),
-                (Alone, 2),
+                (IsolatedLeader, 2),
                 (FullDisk, 2),
                 (FailedSync, 2),
                 (FailedReads, 3),
@@ -98,9 +113,9 @@ impl Scenario {
                 (Kill, 2),
             ],
             Scenario::Clocks => &[(Clock, 8), (Kill, 2), (Pause, 1)],
-            Scenario::RollingRestarts => &[(Stop, 8), (Kill, 1), (Behind, 2), (Minimum, 2)],
+            Scenario::RollingRestarts => &[(Stop, 8), (Kill, 1), (MetadataLag, 2), (MinIsr, 2)],
             Scenario::Reassignments => {
-                &[(Reassign, 8), (Kill, 2), (Split, 1), (Stop, 1), (Behind, 2)]
+                &[(Reassign, 8), (Kill, 2), (Split, 1), (Stop, 1), (MetadataLag, 2)]
             }
             Scenario::Elections => &[
                 (Elect, 5),
@@ -109,9 +124,9 @@ impl Scenario {
                 (Cut, 2),
                 (Split, 1),
                 (Pause, 1),
-                (Behind, 4),
-                (Echo, 3),
-                (Heir, 2),
+                (MetadataLag, 4),
+                (StaleIsrChange, 3),
+                (InterimLeader, 2),
             ],
             Scenario::Topics => &[
                 (Delete, 9),
@@ -122,7 +137,7 @@ impl Scenario {
                 (Pause, 2),
                 (Stop, 2),
                 (Reassign, 1),
-                (Behind, 2),
+                (MetadataLag, 2),
             ],
             Scenario::Throttles => {
                 &[(Reassign, 7), (Kill, 3), (LostDisk, 3), (Split, 1), (Stop, 1)]
@@ -139,26 +154,36 @@ impl Scenario {
                 (Stop, 2),
                 (Power, 1),
                 (Reassign, 2),
-                (Behind, 2),
+                (InterimLeader, 4),
+                (TransactionVersion, 1),
+                (MetadataLag, 2),
             ],
-            Scenario::StreamsGroups => {
-                &[(Kill, 4), (Elect, 5), (Split, 2), (Cut, 2), (Pause, 2), (Power, 1), (Behind, 2)]
-            }
+            Scenario::Groups | Scenario::StreamsGroups => &[
+                (Kill, 2),
+                (Elect, 5),
+                (InterimLeader, 6),
+                (Split, 1),
+                (Cut, 1),
+                (Pause, 1),
+                (Power, 1),
+                (MetadataLag, 1),
+            ],
             Scenario::Everything => &[
                 (Kill, 3),
                 (KillInCall, 2),
                 (Power, 2),
                 (AllPower, 1),
                 (PowerInCall, 2),
+                (PowerAtCommit, 1),
                 (Split, 3),
                 (Cut, 3),
                 (Pause, 3),
                 (Clock, 2),
                 (LostDisk, 1),
                 (OldDisk, 1),
-                (EmptiedFolder, 1),
-                (RemovedFolders, 1),
-                (Ambush, 1),
+                (RemovedMetadata, 1),
+                (RemovedPartitions, 1),
+                (StaleFollowerRequest, 1),
                 (FullDisk, 1),
                 (FailedSync, 1),
                 (FailedReads, 1),
@@ -170,13 +195,13 @@ impl Scenario {
                 (Resign, 1),
                 (Delete, 2),
                 (AddPartition, 1),
-                (Minimum, 2),
+                (MinIsr, 2),
                 (Unregister, 1),
                 (Voters, 1),
-                (Behind, 2),
-                (Echo, 1),
-                (Heir, 1),
-                (Alone, 1),
+                (MetadataLag, 2),
+                (StaleIsrChange, 1),
+                (InterimLeader, 1),
+                (IsolatedLeader, 1),
             ],
         }
     }

@@ -1,685 +1,388 @@
-//! Injects process, disk, clock and network faults. A disk is wiped only if other replicas have its
-//! data.
-//!
-//! Targeted faults force races that random ones rarely hit:
-//!
-//! - [`Alone`] isolates a leader until it is the only ISR member. Leader eligibility (KIP-966)
-//!   depends on registrations and `min.insync.replicas`, on which leader and controller may
-//!   disagree.
-//! - [`Ambush`] delays a message until it is stale. A follower's messages must not count for a
-//!   later incarnation with an empty disk (KIP-903), and a leader's old request must not apply
-//!   after a newer one.
-//! - Delayed metadata makes a broker miss an entire leader epoch and lead again with stale follower
-//!   state.
-//! - [`Heir`] briefly elects a replica with unreplicated records. It must not serve them, because
-//!   they are later lost.
+//! Injects process, disk, clock and network faults. A disk loses data only if other replicas have it.
 
-use std::sync::Arc;
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::time::Duration;
 
 use quorum::identity::METADATA_DIR;
-use quorum::image::PartitionImage;
-use quorum::node::Input;
-use sim_disk::data_dir;
+use sim_disk::{SimDisk, data_dir};
+use sim_runtime::net::{self, Delivery, Packet};
+use sim_runtime::time::{Clock, elapsed_ms};
+use storage::Disk;
 use storage::checkpoint::{self, PartitionName};
-use storage::{Disk, DiskError};
 
-use super::event::Event;
+use super::checks::progress::{unmet_cluster_condition, voters_are_healthy};
 use super::fault::Fault;
-use super::machine::{Machine, Offline, Process};
-use super::message::{Call, Key, Message};
+use super::machine::{Command, Crash, Machine, host};
+use super::plan::Absence;
 use super::world::World;
-use super::{DATA_TOPIC, MAX_LAG_MS, Mistake, OFFSETS_TOPIC, SESSION_MS};
+use super::{
+    BROKER_SESSION_MS, DATA_TOPIC, OFFSETS_TOPIC, admin, clients, one_in, sleep_ms, trace,
+};
+use crate::bugs;
 
-/// Time without a fetch after which followers have left the ISR.
-const SHRUNK_MS: u64 = MAX_LAG_MS as u64 + 300;
+/// A temporary absence lasts long enough for a quorum election and a session timeout.
+const ABSENCE_MS: u64 = 6_000;
 
-fn remove_metadata(machine: &Machine) -> Result<(), DiskError> {
-    machine.disk.remove_dir(&data_dir().join(METADATA_DIR))?;
-    machine.disk.sync_dir(&data_dir())
-}
-
-/// Returns `false` if a log failed to open or is about to fail, since its replica then withdraws.
-pub(super) fn can_be_read(machine: &Machine) -> bool {
-    let withdraws = |process: &Process| {
-        process.withdrawing
-            || process.offline.values().any(|of| *of == Offline::Unreadable)
-            || process.partitions.values().any(|hosted| hosted.read_failed.get())
-    };
-    !machine.disk.rejects_reads() && !machine.process.as_ref().is_some_and(withdraws)
-}
-
-/// Returns the partitions with checkpointed durable records.
-fn partitions_with_records(machine: &Machine) -> Vec<PartitionName> {
-    let file = data_dir().join("recovery-point-offset-checkpoint");
-    let points = machine.disk.look(|| checkpoint::read(&machine.disk, &file)).unwrap_or_default();
-    points.into_iter().filter(|(_, offset)| *offset > 0).map(|(name, _)| name).collect()
-}
-
-fn remove_partitions(machine: &Machine, partitions: &[PartitionName]) -> Result<(), DiskError> {
-    for (topic, partition) in partitions {
-        machine.disk.remove_dir(&data_dir().join(format!("{topic}-{partition}")))?;
+/// Injects random faults until the end of the fault phase.
+pub(super) fn inject(world: &Rc<World>) {
+    let faults = world.plan.scenario.faults().iter();
+    let weighted: Vec<Fault> = faults.flat_map(|(fault, weight)| vec![*fault; *weight]).collect();
+    loop {
+        let remaining_ms = world.heal_ms.get().saturating_sub(elapsed_ms());
+        let pause_ms = fastrand::u64(20..world.plan.fault_interval_ms);
+        if remaining_ms <= pause_ms + 20 {
+            return sleep_ms(remaining_ms);
+        }
+        sleep_ms(pause_ms);
+        let fault = super::pick(&weighted);
+        world.spawn(move |world| world.apply(fault));
     }
-    machine.disk.sync_dir(&data_dir())
 }
 
-/// A leader that receives no follower fetches.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Alone {
-    leader: usize,
-    until: u64,
+/// Decides the fate of a packet during the fault phase.
+pub(super) fn disturb(world: &Rc<World>, packet: &Packet<'_>) -> Delivery {
+    let is_lossy = world.plan.scenario.has(&[Fault::Cut]);
+    match world.intercept(packet) {
+        Some(delay_ms) => Delivery::Delayed(Duration::from_millis(delay_ms)),
+        None if is_lossy && one_in(600) => Delivery::Reset,
+        None if is_lossy && one_in(150) => {
+            Delivery::Delayed(Duration::from_millis(1 << fastrand::u8(4..12)))
+        }
+        None => Delivery::Normal,
+    }
 }
 
-/// The message that triggers the fault.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ambush {
-    /// An ISR expansion request.
-    Join,
-    /// A follower fetch.
-    Fetch,
-    /// An ISR expansion request that is redelivered after the follower has left again.
-    Echo,
+/// Ends all faults. One machine may stay down.
+pub(super) fn heal(world: &Rc<World>) {
+    for machine in &world.machines {
+        machine.controls.lock().calls_until_crash = None;
+        machine.disk.borrow().fail_syncs(0);
+    }
+    if world.plan.absence == Absence::None {
+        return;
+    }
+    // A pending ISR change could leave the absent machine as the only member.
+    world.converge(unmet_cluster_condition);
+    let id = fastrand::usize(..world.machines.len());
+    if world.plan.absence == Absence::Temporary {
+        world.stop(id, Crash::Power, ABSENCE_MS, |_| {});
+        sleep_ms(ABSENCE_MS - 100);
+        let is_fenced = world.image().broker(id as i32).is_none_or(|broker| broker.fenced);
+        assert!(is_fenced, "broker {id} is silent for {ABSENCE_MS} ms, and is not fenced");
+    } else if world.is_redundant(id) && world.stop(id, Crash::Power, u64::MAX, |_| {}) {
+        world.count("lost machines");
+        world.lost_machine.set(Some(id));
+        world.desired_voters.borrow_mut().remove(&id);
+    }
 }
 
-/// The next two leaders of the group partition.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Heir {
-    first: usize,
-    second: usize,
+/// Returns the partitions with checkpointed records. The loss of others is undetectable.
+fn checkpointed_partitions(machine: &Machine) -> Vec<PartitionName> {
+    let file = data_dir().join("recovery-point-offset-checkpoint");
+    let offsets = checkpoint::read(&*machine.disk.borrow(), &file).unwrap_or_default();
+    offsets.into_iter().filter(|(_, offset)| *offset > 0).map(|(name, _)| name).collect()
+}
+
+fn remove_durably(machine: &Machine, name: &str) {
+    let disk = machine.disk.borrow();
+    let removed = disk.remove_dir(&data_dir().join(name)).and_then(|()| disk.sync_dir(&data_dir()));
+    removed.expect("the disk has just been reset");
 }
 
 impl World {
-    /// Injects a fault and schedules the next.
-    pub(super) fn fault(&mut self) -> Result<(), String> {
-        if self.healed {
-            return Ok(());
-        }
-        let delay = self.random.u64(20..self.plan.fault_every_ms);
-        self.at(delay, Event::Fault);
-        let victim = self.victim();
-        if let Some(fault) = self.draw() {
-            return self.happens(fault, victim);
-        }
-        Ok(())
-    }
-
-    fn draw(&mut self) -> Option<Fault> {
-        let faults = self.plan.scenario.faults();
-        let sum: u32 = faults.iter().map(|(_, weight)| weight).sum();
-        let mut draw = self.random.u32(..sum.max(1));
-        let drawn = faults.iter().find(|(_, weight)| match draw.checked_sub(*weight) {
-            Some(rest) => {
-                draw = rest;
-                false
-            }
-            None => true,
-        });
-        drawn.map(|(fault, _)| *fault)
-    }
-
-    fn happens(&mut self, fault: Fault, victim: usize) -> Result<(), String> {
-        let until = self.now() + self.random.u64(50..4_000);
-        let one_at_a_time = self.plan.one_at_a_time();
-        let up = self.machines[victim].process.is_some();
+    fn apply(self: &Rc<Self>, fault: Fault) {
+        let id = self.choose_target();
+        let machine = &self.machines[id];
+        let duration_ms = fastrand::u64(50..4_000);
+        trace!("{fault:?} on {id} for {duration_ms} ms");
         match fault {
-            Fault::Kill | Fault::Power => {
-                if up && (!one_at_a_time || self.is_spare(victim)) {
-                    self.die(victim, fault == Fault::Power);
-                }
-            }
-            Fault::KillInCall | Fault::PowerInCall => {
-                if up && !one_at_a_time {
-                    self.stop_in_call(victim, fault == Fault::PowerInCall);
-                }
-            }
-            Fault::AllPower if one_at_a_time => {}
-            Fault::AllPower => self.lose_power(),
-            Fault::PowerAndDisk => self.lose_power_and_disk(),
-            Fault::Split => self.split(victim, until),
-            Fault::Cut => self.cut_some(victim, until),
+            Fault::Kill => self.crash_if_safe(id, Crash::Process),
+            Fault::Power => self.crash_if_safe(id, Crash::Power),
+            Fault::KillInCall => self.crash_in_call(id, Crash::Process),
+            Fault::PowerInCall => self.crash_in_call(id, Crash::Power),
+            Fault::AllPower => self.cut_power(),
+            Fault::PowerAtCommit => self.races.arm_power_failure(),
+            Fault::PowerAndDisk => self.cut_power_and_replace_disk(id),
+            Fault::Split => self.split(id, duration_ms),
+            Fault::Cut => self.cut_links(id, duration_ms),
             Fault::Pause => {
-                self.say(|| format!("{victim} pauses until {until}"));
-                let paused_until = &mut self.machines[victim].paused_until;
-                *paused_until = until.max(*paused_until);
+                let Some(process) = machine.process.get() else { return };
+                process.freeze();
+                self.last(duration_ms);
+                process.resume();
             }
-            Fault::Clock => self.jump(victim),
-            Fault::LostDisk => self.lose_disk(),
-            Fault::OldDisk => self.old_disk(),
-            Fault::EmptiedFolder => self.empty_dir(victim),
-            Fault::RemovedFolders => self.remove_dirs(victim),
-            Fault::FailedReads => self.fail_reads(victim),
-            Fault::FullDisk => self.fill_disk(victim),
-            Fault::FailedSync => self.fail_sync(victim),
-            Fault::SlowDisk => self.slow_down(victim),
-            Fault::Stop if up && (!one_at_a_time || self.is_spare(victim)) => {
-                return self.stop(victim);
+            Fault::Clock => self.step_clock(machine),
+            Fault::LostDisk if self.is_redundant(id) => {
+                self.replace_disk(id, 2_000);
+                self.crash_others(id);
             }
-            Fault::Stop => {}
-            Fault::Reassign => self.reassign(),
-            Fault::Elect => self.elect(),
-            Fault::Unclean => self.elect_uncleanly(),
-            Fault::Resign => return self.resign(victim),
-            Fault::Delete => self.delete_topic(),
-            Fault::AddPartition => self.add_partition(),
-            Fault::Minimum => self.change_minimum(),
-            Fault::Unregister => self.unregister(victim),
-            Fault::Voters => return self.change_voters(),
-            Fault::Behind => self.fall_behind(victim),
-            Fault::Ambush => self.lie_in_wait(),
-            Fault::Echo => self.ambush = Some(Ambush::Echo),
-            Fault::Heir => self.bequeath(),
-            Fault::Alone => self.leave_alone(),
-        }
-        Ok(())
-    }
-
-    /// Picks the quorum leader, a partition leader or a random machine.
-    fn victim(&mut self) -> usize {
-        let anybody = self.random.usize(..self.machines.len());
-        match self.random.u8(..3) {
-            0 => self.controller().unwrap_or(anybody),
-            1 => {
-                let image = self.checker.metadata.newest();
-                let leader = image.and_then(|image| Some(image.partition(DATA_TOPIC, 0)?.leader));
-                leader.and_then(|leader| usize::try_from(leader).ok()).unwrap_or(anybody)
+            Fault::OldDisk => self.restore_old_disk(),
+            Fault::RemovedMetadata if self.is_redundant(id) => {
+                self.lose_data(id, 1_000, |machine| {
+                    remove_durably(machine, METADATA_DIR);
+                    machine.lacks_metadata.set(true);
+                });
             }
-            _ => anybody,
-        }
-    }
-
-    /// Stops the machine or process during disk I/O.
-    fn stop_in_call(&mut self, victim: usize, power: bool) {
-        let disk = &self.machines[victim].disk;
-        let calls = disk.calls() + self.random.u64(1..40);
-        if power {
-            disk.stop_after_calls(calls);
-        } else {
-            disk.kill_after_calls(calls);
-        }
-        if !power && self.plan.scenario.loses_power() && self.random.bool() {
-            // The next incarnation may read data that is not yet durable.
-            let delay = self.random.u64(50..3_000);
-            self.at(delay, Event::PowerFails);
-        }
-    }
-
-    /// Cuts power to all or half of the machines.
-    pub(super) fn lose_power(&mut self) {
-        if self.healed {
-            return;
-        }
-        let all = self.random.bool();
-        for machine in 0..self.machines.len() {
-            if self.machines[machine].process.is_some() && (all || self.random.bool()) {
-                self.die(machine, true);
+            Fault::RemovedPartitions if self.is_redundant(id) => self.remove_partitions(id),
+            Fault::FailedReads if self.is_redundant(id) => self.fail_reads(id, duration_ms),
+            Fault::FullDisk => {
+                let disk = machine.disk.borrow().clone();
+                self.count("full disks");
+                machine.may_fail.set(true);
+                disk.set_capacity_bytes(disk.used_bytes() + fastrand::usize(..2_000));
+                self.last(duration_ms);
+                disk.set_capacity_bytes(usize::MAX);
             }
-        }
-    }
-
-    /// Steps the wall clock, or the monotonic clock as after a suspend.
-    fn jump(&mut self, victim: usize) {
-        let wall = self.random.i64(-3_600_000..3_600_000);
-        let asleep = if self.random.bool() { self.random.i64(0..6_000) } else { 0 };
-        self.say(|| format!("{victim}'s clock jumps by {wall}, and {asleep}"));
-        let of = &mut self.machines[victim];
-        of.wall_offset_ms += wall;
-        of.time.jump(asleep);
-    }
-
-    fn resign(&mut self, victim: usize) -> Result<(), String> {
-        let to = self.random.usize(..self.plan.controllers) as i32;
-        let leader = self.controller().unwrap_or(victim);
-        let input = if self.random.bool() { Input::Resign } else { Input::Transfer { to } };
-        self.hand_in(leader, vec![input])
-    }
-
-    /// Returns whether a machine's disk can safely be lost. All its data must be on other readable,
-    /// eligible replicas, the last replaced disk must have caught up, and no unregistration may be
-    /// pending.
-    pub(super) fn is_spare(&mut self, victim: usize) -> bool {
-        let Some(image) = self.checker.metadata.newest() else { return false };
-        let id = victim as i32;
-        let others_have = |key: Key, of: &PartitionImage| {
-            // A replica may not have reported its removed directory yet.
-            let has_log = |member: &i32| self.end_at(*member as usize, &key).is_some();
-            of.isr.iter().any(|member| *member != id && has_log(member))
-        };
-        let spare = image.topics().len() > 1
-            && image
-                .topics()
-                .iter()
-                .all(|topic| topic.iter().all(|(index, of)| others_have((topic.id, index), of)));
-        let known = |machine: &Machine| {
-            let broker = image.broker(machine.id as i32);
-            let process = machine.process.as_ref();
-            broker.is_some_and(|broker| {
-                broker.directory_id == machine.directory_id
-                    && machine.unregistered_in != Some(broker.epoch)
-                    && process.is_some_and(|process| process.broker_epoch == broker.epoch)
-            })
-        };
-        let is_whole = |of: &Machine| (!of.replaced && of.unregistered_in.is_none()) || known(of);
-        let leaves = |event: &Event| matches!(event, Event::Unregister(_));
-        let known = !self.events.values().any(leaves)
-            && self.machines.iter().all(|of| is_whole(of) && can_be_read(of));
-        let spare = spare && known && (!self.votes(victim) || self.voters_are_whole());
-        if spare {
-            for of in &mut self.machines {
-                (of.replaced, of.unregistered_in) = (false, None);
-            }
-        }
-        spare
-    }
-
-    /// Sometimes fails other machines after a disk replacement, so that the empty one is contacted
-    /// first.
-    pub(super) fn and_others(&mut self, victim: usize) {
-        if self.random.u8(..3) > 0 {
-            return;
-        }
-        for machine in 0..self.machines.len() {
-            let (dies, power) = (self.random.bool(), self.random.bool());
-            if machine != victim && dies && self.machines[machine].process.is_some() {
-                self.die(machine, power);
-            }
-        }
-    }
-
-    /// Restarts a machine with an empty disk.
-    pub(super) fn lose_disk(&mut self) {
-        let victim = self.random.usize(..self.machines.len());
-        if self.is_spare(victim) {
-            self.replace_disk(victim, 2_000);
-            self.and_others(victim);
-        }
-    }
-
-    /// Stops a machine and restarts it with an empty disk within `longest` ms.
-    pub(super) fn replace_disk(&mut self, victim: usize, longest: u64) {
-        self.say(|| format!("{victim} loses its disk"));
-        self.go_down(victim, false);
-        let mut random = self.random.fork();
-        let of = &mut self.machines[victim];
-        of.new_disk(&mut random);
-        of.replaced = true;
-        self.report.lost_disks += 1;
-        let delay = self.random.u64(1..longest);
-        self.at(delay, Event::Start(victim));
-    }
-
-    /// Cuts all power and wipes one disk. That machine has no logs to open, so it starts first.
-    pub(super) fn lose_power_and_disk(&mut self) {
-        let victim = self.random.usize(..self.machines.len());
-        if !self.is_spare(victim) {
-            return;
-        }
-        self.replace_disk(victim, 50);
-        for machine in (0..self.machines.len()).filter(|machine| *machine != victim) {
-            if self.machines[machine].process.is_some() {
-                self.die(machine, true);
-            }
-            let opens_for = self.random.u64(..3 * SESSION_MS);
-            self.machines[machine].behind_until = self.now() + opens_for;
-        }
-    }
-
-    /// Snapshots a disk, or restores a snapshot from this or an earlier incarnation. Nodes that may
-    /// have voted are never restored, since they would forget their vote.
-    pub(super) fn old_disk(&mut self) {
-        if self.plan.machines == self.plan.controllers {
-            return;
-        }
-        let victim = self.random.usize(self.plan.controllers..self.plan.machines);
-        let process = self.machines[victim].process.as_ref();
-        if process.is_none_or(|process| process.broker_epoch < 0) {
-            return;
-        }
-        if self.machines[victim].backup.is_none() {
-            self.say(|| format!("{victim}'s disk is copied"));
-            let disk = &self.machines[victim].disk;
-            let copy = disk.copy(self.random.u64(..));
-            if self.has(Mistake::CopyPassesForOriginal) {
-                copy.pass_for(disk);
-            }
-            self.machines[victim].backup = Some(copy);
-            return;
-        }
-        if !self.is_spare(victim) {
-            return;
-        }
-        let Some(disk) = self.machines[victim].backup.take() else { return };
-        self.say(|| format!("{victim} is given an old disk"));
-        self.go_down(victim, false);
-        let of = &mut self.machines[victim];
-        of.disk = disk;
-        of.ends.clear();
-        of.replaced = true;
-        self.report.old_disks += 1;
-        let delay = self.random.u64(1..2_000);
-        self.at(delay, Event::Start(victim));
-        self.and_others(victim);
-    }
-
-    /// Empties a stopped broker's metadata directory. It must fail to start, because the disk keeps
-    /// the identity under which it voted.
-    pub(super) fn empty_dir(&mut self, victim: usize) {
-        if !self.is_spare(victim) {
-            return;
-        }
-        self.say(|| format!("{victim}'s folder of the metadata is emptied"));
-        self.go_down(victim, false);
-        let emptied = remove_metadata(&self.machines[victim]);
-        self.checker.note(emptied.map_err(|e| e.to_string()));
-        let of = &mut self.machines[victim];
-        (of.emptied, of.replaced) = (true, true);
-        let delay = self.random.u64(1..1_000);
-        self.at(delay, Event::Start(victim));
-        self.and_others(victim);
-    }
-
-    pub(super) fn fail_sync(&mut self, victim: usize) {
-        self.say(|| format!("a sync of {victim} fails"));
-        self.machines[victim].disk.fail_syncs(1);
-    }
-
-    pub(super) fn slow_down(&mut self, victim: usize) {
-        self.machines[victim].sync_ms = self.random.u64(30..400);
-        self.at(self.machines[victim].sync_ms * 8, Event::Repaired(victim));
-    }
-
-    pub(super) fn fill_disk(&mut self, victim: usize) {
-        self.say(|| format!("{victim}'s disk is nearly full"));
-        let room = self.random.usize(0..4_000);
-        let disk = &self.machines[victim].disk;
-        disk.set_capacity_bytes(disk.used_bytes() + room);
-        let delay = self.random.u64(200..4_000);
-        self.at(delay, Event::Repaired(victim));
-    }
-
-    pub(super) fn repaired(&mut self, machine: usize) {
-        let sync_ms = self.plan.sync_ms;
-        let of = &mut self.machines[machine];
-        of.sync_ms = sync_ms;
-        of.disk.set_capacity_bytes(usize::MAX);
-        of.disk.fail_reads_in(None);
-        let mut offline = of.process.iter().flat_map(|process| process.offline.values());
-        if offline.any(|of| *of == Offline::Unreadable) {
-            self.die(machine, false);
-        }
-    }
-
-    /// Removes one or all partition directories of a stopped broker. Those in no checkpoint are
-    /// kept, since their loss would be undetectable.
-    pub(super) fn remove_dirs(&mut self, victim: usize) {
-        if !self.is_spare(victim) {
-            return;
-        }
-        self.go_down(victim, false);
-        let mut had_records = partitions_with_records(&self.machines[victim]);
-        self.random.shuffle(&mut had_records);
-        if self.random.bool() {
-            had_records.truncate(1);
-        }
-        self.say(|| format!("the folders of {had_records:?} are removed on {victim}"));
-        self.report.removed_folders += had_records.len() as u32;
-        let removed = remove_partitions(&self.machines[victim], &had_records);
-        self.checker.note(removed.map_err(|e| e.to_string()));
-        let image = self.checker.metadata.newest().map(Arc::clone);
-        let of = &mut self.machines[victim];
-        for (topic, partition) in &had_records {
-            let id = image.as_ref().and_then(|image| Some(image.topic(topic)?.id));
-            of.ends.retain(|key, _| Some(key.0) != id || key.1 != *partition);
-        }
-        of.removed.extend(had_records);
-        of.replaced = true;
-        let delay = self.random.u64(1..2_000);
-        self.at(delay, Event::Start(victim));
-        self.and_others(victim);
-    }
-
-    /// Makes a partition directory temporarily unreadable. A log that fails to open stays offline
-    /// until a restart.
-    pub(super) fn fail_reads(&mut self, victim: usize) {
-        if !self.is_spare(victim) {
-            return;
-        }
-        let had_records = partitions_with_records(&self.machines[victim]);
-        let Some((topic, partition)) = self.random.choice(had_records) else { return };
-        if self.random.bool() {
-            self.die(victim, false);
-        }
-        self.say(|| format!("{victim} cannot read {topic}-{partition}"));
-        let folder = data_dir().join(format!("{topic}-{partition}"));
-        self.machines[victim].disk.fail_reads_in(Some(folder));
-        let delay = self.random.u64(200..4_000);
-        self.at(delay, Event::Repaired(victim));
-    }
-
-    /// Isolates a group of machines and clients that includes the victim.
-    pub(super) fn split(&mut self, victim: usize, until: u64) {
-        let all = self.machines.len();
-        let everybody = all + self.clients.len() + 1;
-        let mut group = vec![victim];
-        for _ in 0..self.random.usize(0..=all / 2) {
-            group.push(self.random.usize(..all));
-        }
-        // Clients are on either side.
-        group.extend((all..everybody).filter(|_| self.random.bool()));
-        self.say(|| format!("{group:?} are cut off until {until}"));
-        self.network.split(&group, everybody, until);
-    }
-
-    /// Cuts individual links in one direction.
-    pub(super) fn cut_some(&mut self, victim: usize, until: u64) {
-        let deaf = self.random.bool();
-        for other in 0..self.machines.len() + self.clients.len() {
-            if self.random.u8(..3) > 0 {
-                let (from, to) = if deaf { (other, victim) } else { (victim, other) };
-                self.network.cut(from, to, until);
-            }
-        }
-        self.say(|| format!("{victim} is {} until {until}", if deaf { "deaf" } else { "mute" }));
-    }
-
-    /// Partitions two machines from each other for `ms`.
-    pub(super) fn cut_off(&mut self, one: usize, other: usize, ms: u64) {
-        if !self.healed {
-            self.network.cut_both(one, other, self.now() + ms);
-        }
-    }
-
-    /// Isolates a leader, optionally raises the minimum ISR or unregisters a follower, then kills
-    /// the leader.
-    pub(super) fn leave_alone(&mut self) {
-        let newest = self.checker.metadata.newest();
-        let partition = newest.and_then(|image| image.partition(DATA_TOPIC, 0));
-        let Some((leader, replicas)) = partition.map(|of| (of.leader, of.replicas.to_vec())) else {
-            return;
-        };
-        let Ok(leader) = usize::try_from(leader) else { return };
-        let changed = SHRUNK_MS + self.random.u64(50..500);
-        let dies = match self.random.u8(..3) {
-            0 if self.plan.least_min_isr == 1 => {
-                self.data_minimum(1);
-                self.at(changed, Event::Minimum(self.plan.replication_factor));
-                changed + self.random.u64(20..200)
-            }
-            1 if self.plan.scenario.has(&[Fault::Unregister]) => {
-                let mut replicas = replicas.iter().filter_map(|id| usize::try_from(*id).ok());
-                if let Some(follower) = replicas.find(|id| *id != leader) {
-                    self.at(changed, Event::Leaves(follower));
+            Fault::FailedSync => {
+                machine.may_fail.set(true);
+                machine.disk.borrow().fail_syncs(1);
+                if self.last(fastrand::u64(100..1_500)) && fastrand::bool() {
+                    // Only a power failure reveals what the failed sync has dropped.
+                    self.crash_if_safe(id, Crash::Power);
                 }
-                changed + self.random.u64(1_000..4_000)
             }
-            _ => changed + self.random.u64(20..700),
-        };
-        self.say(|| format!("no follower fetches from {leader} for {dies} ms; then it dies"));
-        self.alone = Some(Alone { leader, until: self.now() + dies });
-        self.at(dies, Event::Ambushed(leader));
-        self.at(dies + SESSION_MS + 500, Event::AnyLeader);
-    }
-
-    /// Returns whether a message is a blocked follower fetch.
-    pub(super) fn is_left_out(&self, to: usize, message: &Message) -> bool {
-        let waits = |alone: Alone| alone.leader == to && self.now() < alone.until;
-        matches!(message, Message::Fetch { .. }) && !self.healed && self.alone.is_some_and(waits)
-    }
-
-    /// Arms one of the triggers.
-    pub(super) fn lie_in_wait(&mut self) {
-        self.ambush = Some(if self.random.bool() { Ambush::Join } else { Ambush::Fetch });
-    }
-
-    /// Returns whether the message triggers the fault. If so, it is delayed until the follower has
-    /// restarted with an empty disk but cannot fetch yet. The leader may be killed soon after.
-    pub(super) fn springs(&mut self, from: usize, to: usize, message: &Message) -> bool {
-        let Some(ambush) = self.ambush else { return false };
-        if ambush == Ambush::Echo {
-            self.echoes(from, to, message);
-            return false;
-        }
-        let (victim, leader) = match (ambush, message) {
-            (Ambush::Join, Message::Call { call: Call::Alter { .. }, .. }) => {
-                (self.joining(from, message), from)
+            Fault::SlowDisk => {
+                machine.controls.lock().sync_us = fastrand::u64(30_000..400_000);
+                self.last(duration_ms);
+                machine.controls.lock().sync_us = self.plan.sync_us;
             }
-            (Ambush::Fetch, Message::Fetch { parts, .. }) => {
-                let has_some = parts.iter().any(|(_, position)| position.offset > 0);
-                (has_some.then_some(from), to)
+            Fault::Stop if self.may_crash(id) => {
+                self.count("shutdowns");
+                machine.send(Command::ShutDown);
             }
-            _ => return false,
-        };
-        let Some(victim) = victim.filter(|victim| *victim != leader) else { return false };
-        if self.healed || self.machines[victim].process.is_none() || !self.is_spare(victim) {
-            return false;
+            Fault::Resign => {
+                self.machines[self.controller().unwrap_or(id)].send(Command::ResignAsController);
+            }
+            Fault::Reassign => admin::reassign(self),
+            Fault::Elect => admin::elect(self),
+            Fault::Unclean => admin::elect_uncleanly(self),
+            Fault::Delete => admin::delete_topic(self),
+            Fault::AddPartition => admin::add_partition(self),
+            Fault::MinIsr => admin::change_min_isr(self),
+            Fault::Unregister => admin::unregister(self, id),
+            Fault::Voters => admin::change_voters(self),
+            Fault::TransactionVersion => admin::change_transaction_version(self),
+            Fault::MetadataLag => self.lag_metadata(id),
+            Fault::StaleFollowerRequest => self.races.arm_stale_follower_request(),
+            Fault::StaleIsrChange => self.races.arm_stale_isr_change(),
+            Fault::InterimLeader => self.elect_interim_leader(),
+            Fault::IsolatedLeader => self.isolate_leader(),
+            Fault::LostDisk
+            | Fault::RemovedMetadata
+            | Fault::RemovedPartitions
+            | Fault::FailedReads
+            | Fault::Stop => {}
         }
-        self.ambush = None;
-        // The empty disk registers once the old session expires. A leader soon repeats its
-        // proposal.
-        let delay = match ambush {
-            Ambush::Join => self.random.u64(SESSION_MS..SESSION_MS + 450),
-            Ambush::Fetch | Ambush::Echo => self.random.u64(SESSION_MS + 200..SESSION_MS + 2_000),
-        };
-        self.say(|| format!("{ambush:?} of {victim} at {leader} arrives in {delay} ms"));
-        self.at(delay, Event::Arrives { from, to, message: message.clone() });
-        self.replace_disk(victim, 60);
-        let until = self.now() + delay + self.random.u64(50..600);
-        self.network.cut(victim, leader, until);
-        if self.random.bool() {
-            let delay = delay + self.random.u64(5..300);
-            self.at(delay, Event::Ambushed(leader));
-        }
-        true
     }
 
-    /// Redelivers a matching message late. Meanwhile the follower is isolated, leaves the ISR and
-    /// is asked to lead.
-    fn echoes(&mut self, leader: usize, to: usize, message: &Message) {
-        let Some(joins) = self.joining(leader, message).filter(|_| !self.healed) else { return };
-        self.ambush = None;
-        // After the follower joins, the leader needs the maximum lag time to notice that it is
-        // gone.
-        let (joined, lag) = (self.random.u64(30..150), MAX_LAG_MS as u64);
-        let delay = joined + self.random.u64(lag + 100..2 * lag + 500);
-        self.say(|| format!("that {joins} is in sync with {leader} is heard again in {delay} ms"));
-        self.at(joined, Event::Cut(leader, joins, delay + 100));
-        self.at(delay, Event::Arrives { from: leader, to, message: message.clone() });
-        let elected = delay + self.random.u64(5..60);
-        self.at(elected, Event::Drain(self.all_but(joins)));
+    /// Sleeps while a fault lasts. Returns `false` if the fault phase has ended.
+    pub(super) fn last(&self, duration_ms: u64) -> bool {
+        sleep_ms(self.end_of_fault(duration_ms).saturating_sub(elapsed_ms()));
+        elapsed_ms() < self.heal_ms.get()
     }
 
-    /// Returns the broker that the message adds to the ISR.
-    fn joining(&self, leader: usize, message: &Message) -> Option<usize> {
-        let Message::Call { call: Call::Alter { changes, .. }, .. } = message else { return None };
-        let image = &self.machines[leader].process.as_ref()?.applied;
-        let added = changes.iter().find_map(|change| {
-            let topic = image.topic_by_id(&change.topic_id)?;
-            let known = topic.partitions.get(usize::try_from(change.partition).ok()?)?;
-            let joins = |of: &&(i32, i64)| !known.isr.contains(&of.0);
-            change.isr.iter().find(joins).map(|of| of.0)
+    fn end_of_fault(&self, duration_ms: u64) -> u64 {
+        self.heal_ms.get().min(elapsed_ms() + duration_ms)
+    }
+
+    /// Picks the controller, the leader of a partition or a random machine.
+    fn choose_target(&self) -> usize {
+        let leader = match fastrand::u8(..6) {
+            0 => self.controller(),
+            1 | 2 => self.leader(DATA_TOPIC, 0),
+            3 => self.leader(OFFSETS_TOPIC, 0),
+            _ => None,
+        };
+        leader.unwrap_or_else(|| fastrand::usize(..self.machines.len()))
+    }
+
+    /// Returns whether a machine's data can be lost. Every partition needs another readable replica
+    /// in its ISR, and earlier losses must have been repaired.
+    pub(super) fn is_redundant(&self, id: usize) -> bool {
+        let (image, checker) = (self.image(), self.checker.borrow());
+        let is_intact = |machine: &Machine| {
+            !machine.has_lost_data.get() && machine.controls.lock().unreadable.is_none()
+        };
+        let has_copies = image.topics().iter().all(|topic| {
+            topic.iter().all(|(index, partition)| {
+                let mut others = partition.isr.iter().map(|id| *id as usize).filter(|o| *o != id);
+                others.any(|other| checker.replicas.contains_key(&(other, (topic.id, index))))
+            })
         });
-        added.and_then(|id| usize::try_from(id).ok()).filter(|id| *id < self.machines.len())
+        has_copies && self.machines.iter().all(is_intact) && voters_are_healthy(self)
     }
 
-    /// Suspends metadata application on `victim`.
-    pub(super) fn fall_behind(&mut self, victim: usize) {
-        let overtaken = self.random.bool();
-        let victim = self.data_leader().filter(|_| overtaken).unwrap_or(victim);
-        // The interim leader dies and is fenced when its session expires. Then the victim leads
-        // again.
-        let least = if overtaken { SESSION_MS + 1_000 } else { 100 };
-        let behind = self.random.u64(least..4_500);
-        let until = self.now() + behind;
-        self.say(|| format!("{victim} acts on no metadata until {until}"));
-        self.machines[victim].behind_until = until;
-        if !overtaken {
+    fn may_crash(&self, id: usize) -> bool {
+        let all_serve = || self.machines.iter().all(|machine| machine.is_serving.get());
+        !self.plan.survives_only_one_crash() || (self.is_redundant(id) && all_serve())
+    }
+
+    pub(super) fn crash_if_safe(&self, id: usize, crash: Crash) {
+        if self.may_crash(id) {
+            self.crash(id, crash);
+        }
+    }
+
+    fn crash_in_call(&self, id: usize, crash: Crash) {
+        if self.plan.survives_only_one_crash() {
             return;
         }
-        // The next leader may lack some of the victim's records.
-        let next = self.random.usize(..self.machines.len());
-        self.network.cut(victim, next, self.now() + 400);
-        let taken = self.random.u64(20..350);
-        self.at(taken, Event::Drain(vec![victim as i32]));
-        let given_back = taken + self.random.u64(20..500);
-        self.at(given_back, Event::OvertakerDies(victim));
-        // Either before or after its followers fetch from it again.
-        let end = behind + self.random.u64(1..100);
-        self.at(end, Event::Ambushed(victim));
-    }
-
-    /// Kills the interim leader.
-    pub(super) fn overtaker_dies(&mut self, victim: usize) {
-        if let Some(leader) = self.data_leader().filter(|leader| *leader != victim) {
-            self.ambushed(leader);
+        self.machines[id].next_crash.set(crash);
+        self.machines[id].controls.lock().calls_until_crash = Some(fastrand::u32(..40));
+        // The next process may rely on data that is not yet durable.
+        let repeats = crash == Crash::Process && self.plan.scenario.loses_power();
+        if repeats && fastrand::bool() && self.last(fastrand::u64(50..3_000)) {
+            self.cut_power();
         }
     }
 
-    /// Returns the leader of the data topic's first partition.
-    fn data_leader(&self) -> Option<usize> {
-        let leader = self.checker.metadata.newest()?.partition(DATA_TOPIC, 0)?.leader;
-        usize::try_from(leader).ok()
-    }
-
-    /// Kills the machine at the critical moment.
-    pub(super) fn ambushed(&mut self, machine: usize) {
-        let runs = !self.healed && self.machines[machine].process.is_some();
-        if runs && (!self.plan.one_at_a_time() || self.is_spare(machine)) {
-            self.die(machine, false);
+    /// Cuts the power of all or about half of the machines, at the same instant.
+    pub(super) fn cut_power(&self) {
+        let cuts_all = fastrand::bool();
+        for machine in self.machines.iter().filter(|_| !self.plan.survives_only_one_crash()) {
+            if let Some(process) = machine.process.get().filter(|_| cuts_all || fastrand::bool()) {
+                machine.next_crash.set(Crash::Power);
+                process.signal_kill();
+            }
         }
     }
 
-    /// Moves the coordinator to a replica that is ahead of the third replica.
-    pub(super) fn bequeath(&mut self) {
-        let isr = self.checker.metadata.newest().and_then(|image| {
-            let of = image.partition(OFFSETS_TOPIC, 0)?;
-            let others = of.isr.iter().filter(|id| **id != of.leader);
-            let others: Vec<usize> = others.filter_map(|id| usize::try_from(*id).ok()).collect();
-            Some((usize::try_from(of.leader).ok()?, others))
+    /// Cuts all power and wipes one disk. That machine has no logs to recover, so it starts first.
+    fn cut_power_and_replace_disk(self: &Rc<Self>, id: usize) {
+        if !self.is_redundant(id) {
+            return;
+        }
+        self.replace_disk(id, 50);
+        for other in (0..self.machines.len()).filter(|other| *other != id) {
+            self.stop(other, Crash::Power, fastrand::u64(..300), |_| {});
+            self.spawn(move |world| {
+                sleep_ms(320);
+                world.freeze_metadata(other, fastrand::u64(..3 * BROKER_SESSION_MS));
+            });
+        }
+    }
+
+    /// Sometimes crashes other machines after a loss, so that the empty one is contacted first.
+    fn crash_others(&self, id: usize) {
+        let others = (0..self.machines.len()).filter(|other| *other != id && fastrand::bool());
+        for other in others.take(if one_in(3) { usize::MAX } else { 0 }) {
+            self.crash(other, super::pick(&[Crash::Process, Crash::Power]));
+        }
+    }
+
+    /// Stops a machine, lets `remove` destroy data, and restarts it within `longest_ms`.
+    fn lose_data(&self, id: usize, longest_ms: u64, remove: impl FnOnce(&Machine)) {
+        let machine = &self.machines[id];
+        if machine.process.get().is_some() {
+            machine.has_lost_data.set(true);
+            self.stop(id, Crash::Process, fastrand::u64(1..longest_ms), remove);
+            self.checker.borrow_mut().replicas.retain(|(machine, _), _| *machine != id);
+        }
+    }
+
+    pub(super) fn replace_disk(&self, id: usize, longest_ms: u64) {
+        self.lose_data(id, longest_ms, |machine| {
+            self.count("lost disks");
+            machine.disk.replace(SimDisk::new(fastrand::u64(..)));
+            machine.backup.take();
+            machine.lacks_metadata.set(false);
         });
-        let Some((leader, mut others)) = isr else { return };
-        self.random.shuffle(&mut others);
-        let [first, second, ..] = others[..] else { return };
-        // For this long, writes reach only the first replica. Longer isolation would shrink the
-        // ISR.
-        let alone = self.random.u64(20..MAX_LAG_MS as u64 / 2);
-        self.say(|| format!("{first} shall inherit from {leader}, and {second} from {first}"));
-        self.network.cut_both(leader, second, self.now() + alone + 200);
-        self.heir = Some(Heir { first, second });
-        self.at(alone, Event::Drain(self.all_but(first)));
     }
 
-    /// Isolates the interim leader, lets clients query it, then moves leadership away.
-    pub(super) fn inherits(&mut self, machine: usize, key: Key) {
-        let Some(Heir { first, second }) = self.heir.filter(|heir| heir.first == machine) else {
+    /// Copies a disk, or restores an earlier copy. A node that may have voted is never restored,
+    /// since it would forget its vote.
+    fn restore_old_disk(&self) {
+        let observers = &self.machines[self.plan.controllers..];
+        let Some(machine) = fastrand::choice(observers).filter(|m| m.is_serving.get()) else {
             return;
         };
-        let hosted = self.machines[first].process.as_ref().and_then(|of| of.partitions.get(&key));
-        if self.healed || !hosted.is_some_and(|hosted| hosted.is_offsets()) {
+        let Some(backup) = machine.backup.take() else {
+            let disk = machine.disk.borrow();
+            let copy = disk.copy(fastrand::u64(..));
+            if bugs::CopyMistakenForOriginal.is_active() {
+                copy.pass_for(&disk);
+            }
+            return drop(machine.backup.replace(Some(copy)));
+        };
+        if self.is_redundant(machine.id) {
+            self.count("old disks");
+            self.lose_data(machine.id, 2_000, |machine| drop(machine.disk.replace(backup)));
+            self.crash_others(machine.id);
+        }
+    }
+
+    /// Removes one or all partition directories, as the error about a corrupt log advises.
+    fn remove_partitions(&self, id: usize) {
+        self.lose_data(id, 2_000, |machine| {
+            let mut partitions = checkpointed_partitions(machine);
+            fastrand::shuffle(&mut partitions);
+            partitions.truncate(super::pick(&[1, usize::MAX]));
+            for (topic, index) in partitions {
+                self.count("removed partitions");
+                remove_durably(machine, &format!("{topic}-{index}"));
+            }
+        });
+        self.crash_others(id);
+    }
+
+    /// Makes a partition directory unreadable for a while. A log that fails to open stays offline
+    /// until a restart.
+    fn fail_reads(&self, id: usize, duration_ms: u64) {
+        let machine = &self.machines[id];
+        let Some((topic, index)) = fastrand::choice(checkpointed_partitions(machine)) else {
             return;
+        };
+        machine.may_fail.set(true);
+        machine.controls.lock().unreadable = Some(data_dir().join(format!("{topic}-{index}")));
+        if fastrand::bool() {
+            self.crash(id, Crash::Process);
         }
-        self.heir = None;
-        let leads = self.random.u64(50..MAX_LAG_MS as u64);
-        for other in (0..self.machines.len()).filter(|other| *other != first) {
-            self.network.cut_both(first, other, self.now() + leads + 200);
+        self.last(duration_ms);
+        machine.has_lost_data.set(true);
+        machine.controls.lock().unreadable = None;
+        self.crash(id, Crash::Process);
+    }
+
+    /// Steps the wall clock, and sometimes the monotonic clock as after a suspend.
+    fn step_clock(&self, machine: &Machine) {
+        let clock = machine.clock.get();
+        machine.clock.set(Clock {
+            wall_offset_ms: fastrand::i64(-3_600_000..3_600_000),
+            jumps_ms: clock.jumps_ms + if fastrand::bool() { fastrand::u64(..6_000) } else { 0 },
+            ..clock
+        });
+        if let Some(process) = machine.process.get() {
+            process.set_clock(machine.clock.get());
         }
-        self.at(leads, Event::Drain(self.all_but(second)));
+    }
+
+    /// Returns the hosts of the machines and the clients. The administrator reaches every machine.
+    pub(super) fn hosts(&self) -> impl Iterator<Item = Ipv4Addr> + use<> {
+        (0..self.machines.len()).map(host).chain(clients::HOSTS)
+    }
+
+    /// Drops all packets between two hosts.
+    pub(super) fn disconnect(&self, one: Ipv4Addr, other: Ipv4Addr, duration_ms: u64) {
+        net::cut(one, other, self.end_of_fault(duration_ms));
+        net::cut(other, one, self.end_of_fault(duration_ms));
+    }
+
+    /// Partitions the network into a side with this machine and the rest.
+    fn split(&self, id: usize, duration_ms: u64) {
+        let (inside, outside): (Vec<_>, Vec<_>) =
+            self.hosts().partition(|other| *other == host(id) || one_in(4));
+        for (one, other) in inside.iter().flat_map(|one| outside.iter().map(move |o| (*one, *o))) {
+            self.disconnect(one, other, duration_ms);
+        }
+    }
+
+    /// Cuts most of a machine's links in one direction.
+    fn cut_links(&self, id: usize, duration_ms: u64) {
+        let is_inbound = fastrand::bool();
+        for other in self.hosts().filter(|other| *other != host(id) && !one_in(3)) {
+            let (from, to) = if is_inbound { (other, host(id)) } else { (host(id), other) };
+            net::cut(from, to, self.end_of_fault(duration_ms));
+        }
     }
 }

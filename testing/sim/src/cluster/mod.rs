@@ -1,91 +1,54 @@
-//! Seeded, single-threaded cluster simulation. Each machine runs a metadata quorum node, a
-//! controller and its assigned replicas over a simulated network, disk and clock. Producers,
-//! consumers, groups and an administrator use the cluster, and all their guarantees are checked.
+//! Seeded simulation of a cluster of real brokers.
 //!
-//! | file | purpose |
+//! Each machine calls `Broker::start`, as the binary does. Connections, dispatch, replication,
+//! flushing, the quorum and the coordinators therefore run unchanged, on the time, threads and
+//! network of [`sim_runtime`] and on a [`SimDisk`](crate::SimDisk). Clients use Kafka's protocol.
+//! TLS, SASL, `sendfile` and the admin port are not simulated. The workload has no imports, moves
+//! between log directories or compacted user topics, and always uses `acks=all`.
+//!
+//! A run starts a cluster, injects faults under load, and then heals them. The cluster must converge
+//! within a deadline. A check that fails panics, which ends the run.
+//!
+//! | module | purpose |
 //! |---|---|
-//! | `scenario`, `plan`, `transaction_plan`, `bug`, `mistake` | run settings and injected bugs |
-//! | `world`, `event`, `report` | simulated time, the event loop and its statistics |
-//! | `machine`, `lifecycle` | disks, clocks, and broker startup, registration and shutdown |
-//! | `controller`, `apply` | the metadata quorum, and applying its images to replicas |
-//! | `hosted`, `serve` | replicas, and produce and fetch handling |
-//! | `replication` | follower fetches, truncation, ISR changes and throttling |
-//! | `disk_work` | flushes, checkpoints, retention and compaction |
-//! | `coordinator`, `group_offsets` | the group coordinator |
-//! | `client`, `producer`, `consumer`, `member`, `subscriber`, `admin` | clients |
-//! | `transaction_coordinator`, `transaction_partitions` | transactions on the broker |
-//! | `transaction_client`, `transaction_reader`, `transaction_message` | transactional clients |
-//! | `fault`, `faults` | fault kinds and their injection |
-//! | `check`, `history`, `elections`, `group_check`, `transaction_check` | safety checks |
-//! | `progress` | healing and liveness checks |
-//!
-//! The state machines are production code (`quorum`, `replica`, `groups`, `transactions`,
-//! `storage`). This module models the executors in `broker` without threads. A run injects faults
-//! and then heals them. The cluster must then make progress within a deadline.
+//! | `scenario`, `fault`, `plan` | the faults, workload and broker configs that a seed selects |
+//! | `world` | the phases of a run, and its shared state |
+//! | `machine`, `disk` | broker processes and their disks |
+//! | `faults`, `races`, `admin` | random faults, targeted faults and administrative requests |
+//! | `clients` | producers, consumers, group members and transactional producers |
+//! | `checks` | safety checks after every change of a replica, and liveness checks |
+//! | `detection` | the scenario that exposes each planted bug |
 
 mod admin;
-mod apply;
-mod bug;
-mod check;
-mod client;
-mod consumer;
-mod controller;
-mod coordinator;
-mod disk_work;
-mod elections;
-mod event;
+mod checks;
+mod clients;
+mod detection;
+mod disk;
 mod fault;
 mod faults;
-mod group_check;
-mod group_offsets;
-mod history;
-mod hosted;
-mod keyed;
-mod lifecycle;
 mod machine;
-mod member;
-mod message;
-mod mistake;
 mod plan;
-mod producer;
-mod progress;
-mod replication;
+mod races;
 mod report;
 mod scenario;
-mod serve;
-mod subscriber;
-mod transaction_check;
-mod transaction_client;
-mod transaction_coordinator;
-mod transaction_message;
-mod transaction_partitions;
-mod transaction_plan;
-mod transaction_reader;
 mod world;
 
-pub use bug::Bug;
-pub use mistake::Mistake;
+pub use detection::{Detection, detections};
 pub use report::Report;
 pub use scenario::Scenario;
 
 use crate::Violation;
-use world::World;
+use crate::bugs::Bug;
 
-/// Duration of the fault phase, in simulated milliseconds.
-pub const FAULTS_MS: u64 = 15_000;
-/// Time allowed for the cluster to recover after the fault phase.
-pub const HEAL_MS: u64 = 20_000;
+/// A partition's topic id and index.
+type Key = (protocol::Uuid, i32);
 
 /// `broker.session.timeout.ms`.
-const SESSION_MS: u64 = 1_500;
-/// `broker.heartbeat.interval.ms`.
-const HEARTBEAT_MS: u64 = 300;
+const BROKER_SESSION_MS: u64 = 1_500;
 /// `replica.lag.time.max.ms`.
-const MAX_LAG_MS: i64 = 500;
-/// How long a leader waits for a produce to be committed.
-const PRODUCE_MS: u64 = 700;
-/// `offsets.commit.timeout.ms`.
-const COMMIT_MS: u64 = 600;
+const MAX_LAG_MS: u64 = 600;
+/// The session timeout of group members.
+const MEMBER_SESSION_MS: u64 = 1_500;
 
 const DATA_TOPIC: &str = "data";
 /// A topic that is deleted and recreated while in use.
@@ -94,7 +57,8 @@ const CHURN_TOPIC: &str = "churn";
 const CHURN_PARTITIONS: i32 = 3;
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
-/// Runs a cluster of three to five brokers. With `trace`, writes events to standard error.
+/// Runs a cluster of three to five brokers. With `trace`, writes events and the brokers' logs to
+/// standard error.
 ///
 /// # Errors
 /// Returns the first invariant violation. Its step is the simulated time in milliseconds.
@@ -104,9 +68,23 @@ pub fn run(
     bug: Option<Bug>,
     trace: bool,
 ) -> Result<Report, Violation> {
-    crate::simulate(seed, bug.and_then(Bug::planted), || {
-        let mut world = World::new(seed, scenario, bug, trace);
-        let result = world.run();
-        result.map_err(|what| Violation { seed, step: world.now() as u32, what })
-    })
+    crate::simulate_threads(seed, bug, trace, move || world::run(scenario))
 }
+
+fn sleep_ms(ms: u64) {
+    sim_runtime::thread::sleep(std::time::Duration::from_millis(ms));
+}
+
+fn one_in(odds: u32) -> bool {
+    fastrand::u32(..odds) == 0
+}
+
+fn pick<T: Copy>(options: &[T]) -> T {
+    options[fastrand::usize(..options.len())]
+}
+
+/// Writes a line to the trace.
+macro_rules! trace {
+    ($($argument:tt)*) => { sim_runtime::trace(format_args!($($argument)*)) };
+}
+use trace;

@@ -1,228 +1,217 @@
-//! Cluster and workload settings of a run.
+//! The cluster and workload of a run, which its seed selects.
 
-use groups::Migration;
-use quorum::raft::Voter;
-use transactions::TRANSACTIONS_TOPIC;
+use std::collections::BTreeMap;
 
-use super::fault::Fault::{self, LostDisk, OldDisk, PowerAndDisk};
-use super::machine::Machine;
-use super::replication::Throttle;
-use super::transaction_plan::TransactionPlan;
-use super::{CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC, Scenario};
+use super::fault::Fault;
+use super::machine::address;
+use super::{
+    BROKER_SESSION_MS, CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, MAX_LAG_MS, MEMBER_SESSION_MS,
+    Scenario, one_in, pick,
+};
 
 pub(super) const VOTERS: usize = 3;
 
-#[derive(Debug, Clone)]
+/// Broker configs that scale Kafka's timeouts and intervals down to a run of seconds.
+const TIMING: &[(&str, u64)] = &[
+    ("broker.heartbeat.interval.ms", 300),
+    ("broker.session.timeout.ms", BROKER_SESSION_MS),
+    ("controller.quorum.election.backoff.max.ms", 300),
+    ("controller.quorum.election.timeout.ms", 400),
+    ("controller.quorum.fetch.timeout.ms", 900),
+    ("controller.quorum.request.timeout.ms", 700),
+    ("group.consumer.assignment.interval.ms", 0),
+    ("group.consumer.heartbeat.interval.ms", 200),
+    ("group.consumer.min.heartbeat.interval.ms", 200),
+    ("group.consumer.min.session.timeout.ms", MEMBER_SESSION_MS),
+    ("group.consumer.session.timeout.ms", MEMBER_SESSION_MS),
+    ("group.initial.rebalance.delay.ms", 100),
+    ("group.min.session.timeout.ms", MEMBER_SESSION_MS),
+    ("group.streams.assignment.interval.ms", 0),
+    ("group.streams.heartbeat.interval.ms", 200),
+    ("group.streams.initial.rebalance.delay.ms", 100),
+    ("group.streams.min.heartbeat.interval.ms", 200),
+    ("group.streams.min.session.timeout.ms", MEMBER_SESSION_MS),
+    ("group.streams.session.timeout.ms", MEMBER_SESSION_MS),
+    ("log.cleaner.backoff.ms", 700),
+    ("log.flush.offset.checkpoint.interval.ms", 1_500),
+    ("log.retention.check.interval.ms", 1_100),
+    ("offsets.commit.timeout.ms", 600),
+    ("offsets.retention.check.interval.ms", 150),
+    ("replica.fetch.backoff.ms", 100),
+    ("replica.fetch.wait.max.ms", 300),
+    ("replica.high.watermark.checkpoint.interval.ms", 1_300),
+    ("replica.lag.time.max.ms", MAX_LAG_MS),
+    ("replica.socket.timeout.ms", 1_000),
+    ("request.timeout.ms", 1_000),
+    ("socket.connection.setup.timeout.ms", 700),
+    ("transaction.abort.timed.out.transaction.cleanup.interval.ms", 300),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", 500),
+];
+
+#[derive(Debug)]
 pub(super) struct Plan {
     pub(super) scenario: Scenario,
     pub(super) machines: usize,
-    /// Number of machines, counted from the first, with the controller role. The rest never vote.
+    /// Number of machines, counted from the first, with the controller role.
     pub(super) controllers: usize,
-    /// Number of machines, counted from the first, that bootstrap the cluster. Other voters are
-    /// added later.
-    pub(super) founders: usize,
-    /// The bootstrap voters in every node's static configuration.
-    pub(super) initial_voters: Vec<Voter>,
-    pub(super) compact_from_bytes: u64,
+    /// Number of machines, counted from the first, that bootstrap the cluster.
+    initial_voters: usize,
+    /// The size from which the metadata log is replaced by a snapshot.
+    pub(super) snapshot_bytes: u64,
     /// Maximum bytes per partition in a fetch.
-    pub(super) fetch_bytes: usize,
-    pub(super) segment_bytes: u32,
+    pub(super) fetch_bytes: i32,
+    segment_ms: u64,
     /// Maximum duration of a sync.
-    pub(super) sync_ms: u64,
+    pub(super) sync_us: u64,
     pub(super) absence: Absence,
     pub(super) data_partitions: i32,
-    /// Replication throttle for out-of-sync replicas.
-    pub(super) throttle: Option<Throttle>,
+    /// The replication throttle, in bytes per second.
+    pub(super) throttle: Option<u64>,
     /// Whether a topic is repeatedly deleted and recreated.
     pub(super) churns: bool,
     pub(super) replication_factor: usize,
     /// The initial `min.insync.replicas`.
     pub(super) min_isr: usize,
     /// Lower bound for changes, since a single copy may be lost with its disk.
-    pub(super) least_min_isr: usize,
-    /// A machine whose static config always has a minimum of 1.
-    pub(super) lax: Option<usize>,
-    /// Whether topics set the minimum explicitly instead of inheriting the static config.
-    pub(super) topics_say_min_isr: bool,
-    /// Whether unclean leader elections are allowed.
+    pub(super) lowest_min_isr: usize,
+    /// A machine whose static config has a minimum of 1.
+    misconfigured: Option<usize>,
+    /// Whether the data topic may have unclean elections.
     pub(super) unclean: bool,
     pub(super) flush_before_ack: bool,
-    /// Whether the offsets topic is compacted.
-    pub(super) compacts: bool,
     /// `retention.bytes` of the data topic, or -1 for no limit.
     pub(super) retention_bytes: i64,
-    /// Whether the oldest records are occasionally deleted.
+    /// Whether the administrator deletes the oldest records.
     pub(super) trims: bool,
-    /// Consumers read from any replica.
-    pub(super) follower_reads: bool,
     /// Maximum in-flight batches per producer and partition.
     pub(super) in_flight: usize,
     pub(super) producers: usize,
-    pub(super) consumers: usize,
-    pub(super) groups: usize,
-    /// Number of groups, counted from the last, that use the new protocol.
-    pub(super) new_groups: usize,
+    pub(super) groups: Vec<GroupProtocol>,
     /// Members per group.
     pub(super) members: usize,
-    pub(super) transactions: TransactionPlan,
+    /// Number of transactional ids, each shared by two producers.
+    pub(super) transactional_ids: usize,
+    /// Whether transactional ids expire after a few idle seconds.
+    ids_expire: bool,
     /// Maximum interval between faults.
-    pub(super) fault_every_ms: u64,
-    /// Maximum interval between metadata writes unrelated to partitions.
-    pub(super) note_every_ms: u64,
+    pub(super) fault_interval_ms: u64,
 }
 
 /// Whether a machine stays down after healing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Absence {
     None,
-    /// The machine restarts late.
-    Straggler,
-    /// The machine is permanently lost.
-    Gone,
+    Temporary,
+    Permanent,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum GroupProtocol {
+    Classic,
+    Consumer,
+    Streams,
+    /// Members rejoin with the classic or the consumer protocol, so the group migrates.
+    Mixed,
 }
 
 impl Plan {
-    pub(super) fn new(scenario: Scenario, random: &mut fastrand::Rng) -> Self {
-        let observers = match scenario {
-            Scenario::Disks
-            | Scenario::Reassignments
-            | Scenario::Topics
-            | Scenario::Throttles
-            | Scenario::AnyLeader
-            | Scenario::Everything => random.usize(1..=2),
-            _ => random.usize(0..=1),
+    pub(super) fn new(scenario: Scenario) -> Self {
+        use GroupProtocol::{Classic, Consumer, Mixed, Streams};
+        let loses_disks = scenario.has(&[Fault::LostDisk, Fault::OldDisk, Fault::PowerAndDisk]);
+        let needs_spare = loses_disks || scenario.has(&[Fault::Delete]);
+        let observers = usize::from(needs_spare || scenario == Scenario::Reassignments);
+        let machines = VOTERS + observers + fastrand::usize(0..=1);
+        let has_spare_controller = scenario.has(&[Fault::Voters]) && machines > VOTERS;
+        let flush_before_ack = loses_disks || !one_in(3);
+        let needs_two_copies = loses_disks || (!flush_before_ack && scenario.loses_power());
+        let unclean =
+            scenario == Scenario::AnyLeader || (scenario.has(&[Fault::Unclean]) && one_in(4));
+        let transacts = scenario == Scenario::Transactions || (!unclean && one_in(6));
+        let is_everything = scenario == Scenario::Everything;
+        let tests_groups = matches!(scenario, Scenario::Groups | Scenario::StreamsGroups);
+        let protocol = || match scenario {
+            Scenario::StreamsGroups => Streams,
+            Scenario::Groups => pick(&[Classic, Consumer, Consumer, Consumer, Mixed]),
+            _ => pick(&[Classic, Classic, Consumer, Consumer, Mixed]),
         };
-        let machines = VOTERS + observers;
-        let spare_controller = scenario.has(&[Fault::Voters]) && observers > 0 && random.bool();
-        let replication_factor = if random.u8(..5) == 0 { 2 } else { 3 };
-        // A single copy may be lost with its disk.
-        let safe = scenario.has(&[LostDisk, OldDisk, PowerAndDisk]);
-        let flush_before_ack = safe || random.u8(..3) > 0;
-        let safe = safe || (!flush_before_ack && scenario.loses_power());
-        let min_isr = if safe || random.u8(..3) > 0 { 2 } else { 1 };
-        // An unclean election may truncate records that superseded others during compaction.
-        let compacts = !scenario.has(&[LostDisk, OldDisk, PowerAndDisk, Fault::Unclean])
-            && scenario != Scenario::AnyLeader;
-        let groups = random.usize(1..=2);
-        let transacts = scenario == Scenario::Transactions;
-        let mut plan = Self {
-            transactions: TransactionPlan::default(),
+        Self {
             scenario,
             machines,
-            controllers: VOTERS + usize::from(spare_controller),
-            founders: if random.u8(..3) == 0 { 1 } else { VOTERS },
-            initial_voters: Vec::new(),
-            compact_from_bytes: [1_500, 6_000, u64::MAX / 4][random.usize(..3)],
-            fetch_bytes: [400, 1_000, 4_000][random.usize(..3)],
-            segment_bytes: [500, 1_200, 100_000][random.usize(..3)],
-            sync_ms: [1, 4, 12][random.usize(..3)],
-            absence: match random.u8(..8) {
-                0 => Absence::Gone,
-                1 | 2 => Absence::Straggler,
+            controllers: VOTERS + usize::from(has_spare_controller && fastrand::bool()),
+            initial_voters: if one_in(3) { 1 } else { VOTERS },
+            snapshot_bytes: pick(&[1_500, 6_000, u64::MAX / 4]),
+            fetch_bytes: pick(&[400, 1_000, 4_000]),
+            segment_ms: pick(&[500, 2_000, 1_000_000]),
+            sync_us: pick(&[1_000, 4_000, 12_000]),
+            absence: match fastrand::u8(..8) {
+                0 => Absence::Permanent,
+                1 | 2 => Absence::Temporary,
                 _ => Absence::None,
             },
-            data_partitions: random.i32(1..=3),
-            replication_factor,
-            min_isr,
-            least_min_isr: if safe { 2 } else { 1 },
-            lax: (!safe && random.u8(..3) == 0).then(|| random.usize(..machines)),
-            topics_say_min_isr: random.bool(),
-            unclean: scenario == Scenario::AnyLeader
-                || (scenario.has(&[Fault::Unclean]) && random.u8(..4) == 0),
+            data_partitions: if tests_groups { 3 } else { fastrand::i32(1..=3) },
+            throttle: (scenario == Scenario::Throttles || (is_everything && one_in(4)))
+                .then(|| pick(&[500, 2_000, 8_000])),
+            churns: scenario == Scenario::Topics || (is_everything && one_in(3)),
+            replication_factor: if one_in(5) { 2 } else { 3 },
+            min_isr: if needs_two_copies || !one_in(3) { 2 } else { 1 },
+            lowest_min_isr: if needs_two_copies { 2 } else { 1 },
+            misconfigured: (!needs_two_copies && one_in(3)).then(|| fastrand::usize(..machines)),
+            unclean,
             flush_before_ack,
-            compacts,
-            retention_bytes: if transacts { -1 } else { [-1, -1, 1_500][random.usize(..3)] },
-            trims: !transacts && random.u8(..3) == 0,
-            follower_reads: random.u8(..3) == 0,
-            in_flight: [1, 2, 5][random.usize(..3)],
-            producers: random.usize(1..=3),
-            consumers: random.usize(1..=2),
-            groups,
-            new_groups: random.usize(0..=groups),
-            members: random.usize(1..=3),
-            fault_every_ms: [300, 900, 2_500][random.usize(..3)],
-            note_every_ms: [20, 200, 1_500][random.usize(..3)],
-            churns: match scenario {
-                Scenario::Topics => true,
-                Scenario::Everything => random.u8(..3) == 0,
-                _ => false,
-            },
-            throttle: match scenario {
-                Scenario::Throttles => Some(Throttle::of(random)),
-                Scenario::Everything if random.u8(..4) == 0 => Some(Throttle::of(random)),
-                _ => None,
-            },
-        };
-        plan.transactions = TransactionPlan::of(&plan, random);
-        plan
-    }
-
-    pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
-        let churn = self.churns.then_some(CHURN_TOPIC);
-        let transacts = self.transactions.ids > 0;
-        let own = [DATA_TOPIC, OFFSETS_TOPIC].into_iter().chain(churn);
-        own.chain(transacts.then_some(TRANSACTIONS_TOPIC))
-    }
-
-    pub(super) fn is_compacted(&self, topic: &str) -> bool {
-        self.compacts && [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic)
-    }
-
-    /// Returns whether the data topic sets `unclean.leader.election.enable`.
-    pub(super) fn takes_any_leader(&self) -> bool {
-        self.scenario == Scenario::AnyLeader
-    }
-
-    /// Returns the number of workload partitions, existing or not: the data topic's, then the churn
-    /// topic's.
-    pub(super) fn lanes(&self) -> i32 {
-        self.data_partitions + if self.churns { CHURN_PARTITIONS } else { 0 }
-    }
-
-    /// Returns the topic and index of a workload partition.
-    pub(super) fn lane(&self, lane: i32) -> (&'static str, i32) {
-        match lane - self.data_partitions {
-            churn @ 0.. => (CHURN_TOPIC, churn),
-            _ => (DATA_TOPIC, lane),
+            // Transactions cannot be read in full after deletions.
+            retention_bytes: if !transacts && one_in(3) { 1_500 } else { -1 },
+            trims: !transacts && one_in(3),
+            in_flight: pick(&[1, 2, 5]),
+            producers: fastrand::usize(1..=2),
+            groups: (0..fastrand::usize(1..=2)).map(|_| protocol()).collect(),
+            members: fastrand::usize(if tests_groups { 2..=3 } else { 1..=2 }),
+            transactional_ids: if transacts { fastrand::usize(1..=2) } else { 0 },
+            ids_expire: one_in(4),
+            fault_interval_ms: pick(&[300, 900, 2_500]),
         }
     }
 
-    /// Whether the members of a group use the new protocol.
-    pub(super) fn has_subscribers(&self, group: usize) -> bool {
-        self.has_streams_groups() || group + self.new_groups >= self.groups
+    /// Returns the topics that clients use, with their greatest partition counts.
+    pub(super) fn topics(&self) -> impl Iterator<Item = (&'static str, i32)> + use<> {
+        let churn = self.churns.then_some((CHURN_TOPIC, CHURN_PARTITIONS));
+        [(DATA_TOPIC, self.data_partitions)].into_iter().chain(churn)
     }
 
-    /// Returns whether new-protocol groups are streams groups instead of consumer groups.
-    pub(super) fn has_streams_groups(&self) -> bool {
-        self.scenario == Scenario::StreamsGroups
-    }
-
-    /// Returns whether a group's consumers may rejoin with the other protocol. The migration
-    /// records must fit in a segment, and classic members would not follow recreated topics.
-    pub(super) fn migrates(&self, group: usize) -> bool {
-        self.segment_bytes > 5_000
-            && !self.churns
-            && self.has_subscribers(group)
-            && !self.has_streams_groups()
-    }
-
-    /// Some clusters forbid downgrading groups to the classic protocol.
-    pub(super) fn migration(&self) -> Migration {
-        if self.members == 2 { Migration::Upgrade } else { Migration::Bidirectional }
-    }
-
-    /// Returns whether committed records may be deleted.
-    pub(super) fn deletes(&self) -> bool {
-        self.trims || self.retention_bytes >= 0
+    /// Returns whether committed records may be deleted or lost.
+    pub(super) fn drops_records(&self) -> bool {
+        self.trims || self.retention_bytes >= 0 || self.unclean
     }
 
     /// Returns whether power failures can lose acknowledged, unsynced data. Every crash then counts
     /// as losing the log tails (KIP-966), so committed data survives only one crash at a time.
-    pub(super) fn one_at_a_time(&self) -> bool {
+    pub(super) fn survives_only_one_crash(&self) -> bool {
         !self.flush_before_ack && self.scenario.loses_power()
     }
 
-    pub(super) fn set_voters(&mut self, machines: &[Machine]) {
-        self.initial_voters = machines.iter().take(self.founders).map(Machine::replica).collect();
+    /// Returns a machine's `server.properties`.
+    pub(super) fn properties(&self, machine: usize, is_formed: bool) -> BTreeMap<String, String> {
+        let voters = (0..self.initial_voters).map(|id| format!("{id}@{}", address(id)));
+        let servers = (0..self.controllers).map(|id| address(id).to_string());
+        let min_isr = if self.misconfigured == Some(machine) { 1 } else { self.min_isr };
+        let id_expiration_ms = if self.ids_expire { 2_500 } else { i32::MAX };
+        let roles = if machine < self.controllers { "broker,controller" } else { "broker" };
+        let settings = [
+            ("process.roles", roles.to_owned()),
+            ("controller.quorum.voters", voters.collect::<Vec<_>>().join(",")),
+            ("controller.quorum.bootstrap.servers", servers.collect::<Vec<_>>().join(",")),
+            ("controller.quorum.found.enable", (!is_formed).to_string()),
+            ("log.cleaner.dedupe.buffer.size", "1048577".to_owned()),
+            ("log.cleaner.min.cleanable.ratio", "0.1".to_owned()),
+            ("log.flush.before.ack", self.flush_before_ack.to_string()),
+            ("log.message.timestamp.after.max.ms", i64::MAX.to_string()),
+            ("log.roll.ms", self.segment_ms.to_string()),
+            ("min.insync.replicas", min_isr.to_string()),
+            ("offsets.topic.num.partitions", "1".to_owned()),
+            ("replica.fetch.max.bytes", self.fetch_bytes.to_string()),
+            ("transaction.state.log.num.partitions", "1".to_owned()),
+            ("transactional.id.expiration.ms", id_expiration_ms.to_string()),
+        ];
+        let timing = TIMING.iter().map(|(key, ms)| (*key, ms.to_string()));
+        timing.chain(settings).map(|(key, value)| (key.to_owned(), value)).collect()
     }
 }

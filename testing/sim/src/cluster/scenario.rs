@@ -6,8 +6,8 @@ pub enum Scenario {
     Kills,
     /// One, several or all machines lose power.
     PowerLoss,
-    /// The network partitions, possibly in one direction, and loses, delays, reorders and
-    /// duplicates messages.
+    /// The network partitions, possibly in one direction, and delays packets and resets
+    /// connections.
     Partitions,
     /// Processes pause and resume.
     Pauses,
@@ -30,6 +30,8 @@ pub enum Scenario {
     /// Transactional producers crash, stall and fence each other while coordinators and partition
     /// leaders change.
     Transactions,
+    /// Members of groups come and go while their coordinator changes.
+    Groups,
     /// Coordinators of streams groups crash and fail over.
     StreamsGroups,
     /// All faults combined.
@@ -38,7 +40,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Scenario; 15] = [
+    pub const ALL: [Scenario; 16] = [
         Scenario::Kills,
         Scenario::PowerLoss,
         Scenario::Partitions,
@@ -52,6 +54,7 @@ impl Scenario {
         Scenario::Throttles,
         Scenario::AnyLeader,
         Scenario::Transactions,
+        Scenario::Groups,
         Scenario::StreamsGroups,
         Scenario::Everything,
     ];
@@ -72,6 +75,7 @@ impl Scenario {
             Scenario::Throttles => "throttles",
             Scenario::AnyLeader => "any-leader",
             Scenario::Transactions => "transactions",
+            Scenario::Groups => "groups",
             Scenario::StreamsGroups => "streams-groups",
             Scenario::Everything => "everything",
         }

@@ -33,14 +33,6 @@ impl Checker {
         }
     }
 
-    /// Checks that a node has every acknowledged number below `bound`.
-    pub(crate) fn has_all_before(&self, node: &QuorumNode, bound: u64) -> Result<(), String> {
-        match self.acknowledged.range(..bound).find(|of| !has_note(node.image(), *of.0)) {
-            None => Ok(()),
-            Some((number, _)) => Err(format!("{number} was acknowledged and is not there")),
-        }
-    }
-
     /// Checks that every newer leader has the writes just acknowledged.
     pub(crate) fn check_newer_leaders<'a>(
         &self,

@@ -20,9 +20,10 @@ mod scenario;
 use std::collections::{BTreeMap, BTreeSet};
 
 use sim_platform::time::elapsed_ms;
-pub use sim_platform::{Bug, Moment, Request};
+pub use sim_platform::{Moment, Request};
 
 use crate::Violation;
+use crate::bugs::Bug;
 pub use scenario::Episode;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -61,8 +62,7 @@ impl Report {
 /// # Errors
 /// Returns the first invariant violation. Its step is the simulated time in milliseconds.
 pub fn run(seed: u64, bug: Option<Bug>, trace: bool) -> Result<Report, Violation> {
-    let outcome = sim_platform::simulate(seed, bug, trace, || (scenario::run(), elapsed_ms()));
-    match outcome.unwrap_or_else(|| (Err("a worker has panicked".to_owned()), 0)) {
+    match crate::simulate_threads(seed, bug, trace, || (scenario::run(), elapsed_ms()))? {
         (Ok(report), simulated_ms) => Ok(Report { simulated_ms, ..report }),
         (Err(what), time_ms) => Err(Violation { seed, step: time_ms as u32, what }),
     }

@@ -1,7 +1,7 @@
 //! The Streams runtime from fixed seeds. More: `cargo xtask sim --scenario streams --seeds N`.
 #![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
-use sim::streams::{Bug, Episode, Report, Request, find, run};
+use sim::streams::{Episode, Report, Request, find, run};
 
 const SEEDS: u64 = 60;
 /// Seed budget for finding an injected bug.
@@ -34,7 +34,7 @@ fn does_not_run_on_part_of_a_transaction() {
 
 #[test]
 fn detects_injected_bugs() {
-    for bug in Bug::ALL {
+    for &bug in sim::bugs::STREAMS {
         let found = find(bug, BUG_SEEDS).unwrap_or_else(|| panic!("{bug:?} was not found"));
         assert_eq!(run(found.seed, None, false).err(), None, "the seed fails without {bug:?}");
         println!("{bug:?} after {} seeds: {}", found.seed + 1, found.what);

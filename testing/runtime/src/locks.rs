@@ -1,0 +1,168 @@
+//! Locks that block only the simulated thread. Acquiring one is also where threads are preempted.
+
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::{AcqRel, Acquire, Release};
+use std::time::Duration;
+
+use parking_lot::lock_api::{self, GuardNoSend};
+
+use crate::coroutine;
+use crate::scheduler::{self, ThreadId, try_world, world};
+
+/// One in this many acquisitions lets other threads run first.
+const PREEMPTION_ODDS: u32 = 24;
+/// One in this many preemptions lasts long enough for messages to arrive and syncs to end.
+const STALL_ODDS: u32 = 40;
+const MAX_STALL_US: u64 = 8_000;
+const EXCLUSIVE: usize = usize::MAX;
+
+pub type Mutex<T> = lock_api::Mutex<RawLock, T>;
+pub type MutexGuard<'a, T> = lock_api::MutexGuard<'a, RawLock, T>;
+pub type RwLock<T> = lock_api::RwLock<RawLock, T>;
+pub type RwLockReadGuard<'a, T> = lock_api::RwLockReadGuard<'a, RawLock, T>;
+pub type RwLockWriteGuard<'a, T> = lock_api::RwLockWriteGuard<'a, RawLock, T>;
+
+#[derive(Debug, Default)]
+struct WaitQueue(parking_lot::Mutex<Vec<ThreadId>>);
+
+impl WaitQueue {
+    fn join(&self) -> ThreadId {
+        let thread = world(|world| world.running);
+        self.0.lock().push(thread);
+        thread
+    }
+
+    /// Wakes the `count` threads that joined last.
+    fn wake(&self, count: usize) {
+        let mut threads = self.0.lock();
+        let kept = threads.len().saturating_sub(count);
+        for thread in threads.drain(kept..) {
+            try_world(|world| world.wake(thread));
+        }
+    }
+}
+
+#[derive(Debug)]
+pub struct RawLock {
+    /// The number of readers, or [`EXCLUSIVE`].
+    holders: AtomicUsize,
+    waiters: WaitQueue,
+}
+
+impl RawLock {
+    const fn new() -> Self {
+        Self { holders: AtomicUsize::new(0), waiters: WaitQueue(parking_lot::Mutex::new(vec![])) }
+    }
+
+    fn acquire(&self, try_acquire: impl Fn(&Self) -> bool) {
+        if !coroutine::is_running() {
+            while !try_acquire(self) {
+                std::thread::yield_now();
+            }
+            return;
+        }
+        if fastrand::u32(..PREEMPTION_ODDS) == 0 {
+            match fastrand::u32(..STALL_ODDS) {
+                0 => crate::thread::sleep(Duration::from_micros(fastrand::u64(..MAX_STALL_US))),
+                _ => scheduler::yield_now(),
+            }
+        }
+        while !try_acquire(self) {
+            self.waiters.join();
+            scheduler::park();
+        }
+    }
+
+    fn try_exclusive(&self) -> bool {
+        self.holders.compare_exchange(0, EXCLUSIVE, AcqRel, Acquire).is_ok()
+    }
+
+    fn try_shared(&self) -> bool {
+        self.holders.fetch_update(AcqRel, Acquire, |readers| readers.checked_add(1)).is_ok()
+    }
+
+    fn release_exclusive(&self) {
+        self.holders.store(0, Release);
+        self.waiters.wake(usize::MAX);
+    }
+}
+
+// SAFETY: `holders` admits one exclusive holder, with acquire and release ordering.
+#[allow(unsafe_code)]
+unsafe impl lock_api::RawMutex for RawLock {
+    const INIT: Self = Self::new();
+    type GuardMarker = GuardNoSend;
+
+    fn lock(&self) {
+        self.acquire(Self::try_exclusive);
+    }
+
+    fn try_lock(&self) -> bool {
+        self.try_exclusive()
+    }
+
+    unsafe fn unlock(&self) {
+        self.release_exclusive();
+    }
+}
+
+// SAFETY: `holders` admits either readers or one writer, with acquire and release ordering.
+#[allow(unsafe_code)]
+unsafe impl lock_api::RawRwLock for RawLock {
+    const INIT: Self = Self::new();
+    type GuardMarker = GuardNoSend;
+
+    fn lock_shared(&self) {
+        self.acquire(Self::try_shared);
+    }
+
+    fn try_lock_shared(&self) -> bool {
+        self.try_shared()
+    }
+
+    unsafe fn unlock_shared(&self) {
+        self.holders.fetch_sub(1, Release);
+        self.waiters.wake(usize::MAX);
+    }
+
+    fn lock_exclusive(&self) {
+        self.acquire(Self::try_exclusive);
+    }
+
+    fn try_lock_exclusive(&self) -> bool {
+        self.try_exclusive()
+    }
+
+    unsafe fn unlock_exclusive(&self) {
+        self.release_exclusive();
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Condvar(WaitQueue);
+
+impl Condvar {
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    pub fn wait<T>(&self, guard: &mut MutexGuard<'_, T>) {
+        let thread = self.0.join();
+        // The guard must hold the lock again before the thread unwinds, so a kill is deferred.
+        scheduler::defer_kill(|| {
+            MutexGuard::unlocked(guard, || {
+                while self.0.0.lock().contains(&thread) && !crate::Process::current().is_killed() {
+                    scheduler::park();
+                }
+            });
+        });
+    }
+
+    pub fn notify_one(&self) {
+        self.0.wake(1);
+    }
+
+    pub fn notify_all(&self) {
+        self.0.wake(usize::MAX);
+    }
+}

@@ -1,0 +1,199 @@
+//! A partition's committed batches, and the leaders that committed them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::ops::{Bound, Range};
+
+use protocol::records::{Batch, BatchHeader};
+
+use super::keyed::Keyed;
+
+/// A producer's id and epoch.
+type Producer = (i64, i16);
+
+/// Batches that were read from a replica's log.
+pub(super) struct LogContent {
+    pub(super) start: i64,
+    pub(super) end: i64,
+    pub(super) is_compacted: bool,
+    pub(super) batches: Vec<Batch>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Committed {
+    next_offset: i64,
+    crc: u32,
+    /// The epoch of the first leader that committed it.
+    epoch: i32,
+    /// The producer and its next sequence number.
+    sequence: Option<(Producer, i32)>,
+}
+
+#[derive(Debug, Default)]
+pub(in crate::cluster) struct History {
+    /// By base offset.
+    committed: BTreeMap<i64, Committed>,
+    pub(in crate::cluster) end: i64,
+    /// The next sequence number and the offset of the last batch.
+    sequences: BTreeMap<Producer, (i32, i64)>,
+    /// The leader of each epoch.
+    leaders: BTreeMap<i32, usize>,
+    /// The epochs that began with an unclean election.
+    pub(super) unclean_elections: Vec<i32>,
+    /// The last such epoch that the history reflects. Earlier commits may be lost.
+    unclean_epoch: i32,
+    /// The highest end offset that an unclean election has rolled back.
+    lost_end: i64,
+    /// CRCs of the batches lost in unclean elections.
+    lost: BTreeSet<u32>,
+    /// The records of a compacted partition.
+    pub(in crate::cluster) keyed: Keyed,
+}
+
+impl History {
+    /// Returns the highest valid high watermark of a follower.
+    pub(in crate::cluster) fn highest_end(&self) -> i64 {
+        self.end.max(self.lost_end)
+    }
+
+    /// Returns whether a batch was committed at `base`, even if an unclean election later lost it.
+    pub(in crate::cluster) fn contains(&self, base: i64, crc: u32) -> bool {
+        self.committed.get(&base).is_some_and(|batch| batch.crc == crc) || self.lost.contains(&crc)
+    }
+
+    /// Returns the end offset that was committed before `epoch`.
+    pub(in crate::cluster) fn end_before(&self, epoch: i32) -> i64 {
+        let last = self.committed.values().rfind(|batch| batch.epoch < epoch);
+        last.map_or(0, |batch| batch.next_offset)
+    }
+
+    /// Records the batches that a leader's high watermark has passed.
+    pub(super) fn commit(
+        &mut self,
+        log: &LogContent,
+        range: Range<i64>,
+        epoch: i32,
+        name: &dyn Display,
+    ) {
+        let start = log.start;
+        assert!(start <= self.highest_end().max(range.end), "{name} starts at uncommitted {start}");
+        let is_in_range = |batch: &&Batch| {
+            batch.header().next_offset() > range.start && batch.header().base_offset < range.end
+        };
+        for batch in log.batches.iter().filter(is_in_range) {
+            let (header, base) = (batch.header(), batch.header().base_offset);
+            if epoch < self.unclean_epoch {
+                // This leader does not know yet that it was replaced.
+                self.lost.insert(header.crc);
+            } else if base >= self.end {
+                assert_eq!(base, self.end, "{name} commits a gap");
+                self.append(header, epoch);
+                self.check_sequence(header, log, name);
+                if log.is_compacted {
+                    self.keyed.commit(batch);
+                }
+            } else if log.is_compacted {
+                self.keyed.check_unchanged(batch, name);
+            } else {
+                assert!(self.contains(base, header.crc), "{name} commits another batch at {base}");
+            }
+        }
+    }
+
+    fn append(&mut self, header: &BatchHeader, epoch: i32) {
+        self.end = header.next_offset();
+        let has_sequence = header.has_producer() && !header.is_control();
+        let sequence = has_sequence.then(|| (producer(header), header.last_sequence() + 1));
+        let committed = Committed { next_offset: self.end, crc: header.crc, epoch, sequence };
+        self.committed.insert(header.base_offset, committed);
+    }
+
+    /// Checks that a producer's batches are in order, without gaps or duplicates.
+    fn check_sequence(&mut self, header: &BatchHeader, log: &LogContent, name: &dyn Display) {
+        if !header.has_producer() {
+            return;
+        }
+        let (producer, base) = (producer(header), header.base_offset);
+        let later = self.sequences.range((Bound::Excluded(producer), Bound::Unbounded)).next();
+        let is_fenced = later.is_some_and(|((id, _), _)| *id == producer.0);
+        assert!(!is_fenced, "{name} commits {base} of {producer:?} after a later epoch");
+        // Coordinators write without sequence numbers.
+        if header.is_control() || log.is_compacted {
+            self.sequences.entry(producer).or_insert((0, base));
+            return;
+        }
+        let known = self.sequences.insert(producer, (header.last_sequence() + 1, base));
+        let ((expected, last_offset), actual) = (known.unwrap_or_default(), header.base_sequence);
+        // A replica accepts any sequence from a producer whose records are gone (KIP-360).
+        let is_unknown = last_offset < log.start || (known.is_none() && self.unclean_epoch > 0);
+        assert!(
+            actual == expected || is_unknown,
+            "{name} commits sequence {actual} of {producer:?} at {base}, instead of {expected}"
+        );
+    }
+
+    /// Checks that a follower has the committed batches below its high watermark.
+    pub(super) fn check_follower(&self, log: &LogContent, high_watermark: i64, name: &dyn Display) {
+        let is_committed = high_watermark <= self.highest_end();
+        assert!(is_committed, "{name} has the uncommitted high watermark {high_watermark}");
+        for batch in log.batches.iter().filter(|batch| batch.header().base_offset < high_watermark)
+        {
+            let (base, crc) = (batch.header().base_offset, batch.header().crc);
+            if log.is_compacted {
+                self.keyed.check_unchanged(batch, name);
+            } else {
+                assert!(self.contains(base, crc), "{name} has an uncommitted batch at {base}");
+            }
+        }
+    }
+
+    /// Checks that a new leader has all records that its predecessors have committed.
+    pub(super) fn check_new_leader(
+        &mut self,
+        machine: usize,
+        epoch: i32,
+        log: &LogContent,
+        name: &dyn Display,
+    ) {
+        let leader = *self.leaders.entry(epoch).or_insert(machine);
+        assert_eq!(leader, machine, "{name} is the second leader of epoch {epoch}");
+        let unclean = self.unclean_elections.iter().copied().rfind(|unclean| *unclean <= epoch);
+        if let Some(unclean) = unclean.filter(|unclean| *unclean > self.unclean_epoch) {
+            self.unclean_epoch = unclean;
+            self.roll_back_to(log);
+        }
+        if epoch < self.unclean_epoch {
+            return;
+        }
+        let needed = self.end_before(epoch);
+        assert!(log.end >= needed, "{name} leads with {} of {needed} committed records", log.end);
+        if log.is_compacted {
+            return self.keyed.check_complete(&log.batches, needed, name);
+        }
+        let missing = self.first_missing_from(log).filter(|base| *base < needed);
+        assert_eq!(missing, None, "{name} leads without a committed batch");
+    }
+
+    fn first_missing_from(&self, log: &LogContent) -> Option<i64> {
+        let headers = log.batches.iter().map(Batch::header);
+        let crcs: BTreeMap<i64, u32> = headers.map(|h| (h.base_offset, h.crc)).collect();
+        let mut retained = self.committed.iter().filter(|(_, batch)| batch.next_offset > log.start);
+        retained.find(|(base, batch)| crcs.get(base) != Some(&batch.crc)).map(|(base, _)| *base)
+    }
+
+    /// Resets the history to the log of an uncleanly elected leader, and marks the rest as lost.
+    fn roll_back_to(&mut self, log: &LogContent) {
+        let Some(missing) = self.first_missing_from(log) else { return };
+        self.lost.extend(self.committed.split_off(&missing).values().map(|batch| batch.crc));
+        self.lost_end = self.highest_end();
+        self.end = missing;
+        let sequences = self.committed.iter().filter_map(|(base, batch)| {
+            batch.sequence.map(|(producer, next)| (producer, (next, *base)))
+        });
+        self.sequences = sequences.collect();
+    }
+}
+
+fn producer(header: &BatchHeader) -> Producer {
+    (header.producer_id, header.producer_epoch)
+}

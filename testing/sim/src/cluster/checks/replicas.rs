@@ -1,0 +1,143 @@
+//! Checks a replica after each change: committed records survive, and a recreated topic inherits
+//! nothing from its predecessor.
+
+use broker::simulation::ReplicaEvent;
+use bytes::Bytes;
+use protocol::Segment;
+use protocol::records::{Batch, batches};
+use replica::Replica;
+use sim_runtime::Process;
+use storage::Log;
+use storage::log::{Read, ReadError};
+
+use super::durability;
+use super::history::LogContent;
+use crate::cluster::clients::Payload;
+use crate::cluster::world::World;
+use crate::cluster::{DATA_TOPIC, Key, Scenario, one_in, pick, trace};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::cluster) struct ReplicaState {
+    pub(super) process: Process,
+    /// The epoch in which the replica leads, if it does.
+    pub(super) leads_in: Option<i32>,
+    start: i64,
+    pub(super) last_stable: i64,
+    pub(super) high_watermark: i64,
+    pub(super) end: i64,
+}
+
+pub(super) fn check(
+    world: &World,
+    machine: usize,
+    event: ReplicaEvent,
+    key: Key,
+    replica: &Replica,
+) {
+    let log = replica.log();
+    let directory = log.dir().file_name().unwrap_or_default().to_string_lossy();
+    let name = format_args!("{directory} on {machine}");
+    let state = ReplicaState {
+        process: Process::current(),
+        leads_in: replica.is_leader().then(|| replica.assignment().leader_epoch),
+        start: log.start_offset(),
+        last_stable: replica.last_stable().offset,
+        high_watermark: replica.high_watermark().offset,
+        end: log.end_offset(),
+    };
+    let before = world.checker.borrow_mut().replicas.insert((machine, key), state);
+    let before = before.filter(|_| event != ReplicaEvent::Opened);
+    if before == Some(state) && event == ReplicaEvent::Changed {
+        return;
+    }
+    let ReplicaState { leads_in, start, high_watermark, end, .. } = state;
+    trace!("{name}: {event:?}, leads in {leads_in:?}, {start}..{high_watermark}..{end}");
+    assert!(high_watermark <= end, "{name} has high watermark {high_watermark}, and ends at {end}");
+    if before.is_some_and(|before| end < before.end) {
+        world.count("truncations");
+    }
+
+    // Reading may block, so it precedes the checks.
+    let continues = before.filter(|before| before.leads_in == leads_in);
+    let is_elected = leads_in.is_some() && continues.is_none();
+    let reads_all = is_elected || event != ReplicaEvent::Changed;
+    let checked_end = continues.map_or(0, |before| before.high_watermark);
+    let range = if reads_all { start..end } else { checked_end.max(start)..high_watermark };
+    let batches = world.machines[machine].inspect(|| read(log, range));
+    let batches = match batches {
+        Ok(batches) => batches,
+        // A replica that has failed or was removed no longer owns its files.
+        Err(_) if Process::current().is_killed() || log.is_failed() => return,
+        Err(error) => panic!("{name} cannot be read: {error}"),
+    };
+    let is_compacted = directory.starts_with("__");
+    for payload in batches.iter().filter(|_| !is_compacted).flat_map(Payload::of_batch) {
+        assert_eq!(payload.topic_id, key.0, "{name} has a record of another topic");
+    }
+    let content = LogContent { start, end, is_compacted, batches };
+
+    let image = world.image();
+    let mut checker = world.checker.borrow_mut();
+    let history = checker.history(key);
+    let committed_before = history.end;
+    if event == ReplicaEvent::Compacted {
+        world.count("compactions");
+        history.keyed.check_kept(&content.batches, high_watermark, &name);
+    }
+    match leads_in {
+        None => history.check_follower(&content, high_watermark, &name),
+        Some(epoch) => {
+            if is_elected {
+                world.count("elections");
+                history.check_new_leader(machine, epoch, &content, &name);
+            }
+            assert!(high_watermark >= checked_end, "the high watermark of {name} decreases");
+            history.commit(&content, checked_end..high_watermark, epoch, &name);
+        }
+    }
+    let has_committed = history.end > committed_before;
+    let Some(topic) = image.topic_by_id(&key.0) else { return };
+    let Some(partition) = topic.partition(key.1) else { return };
+    if world.plan.unclean && &*topic.name == DATA_TOPIC {
+        return;
+    }
+    // A deposed leader can commit what its successor has too, but its view of the ISR is outdated.
+    let has_committed = has_committed && leads_in == Some(partition.leader_epoch);
+    if has_committed || event == ReplicaEvent::Opened {
+        checker.check_candidates(key, partition, &name);
+    }
+    drop(checker);
+    if has_committed {
+        world.on_commit();
+        let odds = if world.plan.scenario == Scenario::PowerLoss { 4 } else { 40 };
+        if world.plan.flush_before_ack && (committed_before == 0 || one_in(odds)) {
+            let member = pick(&partition.isr) as usize;
+            durability::check(world, member, (&topic.name, key), high_watermark);
+        }
+    }
+}
+
+/// Returns the batches that contain offsets of `range`.
+fn read(log: &Log, range: std::ops::Range<i64>) -> Result<Vec<Batch>, ReadError> {
+    let (mut found, mut offset) = (Vec::new(), range.start);
+    while offset < range.end {
+        let slice = match log.read(offset, log.end(), 16_000, true)? {
+            Read::Empty => break,
+            Read::Memory(slice) => slice,
+            Read::Cold(cold) => cold.run(false)?.unwrap_or_default(),
+        };
+        let parts = slice.segments.iter().map(|segment| match segment {
+            Segment::Bytes(bytes) => &bytes[..],
+            Segment::File(_) => unreachable!("the simulated disk has no file descriptors"),
+        });
+        let before = offset;
+        for batch in batches(Bytes::from(parts.collect::<Vec<_>>().concat())).flatten() {
+            if batch.header().next_offset() > offset && offset < range.end {
+                offset = batch.header().next_offset();
+                found.push(batch);
+            }
+        }
+        assert!(offset > before, "nothing can be read at {offset} of {}", log.dir().display());
+    }
+    Ok(found)
+}

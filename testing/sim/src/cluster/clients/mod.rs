@@ -1,0 +1,78 @@
+//! The workload. Each client is a simulated thread that speaks Kafka's protocol, and checks every
+//! response against what is committed.
+
+mod classic;
+mod connection;
+mod consumer;
+mod member;
+mod offsets;
+mod payload;
+mod producer;
+mod subscriber;
+mod transactor;
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+
+use sim_runtime::Process;
+
+use super::world::World;
+use super::{Key, pick};
+pub(super) use connection::Client;
+pub(super) use offsets::fetch_all_offsets;
+pub(super) use payload::Payload;
+
+pub(super) const HOSTS: [Ipv4Addr; 3] =
+    [Ipv4Addr::new(10, 0, 1, 0), Ipv4Addr::new(10, 0, 1, 1), Ipv4Addr::new(10, 0, 1, 2)];
+
+/// The prefix of the names of clients that write to the workload's topics.
+const WRITER: &str = "writer";
+
+pub(super) fn start(world: &Rc<World>) {
+    let plan = &world.plan;
+    for (topic, partitions) in plan.topics() {
+        for index in 0..partitions {
+            for number in 0..plan.producers {
+                let name = format!("{WRITER} {number} of {topic}-{index}");
+                spawn(world, Some(name), move |world| producer::run(world, topic, index));
+            }
+            let name = format!("the consumer of {topic}-{index}");
+            spawn(world, Some(name), move |world| consumer::run(world, topic, index));
+        }
+    }
+    for client in 0..2 * plan.transactional_ids {
+        let name = format!("{WRITER} {client} of transactions");
+        spawn(world, Some(name), move |world| transactor::run(world, client));
+    }
+    for group in 0..plan.groups.len() {
+        offsets::create_group(world, group);
+        for number in 0..plan.members {
+            spawn(world, None, move |world| member::run(world, (group, number)));
+        }
+    }
+    spawn(world, None, offsets::monitor);
+    spawn(world, None, offsets::commit_standalone);
+    spawn(world, None, offsets::commit_expiring);
+}
+
+/// Starts a client. The run does not end until a client with a name has returned.
+fn spawn(world: &Rc<World>, name: Option<String>, main: impl FnOnce(&World) + 'static) {
+    world.busy_clients.borrow_mut().extend(name.clone());
+    let world = Rc::clone(world);
+    Process::on_host(pick(&HOSTS)).spawn(move || {
+        main(&world);
+        world.busy_clients.borrow_mut().retain(|other| Some(other) != name.as_ref());
+    });
+}
+
+fn are_writers_done(world: &World) -> bool {
+    !world.busy_clients.borrow().iter().any(|name| name.starts_with(WRITER))
+}
+
+/// Returns the existing partitions of the topics that groups subscribe to.
+pub(super) fn subscribed_partitions(world: &World) -> BTreeSet<Key> {
+    let image = world.image();
+    let topics = world.plan.topics().filter_map(|(name, _)| image.topic(name));
+    topics.flat_map(|topic| topic.iter().map(|(index, _)| (topic.id, index))).collect()
+}

@@ -1,0 +1,145 @@
+//! The scenario that exposes each planted bug.
+
+use super::Scenario::{self, *};
+use crate::bugs::*;
+
+/// A bug, and how to find it.
+#[derive(Debug, Clone, Copy)]
+pub struct Detection {
+    pub bug: Bug,
+    pub scenario: Scenario,
+    /// Whether finding it takes too many seeds for the basic tier of tests.
+    pub is_rare: bool,
+}
+
+/// The bugs that the default scenario of their component does not find.
+const SCENARIOS: &[(Scenario, &[Bug])] = &[
+    (
+        PowerLoss,
+        &[
+            FetchBeforeFlush,
+            LeaderEpochNotBumped,
+            UnflushedEpochRecorded,
+            FlushCoversLaterAppends,
+            RecoveredTailUnsynced,
+            SegmentNamesUnsynced,
+            TopicIdUnsynced,
+            CompactedSegmentUnsynced,
+        ],
+    ),
+    (
+        Partitions,
+        &[
+            TruncateToWatermark,
+            LeaderEpochIgnored,
+            MaximalIsrIgnored,
+            EarlyIsrShrink,
+            JoinBeforeCaughtUp,
+            DivergenceIgnored,
+            StaleHighWatermarkListed,
+            BrokersNeverFenced,
+            TruncationSkipped,
+            DuplicateAckedEarly,
+        ],
+    ),
+    (
+        Disks,
+        &[
+            FollowerEpochIgnored,
+            LostDiskKeepsProgress,
+            EmptyDiskInSync,
+            StaleDiskInSync,
+            BrokerEpochIgnored,
+            UnregisteredStaysEligible,
+            LogsOpenedUnregistered,
+            BootstrapsAgain,
+            LostMetadataAccepted,
+            CopyMistakenForOriginal,
+            FailedSyncRetried,
+            ConcurrentFlushes,
+            LostLogRecreated,
+            UnreadableLogReplaced,
+            SnapshotsNotServed,
+        ],
+    ),
+    (Reassignments, &[ReassignedBeforeInSync]),
+    (
+        Elections,
+        &[
+            ProgressKeptAcrossEpochs,
+            PartitionEpochIgnored,
+            UncommittedCompacted,
+            DeposedLeaderAcks,
+            DeposedLeaderResponds,
+        ],
+    ),
+    (
+        Topics,
+        &[
+            TopicIdIgnored,
+            PartitionDirUnsynced,
+            DirectoryMatchedByName,
+            UnknownTopicIdServed,
+            StrayLogsKept,
+            StrayCheckpointsKept,
+            DeletedLogsKept,
+            OffsetsMatchedByName,
+            AddedPartitionsIgnored,
+            ReleasedDirModified,
+            RemovedPartitionCheckpointed,
+        ],
+    ),
+    (Throttles, &[InSyncReplicaThrottled, PauseNeverEnds]),
+    (AnyLeader, &[EmptyReplicaElected, CommittedNeverTruncated]),
+];
+
+const RARE: &[Bug] = &[
+    PartitionDirUnsynced,
+    LeaderEpochIgnored,
+    ProgressKeptAcrossEpochs,
+    MaximalIsrIgnored,
+    DivergenceIgnored,
+    JoinBeforeCaughtUp,
+    ElrIgnored,
+    CommittedNeverTruncated,
+    LostDiskKeepsProgress,
+    LeaderEpochNotBumped,
+    StaleDiskInSync,
+    TopicIdIgnored,
+    UnregisteredStaysEligible,
+    EmptyReplicaElected,
+    ReleasedDirModified,
+    FlushCoversLaterAppends,
+    ResponsesReordered,
+    UncommittedDeleted,
+    UnflushedEpochRecorded,
+    LostMetadataAccepted,
+    RecoveredTailUnsynced,
+    CopyMistakenForOriginal,
+    UnreadableLogReplaced,
+    StrayCheckpointsKept,
+    OutdatedOffsetsServed,
+];
+
+/// Returns every bug that the cluster simulation must detect.
+pub fn detections() -> Vec<Detection> {
+    let components = [
+        (Kills, REPLICA),
+        (Kills, CONTROLLER),
+        (Kills, STORAGE),
+        (Kills, BROKER),
+        (Kills, &[DeposedLeaderResponds, AckBeforeMajority]),
+        (Kills, &[SegmentNamesUnsynced, TopicIdUnsynced, PartitionDirUnsynced]),
+        (Groups, GROUPS),
+        (Transactions, TRANSACTIONS),
+    ];
+    let detection = |default, bug: Bug| {
+        let listed = SCENARIOS.iter().find(|(_, bugs)| bugs.contains(&bug));
+        let scenario = listed.map_or(default, |(scenario, _)| *scenario);
+        Detection { bug, scenario, is_rare: RARE.contains(&bug) }
+    };
+    let all = components
+        .into_iter()
+        .flat_map(|(default, bugs)| bugs.iter().map(move |bug| (default, *bug)));
+    all.map(|(default, bug)| detection(default, bug)).collect()
+}

@@ -1,0 +1,95 @@
+//! Runs many seeds of a simulation on all cores.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+
+use crate::bugs::{self, Bug};
+use crate::cluster::{self, Scenario};
+use crate::{Violation, connect, log_crash, metadata_crash, quorum, streams};
+
+const LOG_STEPS: u32 = 500;
+const METADATA_STEPS: u32 = 100;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Simulation {
+    /// Crashes of a partition's log and of the metadata log.
+    Logs,
+    /// The metadata quorum in isolation.
+    Quorum,
+    Cluster(Scenario),
+    Connect,
+    Streams,
+}
+
+impl Simulation {
+    pub fn all() -> Vec<Self> {
+        let clusters = Scenario::ALL.map(Self::Cluster);
+        [&[Self::Logs, Self::Quorum][..], &clusters, &[Self::Connect, Self::Streams]].concat()
+    }
+
+    /// Returns the command-line name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Logs => "logs",
+            Self::Quorum => "quorum",
+            Self::Cluster(scenario) => scenario.name(),
+            Self::Connect => "connect",
+            Self::Streams => "streams",
+        }
+    }
+
+    /// Runs one seed, and returns its statistics as text.
+    ///
+    /// # Errors
+    /// Returns the first invariant violation.
+    pub fn run(self, seed: u64, bug: Option<Bug>, trace: bool) -> Result<String, Violation> {
+        Ok(match self {
+            Self::Logs => {
+                let log = log_crash::run(seed, LOG_STEPS, bug)?;
+                format!("{log:?} {:?}", metadata_crash::run(seed, METADATA_STEPS, bug)?)
+            }
+            Self::Quorum => format!("{:?}", quorum::run(seed, bug, trace)?),
+            Self::Cluster(scenario) => format!("{:?}", cluster::run(scenario, seed, bug, trace)?),
+            Self::Connect => format!("{:?}", connect::run(seed, bug, trace)?),
+            Self::Streams => format!("{:?}", streams::run(seed, bug, trace)?),
+        })
+    }
+
+    /// Runs seeds in parallel until one fails, and returns the violation with the lowest seed.
+    pub fn first_violation(self, seeds: Range<u64>, bug: Option<Bug>) -> Option<Violation> {
+        let (next, violations) = (AtomicU64::new(seeds.start), Mutex::new(Vec::new()));
+        let work = || {
+            while violations.lock().is_empty() {
+                let seed = next.fetch_add(1, Ordering::Relaxed);
+                if seed >= seeds.end {
+                    return;
+                }
+                let violation = self.run(seed, bug, false).err();
+                violations.lock().extend(violation);
+            }
+        };
+        std::thread::scope(|scope| {
+            for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+                scope.spawn(work);
+            }
+        });
+        violations.into_inner().into_iter().min_by_key(|violation| violation.seed)
+    }
+}
+
+/// Returns each planted bug with a simulation that detects it.
+pub fn planted_bugs() -> Vec<(Bug, Simulation)> {
+    let components = [
+        (bugs::LOG_CRASH, Simulation::Logs),
+        (bugs::TABLES, Simulation::Quorum),
+        (bugs::CONNECT_GROUP, Simulation::Connect),
+        (bugs::STREAMS, Simulation::Streams),
+    ];
+    let others = components.into_iter();
+    let others =
+        others.flat_map(|(bugs, simulation)| bugs.iter().map(move |bug| (*bug, simulation)));
+    let clusters = cluster::detections().into_iter();
+    clusters.map(|found| (found.bug, Simulation::Cluster(found.scenario))).chain(others).collect()
+}
