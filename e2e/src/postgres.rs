@@ -51,7 +51,12 @@ impl Postgres {
         let options = "-D data -c unix_socket_directories= -c fsync=off -c wal_level=logical -c max_connections=300 -p";
         server.args(options.split(' ')).args([&port.to_string(), "-h", hosts]);
         let server = Server::start(server, &dir.path().join("log"))?;
-        Ok(Self { _server: server.wait_for_log("ready to accept connections")?, _dir: dir, programs, port })
+        Ok(Self {
+            _server: server.wait_for_log("ready to accept connections")?,
+            _dir: dir,
+            programs,
+            port,
+        })
     }
 
     /// Returns `host:port`.

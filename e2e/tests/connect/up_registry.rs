@@ -25,8 +25,8 @@ fn registry_survives_empty_file_and_restart_with_invalid_manifest() -> Result<()
         "up -f cluster.yaml -f registry.yaml --ephemeral --kafka-port 0 --connect-port 0";
     let mut command = vltava::command(arguments.split(' '))?;
     command.args(["--registry-port", &port.to_string()]).current_dir(dir.path());
-    let up =
-        Server::start(command, &dir.path().join("up.log"))?.wait_for_log("SchemaRegistry/demo Ready")?;
+    let up = Server::start(command, &dir.path().join("up.log"))?
+        .wait_for_log("SchemaRegistry/demo Ready")?;
 
     write("registry.yaml", "")?;
     let up = up.wait_for_log("no file describes it: it stops if")?;

@@ -154,7 +154,6 @@ catalog! {
         DirectoryMatchedByName: "Partition directories do not record their topic id.",
         UnknownTopicIdServed: "A request for a deleted topic is served by another topic.",
         StrayLogsKept: "A topic deleted while the broker was down keeps its directories.",
-        StrayCheckpointsKept: "Checkpoints keep the partitions deleted while the broker was down.",
         DeletedLogsKept: "A deleted topic keeps its directories, which its successor then finds.",
         AddedPartitionsIgnored: "Partitions that are added to a topic are not opened.",
     }

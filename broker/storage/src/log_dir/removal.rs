@@ -206,7 +206,6 @@ impl LogDir {
     /// # Errors
     /// When a file cannot be written, for another reason than a full disk.
     pub fn forget_others(&self, is_here: impl Fn(&str, i32) -> bool) -> Result<(), DiskError> {
-        planted!(StrayCheckpointsKept, return Ok(()));
         let mut others = self.known.lock().listed_partitions();
         others.retain(|(topic, partition)| !is_here(topic, *partition));
         let others: Vec<_> = others.into_iter().collect();

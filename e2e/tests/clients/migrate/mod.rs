@@ -47,7 +47,10 @@ transaction.state.log.min.isr=1
     process::run(format.args(["format", "-t", "bWlncmF0ZS10ZXN0LWlkMQ", "-c"]).arg(&file), "")?;
     let mut command = java.program("kafka.Kafka");
     command.arg(&file).env("JAVA_TOOL_OPTIONS", "-Dlog4j2.level=INFO");
-    Ok((Server::start(command, &dir.join("kafka.log"))?.wait_for_log("Kafka Server started")?, address))
+    Ok((
+        Server::start(command, &dir.join("kafka.log"))?.wait_for_log("Kafka Server started")?,
+        address,
+    ))
 }
 
 /// Returns the guide's command for a step, with a shorter quiet period.

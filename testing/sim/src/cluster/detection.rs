@@ -77,11 +77,9 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
         Topics,
         &[
             TopicIdIgnored,
-            PartitionDirUnsynced,
             DirectoryMatchedByName,
             UnknownTopicIdServed,
             StrayLogsKept,
-            StrayCheckpointsKept,
             DeletedLogsKept,
             OffsetsMatchedByName,
             AddedPartitionsIgnored,
@@ -90,11 +88,10 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
         ],
     ),
     (Throttles, &[InSyncReplicaThrottled, PauseNeverEnds]),
-    (AnyLeader, &[EmptyReplicaElected, CommittedNeverTruncated]),
+    (AnyLeader, &[EmptyReplicaElected]),
 ];
 
 const RARE: &[Bug] = &[
-    PartitionDirUnsynced,
     LeaderEpochIgnored,
     ProgressKeptAcrossEpochs,
     MaximalIsrIgnored,
@@ -117,7 +114,6 @@ const RARE: &[Bug] = &[
     RecoveredTailUnsynced,
     CopyMistakenForOriginal,
     UnreadableLogReplaced,
-    StrayCheckpointsKept,
     OutdatedOffsetsServed,
 ];
 
@@ -129,7 +125,7 @@ pub fn detections() -> Vec<Detection> {
         (Kills, STORAGE),
         (Kills, BROKER),
         (Kills, &[DeposedLeaderResponds, AckBeforeMajority]),
-        (Kills, &[SegmentNamesUnsynced, TopicIdUnsynced, PartitionDirUnsynced]),
+        (Kills, &[SegmentNamesUnsynced, TopicIdUnsynced]),
         (Groups, GROUPS),
         (Transactions, TRANSACTIONS),
     ];

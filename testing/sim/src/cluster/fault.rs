@@ -100,7 +100,7 @@ impl Scenario {
             Scenario::Disks => &[
                 (LostDisk, 4),
                 (OldDisk, 6),
-                (RemovedMetadata, 1),
+                (RemovedMetadata, 3),
                 (RemovedPartitions, 3),
                 (StaleFollowerRequest, 4),
                 (Unregister, 2),

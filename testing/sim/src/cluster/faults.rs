@@ -113,19 +113,19 @@ impl World {
                 process.resume();
             }
             Fault::Clock => self.step_clock(machine),
-            Fault::LostDisk if self.is_redundant(id) => {
+            Fault::LostDisk if self.becomes_redundant(id) => {
                 self.replace_disk(id, 2_000);
                 self.crash_others(id);
             }
             Fault::OldDisk => self.restore_old_disk(),
-            Fault::RemovedMetadata if self.is_redundant(id) => {
+            Fault::RemovedMetadata if self.becomes_redundant(id) => {
                 self.lose_data(id, 1_000, |machine| {
                     remove_durably(machine, METADATA_DIR);
                     machine.lacks_metadata.set(true);
                 });
             }
-            Fault::RemovedPartitions if self.is_redundant(id) => self.remove_partitions(id),
-            Fault::FailedReads if self.is_redundant(id) => self.fail_reads(id, duration_ms),
+            Fault::RemovedPartitions if self.becomes_redundant(id) => self.remove_partitions(id),
+            Fault::FailedReads if self.becomes_redundant(id) => self.fail_reads(id, duration_ms),
             Fault::FullDisk => {
                 let disk = machine.disk.borrow().clone();
                 self.count("full disks");
@@ -213,6 +213,19 @@ impl World {
         has_copies && self.machines.iter().all(is_intact) && voters_are_healthy(self)
     }
 
+    /// Waits a few seconds for [`World::is_redundant`], since earlier faults rarely leave it true.
+    fn becomes_redundant(&self, id: usize) -> bool {
+        for _ in 0..40 {
+            if self.is_redundant(id) && self.machines[id].is_up() {
+                return true;
+            }
+            if !self.last(fastrand::u64(50..150)) {
+                break;
+            }
+        }
+        false
+    }
+
     fn may_crash(&self, id: usize) -> bool {
         let all_serve = || self.machines.iter().all(|machine| machine.is_serving.get());
         !self.plan.survives_only_one_crash() || (self.is_redundant(id) && all_serve())
@@ -250,7 +263,7 @@ impl World {
 
     /// Cuts all power and wipes one disk. That machine has no logs to recover, so it starts first.
     fn cut_power_and_replace_disk(self: &Rc<Self>, id: usize) {
-        if !self.is_redundant(id) {
+        if !self.becomes_redundant(id) {
             return;
         }
         self.replace_disk(id, 50);

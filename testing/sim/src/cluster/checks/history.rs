@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::ops::{Bound, Range};
 
 use protocol::records::{Batch, BatchHeader};
+use sim_runtime::Process;
 
 use super::keyed::Keyed;
 
@@ -36,8 +37,8 @@ pub(in crate::cluster) struct History {
     pub(in crate::cluster) end: i64,
     /// The next sequence number and the offset of the last batch.
     sequences: BTreeMap<Producer, (i32, i64)>,
-    /// The leader of each epoch.
-    leaders: BTreeMap<i32, usize>,
+    /// The process that led each epoch. A restarted broker needs a new epoch.
+    leaders: BTreeMap<i32, Process>,
     /// The epochs that began with an unclean election.
     pub(super) unclean_elections: Vec<i32>,
     /// The last such epoch that the history reflects. Earlier commits may be lost.
@@ -148,15 +149,9 @@ impl History {
     }
 
     /// Checks that a new leader has all records that its predecessors have committed.
-    pub(super) fn check_new_leader(
-        &mut self,
-        machine: usize,
-        epoch: i32,
-        log: &LogContent,
-        name: &dyn Display,
-    ) {
-        let leader = *self.leaders.entry(epoch).or_insert(machine);
-        assert_eq!(leader, machine, "{name} is the second leader of epoch {epoch}");
+    pub(super) fn check_new_leader(&mut self, epoch: i32, log: &LogContent, name: &dyn Display) {
+        let leader = *self.leaders.entry(epoch).or_insert(Process::current());
+        assert_eq!(leader, Process::current(), "{name} is the second leader of epoch {epoch}");
         let unclean = self.unclean_elections.iter().copied().rfind(|unclean| *unclean <= epoch);
         if let Some(unclean) = unclean.filter(|unclean| *unclean > self.unclean_epoch) {
             self.unclean_epoch = unclean;

@@ -89,7 +89,7 @@ pub(super) fn check(
         Some(epoch) => {
             if is_elected {
                 world.count("elections");
-                history.check_new_leader(machine, epoch, &content, &name);
+                history.check_new_leader(epoch, &content, &name);
             }
             assert!(high_watermark >= checked_end, "the high watermark of {name} decreases");
             history.commit(&content, checked_end..high_watermark, epoch, &name);

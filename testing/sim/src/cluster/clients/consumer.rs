@@ -119,8 +119,13 @@ impl Consumer<'_> {
         }
     }
 
-    /// Checks that a leader reports no lower end offset than its predecessors (KIP-207).
+    /// Checks that a leader reports no lower end offset than its predecessors (KIP-207), and only
+    /// to a client that knows its epoch.
     fn check_end_offset(&mut self, leader: usize, epoch: i32) {
+        if one_in(10) {
+            let end = self.list_offset(leader, i32::MAX, LATEST);
+            return assert_eq!(end, None, "broker {leader} accepts an unknown leader epoch");
+        }
         let Some(end) = self.list_offset(leader, epoch, LATEST) else { return };
         let before = self.world.checker.borrow_mut().history(self.key).end_before(epoch);
         assert!(end >= before, "the leader of epoch {epoch} reports {end} after {before}");

@@ -62,6 +62,7 @@ log.cleaner.dedupe.buffer.size=2097152
         process::run(install::java(&jars).args(format).arg(self.file()), "")?;
         let mut command = install::java(&jars);
         command.args(["-Dlog4j2.level=INFO", "kafka.Kafka"]).arg(self.file());
-        Server::start(command, &self.dir.path().join("broker.log"))?.wait_for_log("Kafka Server started")
+        Server::start(command, &self.dir.path().join("broker.log"))?
+            .wait_for_log("Kafka Server started")
     }
 }
