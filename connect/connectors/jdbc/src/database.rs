@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use connect_api::config::ConfigProblem;
 
-use crate::dialect::{self, Dialect, Purpose, Session};
+use crate::dialect::{self, AccessMode, Dialect, Session};
 use crate::error::DbError;
 use crate::keys::{ATTEMPTS, BACKOFF, DIALECT, PASSWORD, QUOTE, TIMEZONE, URL, USER, Values};
 use crate::time::Zone;
@@ -25,11 +25,11 @@ pub(crate) struct Database {
     pub(crate) unquoted: bool,
     pub(crate) attempts: usize,
     pub(crate) backoff: Duration,
-    purpose: Purpose,
+    access_mode: AccessMode,
 }
 
 impl Database {
-    pub(crate) fn new(values: &Values, purpose: Purpose) -> Result<Database, ConfigProblem> {
+    pub(crate) fn new(values: &Values, access_mode: AccessMode) -> Result<Database, ConfigProblem> {
         let url = Url::parse(values.text(URL).unwrap_or_default());
         let mut url = url.map_err(|error| ConfigProblem::invalid(URL, error))?;
         url.user = url.user.or(values.text(USER).map(str::to_owned));
@@ -58,14 +58,14 @@ impl Database {
             unquoted: values.choice(QUOTE, &[("always", false), ("never", true)])?,
             attempts: values.count(ATTEMPTS),
             backoff: values.duration(BACKOFF),
-            purpose,
+            access_mode,
         })
     }
 
     pub(crate) async fn connect(&self) -> Result<Box<dyn Session>, DbError> {
         let Url { host, port, .. } = &self.url;
         let session =
-            with_timeout(CONNECT_TIMEOUT, self.dialect.connect(&self.url, self.purpose)).await;
+            with_timeout(CONNECT_TIMEOUT, self.dialect.connect(&self.url, self.access_mode)).await;
         session.map_err(|error| {
             DbError::Retriable(format!("failed to connect to {host}:{port}: {error}"))
         })

@@ -62,7 +62,7 @@ fn debug_output_has_no_password() {
     for pairs in ["connection.password=s3cret", "connection.url=jdbc:mysql://me:s3cret@db/shop"] {
         let values = keys::Values::read(&keys::define([]), &config(pairs)).unwrap();
         let database =
-            crate::database::Database::new(&values, crate::dialect::Purpose::Read).unwrap();
+            crate::database::Database::new(&values, crate::dialect::AccessMode::Read).unwrap();
         assert_eq!(database.url.password.as_ref().unwrap().0, "s3cret");
         assert!(!format!("{database:?}").contains("s3cret"));
     }

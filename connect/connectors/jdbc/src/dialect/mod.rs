@@ -18,7 +18,7 @@ use crate::table::TableName;
 use crate::url::{DatabaseKind, Url};
 
 /// Tags a source's queries and sessions as read-only, so other sources need not wait for them.
-pub(crate) const READER: &str = "vltava-jdbc-source";
+pub(crate) const SOURCE_TAG: &str = "vltava-jdbc-source";
 
 /// Prepared statements cached per session.
 const MAX_STATEMENTS: usize = 64;
@@ -32,7 +32,7 @@ pub(crate) type DbFuture<'a, T> = BoxFuture<'a, Result<T, DbError>>;
 pub(crate) type Rows<'a> = BoxStream<'a, Result<Vec<Cell>, DbError>>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
+pub(crate) enum AccessMode {
     Read,
     Write,
 }
@@ -44,26 +44,26 @@ pub(crate) struct Statement<'a> {
     pub(crate) parameters: Vec<&'a Cell>,
 }
 
-/// The kind of open work that a source waits for.
+/// The kind of column that a source reads by, which determines the open work that it waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WatchedWork {
+pub(crate) enum CursorKind {
     /// Work that may have drawn a sequence number.
-    Numbers,
+    Incrementing,
     /// Work that may have read the clock.
-    Timestamps,
+    Timestamp,
 }
 
 /// Database activity that may still commit rows, by names that an administrator can look up.
 ///
-/// Work may pass from `running` to `held` under another name, never back; so `running` is listed
-/// first.
+/// Work may pass from `running` to `uncommitted` under another name, never back; so `running` is
+/// listed first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Activity {
     /// PostgreSQL transactions and MySQL statements. A reusable name comes with the earliest
     /// possible start of its current work.
     pub(crate) running: BTreeMap<String, Option<Instant>>,
     /// PostgreSQL's prepared transactions, MySQL's transactions that have written.
-    pub(crate) held: BTreeSet<String>,
+    pub(crate) uncommitted: BTreeSet<String>,
 }
 
 pub(crate) fn for_database(database_kind: DatabaseKind) -> &'static dyn Dialect {
@@ -74,13 +74,13 @@ pub(crate) fn for_database(database_kind: DatabaseKind) -> &'static dyn Dialect 
 }
 
 pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
-    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> DbFuture<'a, Box<dyn Session>>;
+    fn connect<'a>(&self, url: &'a Url, access_mode: AccessMode) -> DbFuture<'a, Box<dyn Session>>;
 
     /// Quotes an identifier.
     fn quote(&self, name: &str) -> String;
 
     /// Applies the case folding of unquoted identifiers.
-    fn fold(&self, name: &str) -> String;
+    fn fold_case(&self, name: &str) -> String;
 
     /// Whether the database keeps a name as it is.
     fn is_valid_name(&self, name: &str) -> bool;
@@ -94,10 +94,10 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     }
 
     /// An expression in the form in which [`Session::query`] can read it.
-    fn readable(&self, expression: String, type_: SqlType) -> String;
+    fn select_expression(&self, expression: String, type_: SqlType) -> String;
 
     /// A timestamp column, with null in the place of values that are read as null.
-    fn real_timestamp(&self, column: String) -> String {
+    fn null_if_zero_date(&self, column: String) -> String {
         column
     }
 
@@ -108,14 +108,14 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     fn semantic_type(&self, semantic: Semantic) -> Option<&'static str>;
 
     /// Returns the upsert clause for an `INSERT`. The names are already quoted.
-    fn upsert(&self, keys: &[String], others: &[String]) -> String;
+    fn upsert(&self, keys: &[String], non_keys: &[String]) -> String;
 
     /// A query for the database, schema and name of each table, and whether it is a `TABLE`, a
     /// `VIEW` and so on.
-    fn list_tables(&self) -> &'static str;
+    fn list_tables_query(&self) -> &'static str;
 
     /// A query for the time: an instant, or the server's wall clock.
-    fn clock(&self) -> &'static str;
+    fn current_time_query(&self) -> &'static str;
 
     fn table(&self, table: &TableName) -> String {
         table.joined(|part| self.quote(part))
@@ -136,7 +136,7 @@ pub(crate) trait Session: Send {
     /// nullable: it may have an outer join.
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>>;
 
-    fn activity(&mut self, watch: WatchedWork) -> DbFuture<'_, Activity>;
+    fn activity(&mut self, cursor_kind: CursorKind) -> DbFuture<'_, Activity>;
 
     /// Ends the session, so that the server logs no lost connection.
     fn close(self: Box<Self>) -> BoxFuture<'static, ()>;
@@ -157,7 +157,7 @@ pub(crate) trait Session: Send {
     }
 }
 
-fn on_replica() -> DbError {
+fn read_replica_error() -> DbError {
     DbError::Retriable(
         "the server is read-only, and a replica does not know the primary's transactions"
             .to_owned(),

@@ -8,7 +8,7 @@ use connect_api::config::{Config, ConfigProblem};
 use super::debezium::{self, Events};
 use super::keys::*;
 use crate::database::Database;
-use crate::dialect::Purpose;
+use crate::dialect::AccessMode;
 use crate::keys::Values;
 use crate::semantic::Unit;
 use crate::table::TableName;
@@ -77,7 +77,7 @@ impl Settings {
             ("record_value", KeyMode::RecordValue),
         ];
         let mut settings = Settings {
-            database: Database::new(&values, Purpose::Write)?,
+            database: Database::new(&values, AccessMode::Write)?,
             action: values.choice(INSERT_MODE, &actions)?,
             deletes: values.is_true(DELETE),
             key_mode: values.choice(PK_MODE, &key_modes)?,
@@ -148,7 +148,7 @@ impl Settings {
             Some([table]) => {
                 table.parts().iter().try_for_each(|part| self.name(part).map(drop))?;
                 Ok(if self.database.unquoted {
-                    table.map(|part| self.database.dialect.fold(part))
+                    table.map(|part| self.database.dialect.fold_case(part))
                 } else {
                     table.clone()
                 })
@@ -168,6 +168,6 @@ impl Settings {
                 "the name {name:?} is too long for the database, or not allowed there"
             )));
         }
-        Ok(if self.database.unquoted { dialect.fold(name) } else { name.to_owned() })
+        Ok(if self.database.unquoted { dialect.fold_case(name) } else { name.to_owned() })
     }
 }

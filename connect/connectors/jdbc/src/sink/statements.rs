@@ -68,7 +68,7 @@ fn batchable_count(layout: &Arc<Layout>, changes: &[Change]) -> usize {
 fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
     let table = dialect.table(&layout.table);
     let names: Vec<String> = layout.fields.iter().map(|field| dialect.quote(&field.name)).collect();
-    let (keys, others) = names.split_at(layout.keys);
+    let (keys, non_keys) = names.split_at(layout.keys);
     let mut count = 0;
     // `times` groups of one placeholder for each name, each after `name=` if `equals`.
     let mut groups =
@@ -96,7 +96,7 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
         (Action::Update, _) => {
             format!(
                 "UPDATE {table} SET {} WHERE {}",
-                groups(others, true, ",", 1, ""),
+                groups(non_keys, true, ",", 1, ""),
                 groups(keys, true, " AND ", 1, "")
             )
         }
@@ -108,7 +108,7 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
         }
         (Action::Insert | Action::Upsert, _) => {
             let upsert = if layout.action == Action::Upsert {
-                dialect.upsert(keys, others)
+                dialect.upsert(keys, non_keys)
             } else {
                 String::new()
             };

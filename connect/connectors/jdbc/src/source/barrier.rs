@@ -21,7 +21,7 @@ pub(super) struct CommitBarrier {
 #[derive(Debug)]
 struct Awaited {
     running: BTreeSet<String>,
-    held: BTreeSet<String>,
+    uncommitted: BTreeSet<String>,
 }
 
 impl CommitBarrier {
@@ -37,12 +37,12 @@ impl CommitBarrier {
                 && earlier.as_ref().is_none_or(|earlier| earlier.running.contains(*name))
         });
         let running = running.map(|(name, _)| name.clone()).collect();
-        let held = match earlier {
-            Some(earlier) if earlier.running.is_empty() => &earlier.held & &open.held,
+        let uncommitted = match earlier {
+            Some(earlier) if earlier.running.is_empty() => &earlier.uncommitted & &open.uncommitted,
             // A running statement may have become any of these.
-            _ => open.held.clone(),
+            _ => open.uncommitted.clone(),
         };
-        self.awaited = Some(Awaited { running, held });
+        self.awaited = Some(Awaited { running, uncommitted });
     }
 
     /// Whether every row up to the bound is visible to a query that begins now.
@@ -52,7 +52,7 @@ impl CommitBarrier {
 
     pub(super) fn blocker(&self) -> Option<&str> {
         let awaited = self.awaited.as_ref()?;
-        awaited.running.first().or(awaited.held.first()).map(String::as_str)
+        awaited.running.first().or(awaited.uncommitted.first()).map(String::as_str)
     }
 
     pub(super) fn observed(&self) -> Instant {
@@ -68,10 +68,10 @@ mod tests {
 
     use super::*;
 
-    fn open(running: &[&str], held: &[&str]) -> Activity {
+    fn open(running: &[&str], uncommitted: &[&str]) -> Activity {
         Activity {
             running: running.iter().map(|name| (name.to_string(), None)).collect(),
-            held: held.iter().map(|name| name.to_string()).collect(),
+            uncommitted: uncommitted.iter().map(|name| name.to_string()).collect(),
         }
     }
 
@@ -92,8 +92,10 @@ mod tests {
         let mut barrier = CommitBarrier::new(observed);
         for (after_s, is_passed) in [(0, false), (1, true)] {
             let started = Some(observed + Duration::from_secs(after_s));
-            barrier
-                .check(&Activity { running: [("7".to_owned(), started)].into(), held: [].into() });
+            barrier.check(&Activity {
+                running: [("7".to_owned(), started)].into(),
+                uncommitted: [].into(),
+            });
             assert_eq!(barrier.is_passed(), is_passed);
         }
     }
@@ -101,7 +103,7 @@ mod tests {
     #[derive(Clone, Copy, PartialEq)]
     enum Writer {
         Running,
-        Held,
+        Uncommitted,
         Committed,
     }
 
@@ -119,7 +121,7 @@ mod tests {
                 let mut open = (0..writers.len()).filter(|index| writers[*index] != Writer::Committed);
                 match (step, &mut waiting, open.nth(which)) {
                     (0, ..) => writers.push(Writer::Running),
-                    (1, _, Some(index)) => writers[index] = Writer::Held,
+                    (1, _, Some(index)) => writers[index] = Writer::Uncommitted,
                     (2, _, Some(index)) => writers[index] = Writer::Committed,
                     (_, None, _) => waiting = numbers(Writer::Committed).pop().map(|index| (index, CommitBarrier::new(Instant::now()))),
                     (_, Some((bound, barrier)), _) => {
@@ -127,8 +129,8 @@ mod tests {
                             running = Some(numbers(Writer::Running).iter().map(|index| (index.to_string(), None)).collect());
                             continue;
                         };
-                        let held = numbers(Writer::Held).iter().map(|index| format!("held {index}")).collect();
-                        barrier.check(&Activity { running: listed, held });
+                        let uncommitted = numbers(Writer::Uncommitted).iter().map(|index| format!("held {index}")).collect();
+                        barrier.check(&Activity { running: listed, uncommitted });
                         if barrier.is_passed() {
                             prop_assert!(writers[..*bound].iter().all(|writer| *writer == Writer::Committed));
                             waiting = None;

@@ -32,8 +32,10 @@ async fn check_with(settings: &Settings, session: &mut dyn Session) -> Result<()
             ConfigProblem::invalid(key, error.context(format_args!("read {origin}")))
         })?;
     }
-    if let Some(watch) = settings.watch {
-        activity(session, watch).await.map_err(|error| ConfigProblem::invalid(WAIT, error))?;
+    if let Some(cursor_kind) = settings.commit_barrier {
+        activity(session, cursor_kind)
+            .await
+            .map_err(|error| ConfigProblem::invalid(WAIT, error))?;
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use super::position::Position;
 use super::row_source::RowSource;
 use super::settings::Settings;
 use crate::cell::{Cell, Column, SqlType};
-use crate::dialect::READER;
+use crate::dialect::SOURCE_TAG;
 use crate::error::DbError;
 
 #[derive(Debug)]
@@ -61,16 +61,20 @@ impl<'a> Plan<'a> {
     pub(super) fn highest(&self, position: &Position, limit: Option<Cell>) -> Option<Query> {
         let first = self.cursor.timestamps.first().or(self.cursor.number.as_ref())?;
         let highest = format!("MAX({})", self.order().first()?);
-        let highest = self.settings.database.dialect.readable(highest, self.columns[*first].type_);
+        let highest =
+            self.settings.database.dialect.select_expression(highest, self.columns[*first].type_);
         Some(self.select(&highest, position, limit.map(|limit| ("<", limit))))
     }
 
     /// Asks for the rows after `position` and up to `bound`, in order.
     pub(super) fn rows(&self, position: &Position, bound: Option<Cell>) -> Query {
-        let readable = |index| {
-            self.settings.database.dialect.readable(self.column(index), self.columns[index].type_)
+        let expression = |index| {
+            self.settings
+                .database
+                .dialect
+                .select_expression(self.column(index), self.columns[index].type_)
         };
-        let list: Vec<String> = (0..self.columns.len()).map(readable).collect();
+        let list: Vec<String> = (0..self.columns.len()).map(expression).collect();
         let mut query = self.select(&list.join(", "), position, bound.map(|bound| ("<=", bound)));
         if let order @ [_, ..] = &self.order()[..] {
             query.sql += &format!(" ORDER BY {}", order.join(", "));
@@ -117,7 +121,7 @@ impl<'a> Plan<'a> {
         }
         let filter = if conditions.is_empty() { "" } else { " WHERE " };
         let sql = format!(
-            "/* {READER} */ SELECT {list} FROM {} t{filter}{}",
+            "/* {SOURCE_TAG} */ SELECT {list} FROM {} t{filter}{}",
             self.origin.from.0,
             conditions.join(" AND ")
         );
@@ -131,14 +135,16 @@ impl<'a> Plan<'a> {
     }
 
     fn timestamp(&self) -> Option<String> {
-        let real = |at: &usize| self.settings.database.dialect.real_timestamp(self.column(*at));
+        let nullable =
+            |at: &usize| self.settings.database.dialect.null_if_zero_date(self.column(*at));
         match &self.cursor.timestamps[..] {
             [] => None,
             // As it is, so that the database can use an index.
             [only] => Some(self.column(*only)),
-            all => {
-                Some(format!("COALESCE({})", all.iter().map(real).collect::<Vec<_>>().join(", ")))
-            }
+            all => Some(format!(
+                "COALESCE({})",
+                all.iter().map(nullable).collect::<Vec<_>>().join(", ")
+            )),
         }
     }
 

@@ -75,7 +75,7 @@ impl TableQuerier {
         let position = &mut self.progress.position;
         let mut limit = None;
         if let Some(type_) = plan.timestamp_type() {
-            let now = session.value(settings.database.dialect.clock(), &[]).await?;
+            let now = session.value(settings.database.dialect.current_time_query(), &[]).await?;
             if position.timestamp.is_none()
                 && let Some(ms) = settings.initial_ms
             {

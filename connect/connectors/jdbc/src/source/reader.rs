@@ -11,7 +11,7 @@ use super::keys::WAIT;
 use super::querier::{NewRows, TableQuerier};
 use super::schedule::Schedule;
 use super::settings::Settings;
-use crate::dialect::{Activity, Session, WatchedWork};
+use crate::dialect::{Activity, CursorKind, Session};
 use crate::error::DbError;
 
 pub(super) struct Reader {
@@ -71,10 +71,11 @@ impl Reader {
     async fn check(&mut self) -> Result<(), ConnectError> {
         let waiting: Vec<usize> =
             (0..self.queriers.len()).filter(|index| self.queriers[*index].1.is_waiting()).collect();
-        let Some(watch) = self.settings.watch.filter(|_| !waiting.is_empty()) else {
+        let Some(cursor_kind) = self.settings.commit_barrier.filter(|_| !waiting.is_empty()) else {
             return Ok(());
         };
-        let open = activity(self.connection.session(&self.settings.database).await, watch).await;
+        let open =
+            activity(self.connection.session(&self.settings.database).await, cursor_kind).await;
         let open = open.inspect(|_| self.connection.queries.succeeded());
         for index in waiting {
             match &open {
@@ -125,9 +126,9 @@ impl Reader {
 
 pub(super) async fn activity(
     session: &mut dyn Session,
-    watch: WatchedWork,
+    cursor_kind: CursorKind,
 ) -> Result<Activity, DbError> {
-    session.activity(watch).await.map_err(|error| {
+    session.activity(cursor_kind).await.map_err(|error| {
         DbError::Retriable(format!(
             "the open transactions cannot be listed ({error}); with {WAIT}=false the connector \
              does not list them, and skips rows that commit late"

@@ -58,7 +58,7 @@ impl Schedule {
 
     /// There are rows up to this bound.
     pub(super) fn found(&mut self, settings: &Settings, bound: Option<Cell>, now: Instant) {
-        self.phase = match settings.watch {
+        self.phase = match settings.commit_barrier {
             Some(_) => Phase::Waiting(bound, CommitBarrier::new(now)),
             None => Phase::Ready(bound),
         };

@@ -83,7 +83,7 @@ impl Selection {
         dialect: &dyn Dialect,
         session: &mut dyn Session,
     ) -> Result<Vec<TableName>, DbError> {
-        let rows = session.rows(dialect.list_tables(), &[]).await;
+        let rows = session.rows(dialect.list_tables_query(), &[]).await;
         let rows = rows.map_err(|error| error.context("list the tables"))?;
         Ok(self.choose(&rows.iter().filter_map(|row| self.candidate(row)).collect::<Vec<_>>()))
     }

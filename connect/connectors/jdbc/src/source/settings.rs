@@ -9,7 +9,7 @@ use super::keys::*;
 use super::mapping::Mapping;
 use super::selection::{Selection, expression};
 use crate::database::Database;
-use crate::dialect::{Purpose, WatchedWork};
+use crate::dialect::{AccessMode, CursorKind};
 use crate::error::DbError;
 use crate::keys::Values;
 use crate::table::TableName;
@@ -38,7 +38,7 @@ pub(super) struct Settings {
     pub(super) delay_ms: i64,
     pub(super) non_null: bool,
     /// None when open transactions are not waited for.
-    pub(super) watch: Option<WatchedWork>,
+    pub(super) commit_barrier: Option<CursorKind>,
     pub(super) mapping: Mapping,
     pub(super) poll_interval: Duration,
     pub(super) table_poll_interval: Duration,
@@ -52,7 +52,7 @@ pub(super) struct Settings {
 impl Settings {
     pub(super) fn new(config: &Config) -> Result<Settings, ConfigProblem> {
         let values = Values::read(&def(), config)?;
-        let database = Database::new(&values, Purpose::Read)?;
+        let database = Database::new(&values, AccessMode::Read)?;
         let modes = [
             ("bulk", (false, false)),
             ("incrementing", (false, true)),
@@ -68,10 +68,10 @@ impl Settings {
                 "this mode needs the name of a timestamp column",
             ));
         }
-        let watch = if timestamp {
-            Some(WatchedWork::Timestamps)
+        let cursor_kind = if timestamp {
+            Some(CursorKind::Timestamp)
         } else {
-            incrementing.then_some(WatchedWork::Numbers)
+            incrementing.then_some(CursorKind::Incrementing)
         };
         let is_generated = values.text(INCREMENTING).map(str::to_owned).into_iter().collect();
         Ok(Settings {
@@ -83,7 +83,7 @@ impl Settings {
             initial_ms: values.int(INITIAL),
             delay_ms: values.int(DELAY).unwrap_or_default(),
             non_null: values.is_true(NON_NULL),
-            watch: watch.filter(|_| values.is_true(WAIT)),
+            commit_barrier: cursor_kind.filter(|_| values.is_true(WAIT)),
             mapping: Mapping::new(&values, database.zone.clone())?,
             poll_interval: values.duration(POLL),
             table_poll_interval: values.duration(TABLE_POLL),

@@ -12,7 +12,7 @@ const IGNORED_DRIVER_PARAMETERS: &str = "allowPublicKeyRetrieval autoReconnect c
     prepStmtCacheSqlLimit reWriteBatchedInserts rewriteBatchedStatements serverTimezone stringtype \
     tcpKeepAlive useCursorFetch useJDBCCompliantTimezoneShift useLegacyDatetimeCode useServerPrepStmts useUnicode zeroDateTimeBehavior";
 
-const KNOWN: &str = "user password currentSchema ApplicationName sslmode ssl useSSL requireSSL verifyServerCertificate \
+const SUPPORTED_PARAMETERS: &str = "user password currentSchema ApplicationName sslmode ssl useSSL requireSSL verifyServerCertificate \
     trustServerCertificate sslrootcert serverSslCert socketTimeout prepareThreshold";
 
 type UrlParameters = BTreeMap<&'static str, String>;
@@ -43,8 +43,9 @@ fn read(query: &str) -> Result<UrlParameters, UrlError> {
     let mut provided = UrlParameters::new();
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let (name, value) = pair.split_once('=').unwrap_or((pair, "true"));
-        let mut known =
-            KNOWN.split_whitespace().chain(IGNORED_DRIVER_PARAMETERS.split_whitespace());
+        let mut known = SUPPORTED_PARAMETERS
+            .split_whitespace()
+            .chain(IGNORED_DRIVER_PARAMETERS.split_whitespace());
         match known.find(|known| known.eq_ignore_ascii_case(name.trim())) {
             Some(known) => {
                 if known != "password" {
@@ -54,8 +55,8 @@ fn read(query: &str) -> Result<UrlParameters, UrlError> {
             }
             // It may be the rest of a password with a `&` or `?` in it.
             None if query.to_ascii_lowercase().contains("password") || query.contains('@') => {
-                let place = query.split('&').take_while(|other| *other != pair).count() + 1;
-                return Err(UrlError::Unsupported(format!("number {place}")));
+                let position = query.split('&').take_while(|other| *other != pair).count() + 1;
+                return Err(UrlError::Unsupported(format!("number {position}")));
             }
             None => return Err(UrlError::Unsupported(name.to_owned())),
         }
@@ -86,10 +87,10 @@ fn tls_mode(database_kind: DatabaseKind, provided: &UrlParameters) -> Result<Tls
         let value = provided.get(name).map(|value| value.to_ascii_lowercase().parse::<bool>());
         value.transpose().map_err(|_| UrlError::Value(name))
     };
-    let desired = flag("ssl")?.max(flag("useSSL")?).max(flag("requireSSL")?.filter(|on| *on));
-    let checked =
+    let use_tls = flag("ssl")?.max(flag("useSSL")?).max(flag("requireSSL")?.filter(|on| *on));
+    let verify_certificate =
         flag("verifyServerCertificate")?.or(flag("trustServerCertificate")?.map(|on| !on));
-    Ok(match (desired, checked) {
+    Ok(match (use_tls, verify_certificate) {
         (Some(false), _) => TlsMode::Disable,
         (_, Some(true)) => TlsMode::VerifyHost,
         (Some(true), None) if database_kind == DatabaseKind::Postgres => TlsMode::VerifyHost,

@@ -11,7 +11,7 @@ use mysql_async::Conn;
 use mysql_async::prelude::Queryable;
 
 use super::session::to_db_error;
-use crate::dialect::{Activity, READER, WatchedWork, on_replica};
+use crate::dialect::{Activity, CursorKind, SOURCE_TAG, read_replica_error};
 use crate::error::DbError;
 
 /// Leaves out the queries of sources and of `mysqldump`, and those that the second parameter
@@ -27,16 +27,18 @@ const STATEMENTS: &str = "
 /// address.
 const FIRST_READ_ONLY_ID: u64 = 1 << 48;
 
-pub(super) async fn list(conn: &mut Conn, watch: WatchedWork) -> Result<Activity, DbError> {
+pub(super) async fn list(conn: &mut Conn, cursor_kind: CursorKind) -> Result<Activity, DbError> {
     let read_only: Option<String> =
         conn.query_first("SELECT @@read_only").await.map_err(to_db_error)?;
     if !matches!(read_only.as_deref(), Some("0" | "OFF")) {
-        return Err(on_replica());
+        return Err(read_replica_error());
     }
-    let harmless = if watch == WatchedWork::Numbers { "select%" } else { "" };
+    let ignored_pattern = if cursor_kind == CursorKind::Incrementing { "select%" } else { "" };
     let requested = Instant::now();
-    let statements: Vec<(u64, Option<i64>)> =
-        conn.exec(STATEMENTS, (format!("/* {READER} */%"), harmless)).await.map_err(to_db_error)?;
+    let statements: Vec<(u64, Option<i64>)> = conn
+        .exec(STATEMENTS, (format!("/* {SOURCE_TAG} */%"), ignored_pattern))
+        .await
+        .map_err(to_db_error)?;
     let running = statements.into_iter().map(|(id, age_s)| {
         // The age is in whole seconds, so up to one too small.
         let longest = age_s.map(|age_s| Duration::from_secs(age_s.max(0).unsigned_abs() + 1));
@@ -47,11 +49,11 @@ pub(super) async fn list(conn: &mut Conn, watch: WatchedWork) -> Result<Activity
     });
     let status: Option<(Vec<u8>, Vec<u8>, Vec<u8>)> =
         conn.query_first("SHOW ENGINE INNODB STATUS").await.map_err(to_db_error)?;
-    let held = writers(&String::from_utf8_lossy(&status.unwrap_or_default().2));
-    let held = held.ok_or_else(|| {
+    let uncommitted = writers(&String::from_utf8_lossy(&status.unwrap_or_default().2));
+    let uncommitted = uncommitted.ok_or_else(|| {
         DbError::Retriable("InnoDB's status does not list all transactions".to_owned())
     })?;
-    Ok(Activity { running: running.collect(), held })
+    Ok(Activity { running: running.collect(), uncommitted })
 }
 
 /// Parses the writing transactions; `None` if truncated. Quoted statements can only add entries.

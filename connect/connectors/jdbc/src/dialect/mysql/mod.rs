@@ -4,7 +4,7 @@ mod activity;
 mod session;
 mod wire;
 
-use super::{DbFuture, Dialect, Purpose, Session};
+use super::{AccessMode, DbFuture, Dialect, Session};
 use crate::cell::SqlType;
 use crate::semantic::Semantic;
 use crate::url::Url;
@@ -18,15 +18,15 @@ const MAX_SCALE: i32 = 30;
 pub(super) struct MySql;
 
 impl Dialect for MySql {
-    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> DbFuture<'a, Box<dyn Session>> {
-        Box::pin(session::connect(url, purpose))
+    fn connect<'a>(&self, url: &'a Url, access_mode: AccessMode) -> DbFuture<'a, Box<dyn Session>> {
+        Box::pin(session::connect(url, access_mode))
     }
 
     fn quote(&self, name: &str) -> String {
         format!("`{}`", name.replace('`', "``"))
     }
 
-    fn fold(&self, name: &str) -> String {
+    fn fold_case(&self, name: &str) -> String {
         name.to_owned()
     }
 
@@ -45,11 +45,11 @@ impl Dialect for MySql {
         1 << available.ilog2()
     }
 
-    fn readable(&self, expression: String, _type: SqlType) -> String {
+    fn select_expression(&self, expression: String, _type: SqlType) -> String {
         expression
     }
 
-    fn real_timestamp(&self, column: String) -> String {
+    fn null_if_zero_date(&self, column: String) -> String {
         format!("IF(MONTH({column}) > 0 AND DAYOFMONTH({column}) > 0, {column}, NULL)")
     }
 
@@ -92,19 +92,19 @@ impl Dialect for MySql {
         }
     }
 
-    fn upsert(&self, keys: &[String], others: &[String]) -> String {
-        let names = if others.is_empty() { keys } else { others };
+    fn upsert(&self, keys: &[String], non_keys: &[String]) -> String {
+        let names = if non_keys.is_empty() { keys } else { non_keys };
         let set: Vec<String> = names.iter().map(|name| format!("{name}=VALUES({name})")).collect();
         format!("ON DUPLICATE KEY UPDATE {}", set.join(","))
     }
 
-    fn list_tables(&self) -> &'static str {
+    fn list_tables_query(&self) -> &'static str {
         "SELECT TABLE_SCHEMA, TABLE_SCHEMA, TABLE_NAME, IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE') FROM information_schema.TABLES
          WHERE TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED', 'VIEW')
            AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')"
     }
 
-    fn clock(&self) -> &'static str {
+    fn current_time_query(&self) -> &'static str {
         "SELECT NOW(6)"
     }
 }

@@ -9,7 +9,7 @@ use mysql_async::{Error, OptsBuilder, Row};
 use super::{activity, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
-    Activity, DbFuture, KEEPALIVE, MAX_STATEMENTS, Purpose, Rows, Session, Statement, WatchedWork,
+    AccessMode, Activity, CursorKind, DbFuture, KEEPALIVE, MAX_STATEMENTS, Rows, Session, Statement,
 };
 use crate::error::DbError;
 use crate::url::Url;
@@ -25,7 +25,10 @@ const WRITING: [&str; 1] = [
     "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')",
 ];
 
-pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, DbError> {
+pub(super) async fn connect(
+    url: &Url,
+    access_mode: AccessMode,
+) -> Result<Box<dyn Session>, DbError> {
     let options = OptsBuilder::default()
         .ip_or_hostname(&url.host)
         .tcp_port(url.port)
@@ -34,7 +37,7 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
         .pass(url.password.as_ref().map(|password| &password.0))
         .db_name(url.database.as_ref())
         .stmt_cache_size(MAX_STATEMENTS)
-        .init(if purpose == Purpose::Read { READING.to_vec() } else { WRITING.to_vec() });
+        .init(if access_mode == AccessMode::Read { READING.to_vec() } else { WRITING.to_vec() });
     Ok(Box::new(Connection::open(options, &url.tls).await.map_err(to_db_error)?))
 }
 
@@ -87,8 +90,10 @@ impl Session for Connection {
         })
     }
 
-    fn activity(&mut self, watch: WatchedWork) -> DbFuture<'_, Activity> {
-        Box::pin(async move { activity::list(self.conn().map_err(to_db_error)?, watch).await })
+    fn activity(&mut self, cursor_kind: CursorKind) -> DbFuture<'_, Activity> {
+        Box::pin(
+            async move { activity::list(self.conn().map_err(to_db_error)?, cursor_kind).await },
+        )
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {

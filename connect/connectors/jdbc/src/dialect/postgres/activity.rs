@@ -8,7 +8,7 @@
 //!   has only read so far.
 
 use crate::cell::Cell;
-use crate::dialect::{Activity, READER, Session, WatchedWork, on_replica};
+use crate::dialect::{Activity, CursorKind, SOURCE_TAG, Session, read_replica_error};
 use crate::error::DbError;
 
 /// Leaves out other databases, the server's own processes, and programs that only read. A process
@@ -26,17 +26,18 @@ const PREPARED: &str = "SELECT 'prepared transaction ' || transaction::text FROM
 
 pub(super) async fn list(
     session: &mut dyn Session,
-    watch: WatchedWork,
+    cursor_kind: CursorKind,
 ) -> Result<Activity, DbError> {
     if session.value("SELECT pg_is_in_recovery()", &[]).await? == Cell::Boolean(true) {
-        return Err(on_replica());
+        return Err(read_replica_error());
     }
-    let parameters = [Cell::Boolean(watch == WatchedWork::Timestamps), Cell::Text(READER.into())];
+    let parameters =
+        [Cell::Boolean(cursor_kind == CursorKind::Timestamp), Cell::Text(SOURCE_TAG.into())];
     let running = session.rows(RUNNING, &parameters).await?;
     let prepared = session.rows(PREPARED, &[]).await?;
     let name = |row: &Vec<Cell>| Some(row.first()?.text()?.to_owned());
     Ok(Activity {
         running: running.iter().filter_map(name).map(|name| (name, None)).collect(),
-        held: prepared.iter().filter_map(name).collect(),
+        uncommitted: prepared.iter().filter_map(name).collect(),
     })
 }

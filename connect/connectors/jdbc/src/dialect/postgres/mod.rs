@@ -7,7 +7,7 @@ mod tls;
 mod unnamed;
 mod wire;
 
-use super::{DbFuture, Dialect, Purpose, Session};
+use super::{AccessMode, DbFuture, Dialect, Session};
 use crate::cell::SqlType;
 use crate::semantic::Semantic;
 use crate::url::Url;
@@ -19,15 +19,15 @@ const MAX_NAME_BYTES: usize = 63;
 pub(super) struct Postgres;
 
 impl Dialect for Postgres {
-    fn connect<'a>(&self, url: &'a Url, purpose: Purpose) -> DbFuture<'a, Box<dyn Session>> {
-        Box::pin(session::connect(url, purpose))
+    fn connect<'a>(&self, url: &'a Url, access_mode: AccessMode) -> DbFuture<'a, Box<dyn Session>> {
+        Box::pin(session::connect(url, access_mode))
     }
 
     fn quote(&self, name: &str) -> String {
         format!("\"{}\"", name.replace('"', "\"\""))
     }
 
-    fn fold(&self, name: &str) -> String {
+    fn fold_case(&self, name: &str) -> String {
         name.to_ascii_lowercase()
     }
 
@@ -40,7 +40,7 @@ impl Dialect for Postgres {
         sql.push_str(itoa::Buffer::new().format(number));
     }
 
-    fn readable(&self, expression: String, type_: SqlType) -> String {
+    fn select_expression(&self, expression: String, type_: SqlType) -> String {
         match type_ {
             // The type's own output. A cast would cut the spaces off a `char(n)`, and add a mask to
             // an `inet`.
@@ -86,14 +86,14 @@ impl Dialect for Postgres {
         })
     }
 
-    fn upsert(&self, keys: &[String], others: &[String]) -> String {
+    fn upsert(&self, keys: &[String], non_keys: &[String]) -> String {
         let set: Vec<String> =
-            others.iter().map(|name| format!("{name}=EXCLUDED.{name}")).collect();
+            non_keys.iter().map(|name| format!("{name}=EXCLUDED.{name}")).collect();
         let action = if set.is_empty() { "NOTHING" } else { "UPDATE SET " };
         format!("ON CONFLICT ({}) DO {action}{}", keys.join(","), set.join(","))
     }
 
-    fn list_tables(&self) -> &'static str {
+    fn list_tables_query(&self) -> &'static str {
         "SELECT current_database()::text, n.nspname::text, c.relname::text,
                 CASE c.relkind WHEN 'r' THEN 'TABLE' WHEN 'p' THEN 'PARTITIONED TABLE' WHEN 'v' THEN 'VIEW'
                                WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'FOREIGN TABLE' END
@@ -101,7 +101,7 @@ impl Dialect for Postgres {
          WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
     }
 
-    fn clock(&self) -> &'static str {
+    fn current_time_query(&self) -> &'static str {
         "SELECT now()"
     }
 }

@@ -11,7 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{activity, pipeline, tls, unnamed, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
-    Activity, DbFuture, KEEPALIVE, Purpose, READER, Rows, Session, Statement, WatchedWork,
+    AccessMode, Activity, CursorKind, DbFuture, KEEPALIVE, Rows, SOURCE_TAG, Session, Statement,
 };
 use crate::error::DbError;
 use crate::url::{TlsMode, Url};
@@ -30,7 +30,10 @@ struct Connection {
     socket: AbortOnDropHandle<Result<(), tokio_postgres::Error>>,
 }
 
-pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Session>, DbError> {
+pub(super) async fn connect(
+    url: &Url,
+    access_mode: AccessMode,
+) -> Result<Box<dyn Session>, DbError> {
     let mut config = Config::new();
     config
         .host(&url.host)
@@ -38,10 +41,10 @@ pub(super) async fn connect(url: &Url, purpose: Purpose) -> Result<Box<dyn Sessi
         .keepalives_idle(KEEPALIVE)
         .tcp_user_timeout(4 * KEEPALIVE);
     config.user(url.user.as_deref().unwrap_or_default());
-    config.application_name(match (purpose, &url.application) {
-        (Purpose::Read, None) => READER.to_owned(),
-        (Purpose::Read, Some(name)) => format!("{READER} {name}"),
-        (Purpose::Write, name) => name.as_deref().unwrap_or("vltava-jdbc-sink").to_owned(),
+    config.application_name(match (access_mode, &url.application) {
+        (AccessMode::Read, None) => SOURCE_TAG.to_owned(),
+        (AccessMode::Read, Some(name)) => format!("{SOURCE_TAG} {name}"),
+        (AccessMode::Write, name) => name.as_deref().unwrap_or("vltava-jdbc-sink").to_owned(),
     });
     config.ssl_mode(match url.tls.mode {
         TlsMode::Disable => SslMode::Disable,
@@ -110,8 +113,8 @@ impl Session for Connection {
         })
     }
 
-    fn activity(&mut self, watch: WatchedWork) -> DbFuture<'_, Activity> {
-        Box::pin(activity::list(self, watch))
+    fn activity(&mut self, cursor_kind: CursorKind) -> DbFuture<'_, Activity> {
+        Box::pin(activity::list(self, cursor_kind))
     }
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
