@@ -76,9 +76,9 @@ impl Inner {
             nodes.map(|node| (node, self.addresses.likeliest(node).cloned())).collect();
         change(&mut self.addresses);
         self.links.retain(|(node, _), link| {
-            let now = self.addresses.likeliest(*node);
-            let same = before.get(node).is_some_and(|before| before.as_ref() == now);
-            let keep = same || (now.is_some() && link.address().as_deref() == now);
+            let current = self.addresses.likeliest(*node);
+            let is_unchanged = before.get(node).is_some_and(|before| before.as_ref() == current);
+            let keep = is_unchanged || (current.is_some() && link.address().as_deref() == current);
             if !keep {
                 link.close();
             }
@@ -118,13 +118,13 @@ impl Peers {
         }
     }
 
-    /// Whether [`Peers::announced`] would change anything.
+    /// Whether [`Peers::record_announced_address`] would change anything.
     pub(crate) fn is_new_address(&self, node: i32, host: &str, port: u16) -> bool {
         !self.inner.lock().addresses.is_announced(node, &(host.to_owned(), port))
     }
 
     /// Records a node's self-reported address, which quorum messages try first.
-    pub(crate) fn announced(&self, node: i32, host: &str, port: u16) {
+    pub(crate) fn record_announced_address(&self, node: i32, host: &str, port: u16) {
         let inner = &mut *self.inner.lock();
         let address = (host.to_owned(), port);
         if inner.addresses.is_announced(node, &address) {
@@ -231,7 +231,7 @@ impl Peers {
         }
     }
 
-    fn failed(&self, node: i32, address: &Address) {
+    fn record_failure(&self, node: i32, address: &Address) {
         self.inner.lock().addresses.failed(node, address);
     }
 }

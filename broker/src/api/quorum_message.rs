@@ -43,7 +43,7 @@ pub(crate) async fn handle(
         && cluster.controllers.is_new_address(request.node_id, &sender.host, sender.port);
     if has_moved && cluster.quorum.status().await.is_some_and(|status| status.shows_place(&message))
     {
-        cluster.controllers.announced(request.node_id, &sender.host, sender.port);
+        cluster.controllers.record_announced_address(request.node_id, &sender.host, sender.port);
     }
     let pending = cluster.quorum.message(request.node_id, message);
     match tokio::time::timeout(TIMEOUT, pending).await {

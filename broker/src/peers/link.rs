@@ -135,7 +135,7 @@ impl Link {
         state.retry_at = Some(Instant::now() + backoff);
         let addresses = peers.addresses(self.node, self.channel, attempt);
         let connected = connect_to_any(addresses, &peers.settings, |address| {
-            peers.failed(self.node, address);
+            peers.record_failure(self.node, address);
         });
         let (address, (stream, lifetime)) =
             connected.await.ok_or(PeerError::Unknown(self.node))??;

@@ -183,7 +183,7 @@ async fn tries_announced_address() {
         let error = peers.call(2, Channel::Quorum, 4, &request, TIMEOUT).await.unwrap_err();
         assert!(error.is_connection_refused(), "{error}");
     }
-    peers.announced(2, "127.0.0.1", new.local_addr().unwrap().port());
+    peers.record_announced_address(2, "127.0.0.1", new.local_addr().unwrap().port());
     let pending = Arc::clone(&peers);
     let pending = tokio::spawn(async move {
         pending.call(2, Channel::Quorum, 4, &HeartbeatRequest::default(), TIMEOUT).await

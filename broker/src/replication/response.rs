@@ -53,21 +53,21 @@ pub(super) fn apply_all(
     responses: Vec<PartitionResponse>,
     now_ms: i64,
 ) -> Vec<(Arc<Partition>, Result<(), ApplyError>)> {
-    let mut moved: Vec<Arc<Directory>> = Vec::new();
+    let mut dirs_to_checkpoint: Vec<Arc<Directory>> = Vec::new();
     let mut outcomes = Vec::with_capacity(responses.len());
     for response in responses {
         let partition = Arc::clone(&response.partition);
         let applied = response.apply(now_ms);
         if matches!(applied, Ok(true)) {
             let directory = partition.directory();
-            if !moved.iter().any(|other| Arc::ptr_eq(other, &directory)) {
-                moved.push(directory);
+            if !dirs_to_checkpoint.iter().any(|other| Arc::ptr_eq(other, &directory)) {
+                dirs_to_checkpoint.push(directory);
             }
         }
         outcomes.push((partition, applied.map(|_| ())));
     }
     // Deleted records must not come back when this node leads after a crash.
-    for directory in moved {
+    for directory in dirs_to_checkpoint {
         if let Err(error) = directory.log_dir.checkpoint() {
             tracing::warn!(%error, "failed to write the checkpoint of log starts");
         }

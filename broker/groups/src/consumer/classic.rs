@@ -166,7 +166,7 @@ impl Edit<'_> {
         let is_common = |(name, _): &(Str, Bytes)| {
             counts.protocols.get(name).copied().unwrap_or(0) == counts.classic
         };
-        let is_allowed = self.world.configs.all.migration != Migration::Disabled
+        let is_allowed = self.context.configs.all.migration != Migration::Disabled
             && join.protocol_type == *CONSUMER
             && join.protocols.iter().any(is_common);
         let protocol = join.protocols.first().filter(|_| is_allowed).ok_or(NOT_SUPPORTED)?;
@@ -207,7 +207,7 @@ impl Edit<'_> {
         let has_new_subscription = self.replace_profile(&id, before, joined);
         self.update_target();
         let owned = subscription.owned_partitions.iter();
-        let owned = by_id(owned.map(|of| (&*of.topic, &of.partitions[..])), self.world.topics);
+        let owned = by_id(owned.map(|of| (&*of.topic, &of.partitions[..])), self.context.topics);
         self.reconcile(&id, Some(&owned), has_new_subscription)?;
         self.touch(&id);
         self.transient.timers.cancel(&id, Timer::Join);
@@ -250,7 +250,7 @@ impl Edit<'_> {
         }
         let assigned = progress.assigned.iter();
         let assigned = assigned.map(|(topic, of)| (topic, of.keys().copied().collect()));
-        let assignment = assignment_for(&classic, assigned, self.world.topics);
+        let assignment = assignment_for(&classic, assigned, self.context.topics);
         self.transient.timers.cancel(&id, Timer::Sync);
         self.touch(&id);
         let protocol_type = Some(CONSUMER.into());
@@ -343,7 +343,7 @@ impl Edit<'_> {
             return;
         }
         let timeout_ms = self.group.members.get(id).map_or(0, |m| m.profile.rebalance_timeout_ms);
-        let at_ms = self.world.now.monotonic_ms + u64::try_from(timeout_ms).unwrap_or(0);
+        let at_ms = self.context.now.monotonic_ms + u64::try_from(timeout_ms).unwrap_or(0);
         self.transient.timers.set(id, timer, at_ms);
     }
 
@@ -351,14 +351,14 @@ impl Edit<'_> {
     /// rebalance would otherwise be lost.
     pub(crate) fn adopt(&mut self, generation: i32, members: Vec<ConvertedMember>) {
         for (id, profile, _) in &members {
-            self.make(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));
+            self.apply(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));
         }
         self.group.epoch = generation;
         self.begin_epoch();
         for (id, _, target) in &members {
-            self.make(Change::Target(id.clone(), Some(target.clone())));
+            self.apply(Change::Target(id.clone(), Some(target.clone())));
         }
-        self.make(Change::Assignment(Some((generation, 0))));
+        self.apply(Change::Assignment(Some((generation, 0))));
         for (id, profile, target) in members {
             let assigned = target.into_iter().map(|(topic, partitions)| {
                 (topic, partitions.into_iter().map(|partition| (partition, generation)).collect())
@@ -369,13 +369,13 @@ impl Edit<'_> {
                 assigned: assigned.collect(),
                 ..Progress::default()
             };
-            self.make(Change::Progress(id.clone(), Some(progress)));
+            self.apply(Change::Progress(id.clone(), Some(progress)));
             if let Some(classic) = profile.classic {
                 let session_ms = u64::try_from(classic.session_timeout_ms).unwrap_or(0);
                 self.transient.timers.set(
                     &id,
                     Timer::Session,
-                    self.world.now.monotonic_ms + session_ms,
+                    self.context.now.monotonic_ms + session_ms,
                 );
             }
         }

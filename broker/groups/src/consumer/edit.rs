@@ -19,7 +19,7 @@ pub(crate) struct Edit<'a> {
     pub(super) id: &'a Str,
     pub(super) group: &'a mut ConsumerGroup,
     pub(super) transient: &'a mut TransientState,
-    pub(super) world: Context<'a>,
+    pub(super) context: Context<'a>,
     /// In the order of the records.
     pub(crate) changes: Vec<Change>,
     /// Regular expressions to resolve.
@@ -55,18 +55,18 @@ impl<'a> Edit<'a> {
         id: &'a Str,
         group: &'a mut ConsumerGroup,
         transient: &'a mut TransientState,
-        world: Context<'a>,
+        context: Context<'a>,
     ) -> Self {
-        Self { id, group, transient, world, changes: Vec::new(), unresolved_regexes: None }
+        Self { id, group, transient, context, changes: Vec::new(), unresolved_regexes: None }
     }
 
-    pub(super) fn make(&mut self, change: Change) {
+    pub(super) fn apply(&mut self, change: Change) {
         self.group.change(&change);
         self.changes.push(change);
     }
 
     pub(super) fn assignor(&self) -> Assignor {
-        let assignors = &self.world.configs.all.assignors;
+        let assignors = &self.context.configs.all.assignors;
         let desired = self.group.preferred_assignor().and_then(|name| Assignor::named(name));
         let desired = desired.filter(|desired| assignors.contains(desired));
         desired.or(assignors.first().copied()).unwrap_or(Assignor::Uniform)
@@ -75,27 +75,27 @@ impl<'a> Edit<'a> {
     /// Bumps the group epoch, at most once per update, to invalidate the target assignment.
     pub(super) fn begin_epoch(&mut self) {
         self.remove_unused();
-        let hash = topics::hash(self.group.topics().into_iter(), self.world.topics);
-        self.transient.topics_version = Some(self.world.topics_version);
+        let hash = topics::hash(self.group.topics().into_iter(), self.context.topics);
+        self.transient.topics_version = Some(self.context.topics_version);
         let has_begun = self.changes.iter().any(|of| matches!(of, Change::Group(Some(_))));
         let epoch = self.group.epoch.saturating_add(i32::from(!has_begun));
-        self.make(Change::Group(Some((epoch, hash))));
+        self.apply(Change::Group(Some((epoch, hash))));
         if self.group.has_old_metadata {
-            self.make(Change::OldMetadata(false));
+            self.apply(Change::OldMetadata(false));
         }
     }
 
     /// Returns whether subscribed topics were created, deleted or expanded during this epoch.
     pub(super) fn has_new_topics(&mut self) -> bool {
-        if self.transient.topics_version == Some(self.world.topics_version) {
+        if self.transient.topics_version == Some(self.context.topics_version) {
             return false;
         }
-        let hash = topics::hash(self.group.topics().into_iter(), self.world.topics);
+        let hash = topics::hash(self.group.topics().into_iter(), self.context.topics);
         if hash != self.group.metadata_hash {
             // Keep reporting the change until the epoch is bumped.
             return true;
         }
-        self.transient.topics_version = Some(self.world.topics_version);
+        self.transient.topics_version = Some(self.context.topics_version);
         false
     }
 
@@ -119,22 +119,22 @@ impl<'a> Edit<'a> {
         self.begin_epoch();
         if self.group.members.is_empty() {
             // No member needs an assignment. Offset retention starts now.
-            let now_ms = self.world.now.wall_ms;
-            self.make(Change::Assignment(Some((self.group.epoch, now_ms))));
+            let now_ms = self.context.now.wall_ms;
+            self.apply(Change::Assignment(Some((self.group.epoch, now_ms))));
         }
     }
 
     pub(super) fn remove_records(&mut self, id: &Str) {
-        self.make(Change::Progress(id.clone(), None));
-        self.make(Change::Target(id.clone(), None));
-        self.make(Change::Profile(id.clone(), None));
+        self.apply(Change::Progress(id.clone(), None));
+        self.apply(Change::Target(id.clone(), None));
+        self.apply(Change::Profile(id.clone(), None));
     }
 
     pub(super) fn remove_unused(&mut self) {
         let used = &self.group.counts.regexes;
         let unused = self.group.matches.keys().filter(|regex| !used.contains_key(*regex));
         for regex in unused.cloned().collect::<Vec<_>>() {
-            self.make(Change::Matches(regex, None));
+            self.apply(Change::Matches(regex, None));
         }
     }
 }
@@ -152,13 +152,13 @@ impl Edit<'_> {
         // All expressions are resolved together, so checking the first is enough.
         let matches = &self.group.matches;
         let known = regexes.keys().find_map(|regex| matches.get(regex));
-        let age_ms = known.map_or(i64::MAX, |known| self.world.now.wall_ms - known.looked_ms);
+        let age_ms = known.map_or(i64::MAX, |known| self.context.now.wall_ms - known.looked_ms);
         if (0..=MIN_INTERVAL_MS).contains(&age_ms) {
             return;
         }
         let is_old = regexes.keys().any(|regex| !matches.contains_key(regex))
-            || known.is_some_and(|known| known.version < self.world.topics.last_created())
-            || !(0..=self.world.configs.all.regex_refresh_interval_ms).contains(&age_ms);
+            || known.is_some_and(|known| known.version < self.context.topics.last_created())
+            || !(0..=self.context.configs.all.regex_refresh_interval_ms).contains(&age_ms);
         if is_old {
             self.unresolved_regexes = Some(regexes.keys().cloned().collect());
         }
@@ -175,8 +175,8 @@ impl Edit<'_> {
             // A member that switched to an unresolved expression has revoked partitions that are
             // still in its target.
             has_changed |= known.is_none_or(|known| known.topics != topics);
-            let matches = Matches { topics, version, looked_ms: self.world.now.wall_ms };
-            self.make(Change::Matches(regex, Some(matches)));
+            let matches = Matches { topics, version, looked_ms: self.context.now.wall_ms };
+            self.apply(Change::Matches(regex, Some(matches)));
         }
         if has_changed || self.has_new_topics() {
             self.begin_epoch();
@@ -185,25 +185,25 @@ impl Edit<'_> {
 
     /// Recomputes the target if the group changed and the assignment interval has elapsed.
     pub(super) fn update_target(&mut self) {
-        let (group, now_ms) = (&*self.group, self.world.now.wall_ms);
+        let (group, now_ms) = (&*self.group, self.context.now.wall_ms);
         if group.assignment_epoch >= group.epoch || self.waits_for_changes() {
             return;
         }
         let epoch = group.epoch;
-        for (id, target) in targets(group, self.assignor(), self.world.topics) {
+        for (id, target) in targets(group, self.assignor(), self.context.topics) {
             if self.group.target.get(&id) != Some(&target) {
-                self.make(Change::Target(id, Some(target)));
+                self.apply(Change::Target(id, Some(target)));
             }
         }
-        self.make(Change::Assignment(Some((epoch, now_ms))));
+        self.apply(Change::Assignment(Some((epoch, now_ms))));
     }
 
     /// Returns whether the assignment interval has yet to elapse.
     pub(super) fn waits_for_changes(&self) -> bool {
         let assigned_ms = self.group.assigned_ms;
-        let interval_ms = self.world.configs.assignment_interval_ms(self.id);
+        let interval_ms = self.context.configs.assignment_interval_ms(self.id);
         // A backward clock jump must not block the assignment.
-        let since_ms = u64::try_from(self.world.now.wall_ms - assigned_ms).unwrap_or(u64::MAX);
+        let since_ms = u64::try_from(self.context.now.wall_ms - assigned_ms).unwrap_or(u64::MAX);
         // Do not delay a group that has no partitions yet, which would be idle.
         let is_working = self.group.target.values().any(|target| !target.is_empty());
         is_working && assigned_ms != 0 && since_ms < interval_ms

@@ -150,9 +150,9 @@ impl Edit<'_> {
     /// Returns the heartbeat interval. Only a response can deliver an assignment, so a member
     /// without partitions polls faster while it is likely to get some.
     fn next_heartbeat_ms(&self, progress: Option<&Progress>) -> i32 {
-        let interval_ms = self.world.configs.heartbeat_interval_ms(self.id);
+        let interval_ms = self.context.configs.heartbeat_interval_ms(self.id);
         // Just after a join, a regex may be unresolved or a topic about to be created.
-        let target_age_ms = self.world.now.wall_ms - self.group.assigned_ms;
+        let target_age_ms = self.context.now.wall_ms - self.group.assigned_ms;
         let is_recent = (0..i64::from(interval_ms)).contains(&target_age_ms);
         let is_waiting = progress.is_some_and(|progress| {
             progress.assigned.is_empty() && (is_recent || !progress.has_reached(self.group.epoch))
@@ -162,8 +162,8 @@ impl Edit<'_> {
 
     pub(crate) fn touch(&mut self, id: &Str) {
         if let Some(member) = self.group.members.get(id) {
-            let session_ms = session_timeout_ms(member, self.world.configs, self.id);
-            let at_ms = self.world.now.monotonic_ms + session_ms;
+            let session_ms = session_timeout_ms(member, self.context.configs, self.id);
+            let at_ms = self.context.now.monotonic_ms + session_ms;
             self.transient.timers.set(id, Timer::Session, at_ms);
         }
     }
@@ -191,7 +191,7 @@ impl Edit<'_> {
     ) -> bool {
         let assignor = self.assignor();
         if before.as_ref() != Some(&profile) {
-            self.make(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));
+            self.apply(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));
         }
         let before = before.unwrap_or_default();
         let has_new_names = before.topics != profile.topics;
@@ -224,7 +224,7 @@ impl Edit<'_> {
         if member.progress.has_reached(target_epoch) && !has_new_subscription {
             return Ok(false);
         }
-        let (group, topics, none) = (&*self.group, self.world.topics, Partitions::new());
+        let (group, topics, none) = (&*self.group, self.context.topics, Partitions::new());
         let step = Step {
             progress: &member.progress,
             target_epoch,
@@ -244,12 +244,12 @@ impl Edit<'_> {
         let (state, timeout_ms) = (next.state, member.profile.rebalance_timeout_ms);
         if state == MemberState::Unrevoked && !member.is_classic() {
             let timeout_ms = u64::try_from(timeout_ms).unwrap_or(0);
-            let at_ms = self.world.now.monotonic_ms + timeout_ms;
+            let at_ms = self.context.now.monotonic_ms + timeout_ms;
             self.transient.timers.set(id, Timer::Revocation, at_ms);
         } else {
             self.transient.timers.cancel(id, Timer::Revocation);
         }
-        self.make(Change::Progress(id.clone(), Some(next)));
+        self.apply(Change::Progress(id.clone(), Some(next)));
         Ok(has_new_assignment)
     }
 
@@ -291,7 +291,7 @@ impl Edit<'_> {
     pub(super) fn check_size(&self, id: &str, instance: Option<&str>) -> Result<(), Rejection> {
         let is_member = self.group.members.contains_key(id)
             || instance.is_some_and(|instance| self.group.instances.contains_key(instance));
-        if is_member || self.group.members.len() < self.world.configs.all.max_size {
+        if is_member || self.group.members.len() < self.context.configs.all.max_size {
             return Ok(());
         }
         let message = "The group has reached group.consumer.max.size.";
@@ -323,10 +323,10 @@ impl Edit<'_> {
         let target = self.group.target.get(before).cloned().unwrap_or_default();
         self.remove_records(before);
         self.transient.timers.forget(before);
-        self.make(Change::Profile(id.clone(), Some(Box::new(member.profile))));
-        self.make(Change::Target(id.clone(), Some(target)));
+        self.apply(Change::Profile(id.clone(), Some(Box::new(member.profile))));
+        self.apply(Change::Target(id.clone(), Some(target)));
         let progress = Progress { epoch: 0, previous_epoch: 0, ..member.progress };
-        self.make(Change::Progress(id.clone(), Some(progress)));
+        self.apply(Change::Progress(id.clone(), Some(progress)));
     }
 
     /// Handles a permanent or temporary leave.
@@ -351,7 +351,7 @@ impl Edit<'_> {
             Progress { epoch: AWAY, assigned, revoking: Owned::new(), ..member.progress.clone() };
         if progress != member.progress {
             self.transient.timers.cancel(&id, Timer::Revocation);
-            self.make(Change::Progress(id, Some(progress)));
+            self.apply(Change::Progress(id, Some(progress)));
         }
         Ok(())
     }

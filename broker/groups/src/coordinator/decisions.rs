@@ -101,7 +101,7 @@ impl<W> Coordinator<W> {
         now: Now,
         decide: impl FnOnce(&mut Edit<'_>) -> Result<R, Rejection>,
     ) -> Decision<R> {
-        let world = Context {
+        let context = Context {
             topics: &*self.topics,
             topics_version: self.topics_version,
             configs: &self.consumers,
@@ -118,7 +118,7 @@ impl<W> Coordinator<W> {
         let consumer = cell.consumer.get_or_insert_default();
         let is_new = consumer.latest.is_none();
         let group = consumer.latest.get_or_insert_default();
-        let mut edit = Edit::new(group_id, group, &mut consumer.transient, world);
+        let mut edit = Edit::new(group_id, group, &mut consumer.transient, context);
         let result = decide(&mut edit);
         let (changes, unresolved_regexes) = (edit.changes, edit.unresolved_regexes);
         if result.is_ok() && (!changes.is_empty() || !is_new) {

@@ -90,7 +90,7 @@ impl<W> Coordinator<W> {
         now: Now,
         decide: impl FnOnce(&mut Edit<'_>) -> Result<R, Rejection>,
     ) -> Result<(R, Vec<Change>), Rejection> {
-        let world = Context {
+        let context = Context {
             topics: &*self.topics,
             topics_version: self.topics_version,
             settings: self.streams.of(group_id),
@@ -100,7 +100,7 @@ impl<W> Coordinator<W> {
         let streams = cell.streams.get_or_insert_default();
         let is_new = streams.latest.is_none();
         let mut edit =
-            Edit::new(streams.latest.get_or_insert_default(), &mut streams.transient, world);
+            Edit::new(streams.latest.get_or_insert_default(), &mut streams.transient, context);
         let result = decide(&mut edit);
         let changes = edit.changes;
         if result.is_err() && (is_new || !changes.is_empty()) {

@@ -16,7 +16,7 @@ use crate::timers::{Due, Timer};
 pub(crate) struct Edit<'a> {
     pub(super) group: &'a mut StreamsGroup,
     pub(super) transient: &'a mut TransientState,
-    pub(super) world: Context<'a>,
+    pub(super) context: Context<'a>,
     /// In the order of the records.
     pub(crate) changes: Vec<Change>,
 }
@@ -35,40 +35,42 @@ impl<'a> Edit<'a> {
     pub(crate) fn new(
         group: &'a mut StreamsGroup,
         transient: &'a mut TransientState,
-        world: Context<'a>,
+        context: Context<'a>,
     ) -> Self {
-        Self { group, transient, world, changes: Vec::new() }
+        Self { group, transient, context, changes: Vec::new() }
     }
 
-    pub(super) fn make(&mut self, change: Change) {
+    pub(super) fn apply(&mut self, change: Change) {
         self.group.change(&change);
         self.changes.push(change);
     }
 
     /// Resolves the topology against the current topics.
     pub(super) fn layout(&mut self) -> Arc<Layout> {
-        let version = self.world.topics_version;
-        if let Some((_, layout)) = self.transient.layout.as_ref().filter(|(of, _)| *of == version) {
+        let version = self.context.topics_version;
+        if let Some((_, layout)) =
+            self.transient.layout.as_ref().filter(|(cached_version, _)| *cached_version == version)
+        {
             return Arc::clone(layout);
         }
         let topology = self.group.topology.as_ref();
-        let layout = topology.map(|topology| Layout::new(topology, self.world.topics));
+        let layout = topology.map(|topology| Layout::new(topology, self.context.topics));
         let layout = Arc::new(layout.unwrap_or_default());
         self.transient.layout = Some((version, Arc::clone(&layout)));
         layout
     }
 
     /// Bumps the epoch if the members or any other assignment input changed.
-    pub(super) fn update_epoch(&mut self, has_other_members: bool) {
+    pub(super) fn update_epoch(&mut self, members_changed: bool) {
         let layout = self.layout();
         let topology = self.group.topology.as_ref().filter(|_| layout.problem.is_none());
         let mut epoch = Epoch {
             number: self.group.epoch.number,
             metadata_hash: layout.metadata_hash,
             validated_topology: topology.map(|topology| topology.epoch()),
-            standby_replicas: self.world.settings.standby_replicas,
+            standby_replicas: self.context.settings.standby_replicas,
         };
-        if has_other_members || epoch != self.group.epoch {
+        if members_changed || epoch != self.group.epoch {
             epoch.number = epoch.number.max(FIRST_EPOCH).saturating_add(1);
             self.group.epoch = epoch;
             // Write the epoch first, so the next coordinator sees a stale target after a partial
@@ -79,7 +81,7 @@ impl<'a> Edit<'a> {
 
     /// Recomputes the target if the group changed. Returns the reason if it is delayed.
     pub(super) fn update_target(&mut self) -> Option<&'static str> {
-        let (epoch, now) = (self.group.epoch, self.world.now);
+        let (epoch, now) = (self.group.epoch, self.context.now);
         if self.group.assignment_epoch >= epoch.number {
             return None;
         }
@@ -88,8 +90,8 @@ impl<'a> Edit<'a> {
         }
         // Do not delay after a backward clock jump, or while members are idle without tasks.
         let since_ms = u64::try_from(now.wall_ms.saturating_sub(self.group.assigned_ms));
-        let is_young = since_ms.is_ok_and(|ms| ms < self.world.settings.assignment_interval_ms);
-        if is_young && !self.group.holders.is_empty() {
+        let is_recent = since_ms.is_ok_and(|ms| ms < self.context.settings.assignment_interval_ms);
+        if is_recent && !self.group.holders.is_empty() {
             return Some("The group waits for more changes (streams.assignment.interval.ms).");
         }
         let (layout, group, none) = (self.layout(), &*self.group, Tasks::new());
@@ -103,14 +105,14 @@ impl<'a> Edit<'a> {
             .filter(|(id, target)| group.target.get(*id) != Some(target))
             .map(|(id, target)| Change::Target(id.clone(), Some(target)))
             .collect();
-        changes.into_iter().for_each(|change| self.make(change));
-        self.make(Change::Assignment(Some((epoch.number, now.wall_ms))));
+        changes.into_iter().for_each(|change| self.apply(change));
+        self.apply(Change::Assignment(Some((epoch.number, now.wall_ms))));
         None
     }
 
     pub(crate) fn touch(&mut self, id: &str) {
         if let Some((id, _)) = self.group.members.get_key_value(id) {
-            let at_ms = self.world.now.monotonic_ms + self.world.settings.session_timeout_ms;
+            let at_ms = self.context.now.monotonic_ms + self.context.settings.session_timeout_ms;
             self.transient.timers.set(id, Timer::Session, at_ms);
         }
     }
@@ -131,15 +133,15 @@ impl<'a> Edit<'a> {
         if self.group.is_empty() {
             self.transient.shutdown_by = None;
             // No member needs an assignment. Offset retention starts now.
-            let made = (self.group.epoch.number, self.world.now.wall_ms);
-            self.make(Change::Assignment(Some(made)));
+            let assignment = (self.group.epoch.number, self.context.now.wall_ms);
+            self.apply(Change::Assignment(Some(assignment)));
         }
     }
 
     pub(super) fn remove_records(&mut self, id: &Str) {
-        self.make(Change::Progress(id.clone(), None));
-        self.make(Change::Target(id.clone(), None));
-        self.make(Change::Profile(id.clone(), None));
+        self.apply(Change::Progress(id.clone(), None));
+        self.apply(Change::Target(id.clone(), None));
+        self.apply(Change::Profile(id.clone(), None));
         self.transient.timers.forget(id);
     }
 }

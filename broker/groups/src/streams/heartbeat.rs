@@ -168,11 +168,11 @@ impl Edit<'_> {
             response.warmup_tasks = Some(Vec::new());
         }
         response.member_epoch = member.progress.epoch;
-        response.heartbeat_interval_ms = self.world.settings.heartbeat_interval_ms;
+        response.heartbeat_interval_ms = self.context.settings.heartbeat_interval_ms;
         response.status = Some(self.statuses(member, delay, layout.problem.clone()));
         response.endpoint_information_epoch = self.group.endpoints_epoch();
         if response.endpoint_information_epoch != request.endpoint_information_epoch {
-            response.partitions_by_user_endpoint = Some(self.group.endpoints(self.world.topics));
+            response.partitions_by_user_endpoint = Some(self.group.endpoints(self.context.topics));
         }
         result.missing_topics = layout.missing.iter().take(MAX_CREATED).cloned().collect();
         Ok(result)
@@ -186,12 +186,12 @@ impl Edit<'_> {
         };
         let has_new_tasks = next.assigned != member.progress.assigned;
         if next.state == MemberState::Unrevoked {
-            let at_ms = self.world.now.monotonic_ms + member.rebalance_timeout_ms();
+            let at_ms = self.context.now.monotonic_ms + member.rebalance_timeout_ms();
             self.transient.timers.set(id, Timer::Revocation, at_ms);
         } else {
             self.transient.timers.cancel(id, Timer::Revocation);
         }
-        self.make(Change::Progress(id.clone(), Some(next)));
+        self.apply(Change::Progress(id.clone(), Some(next)));
         Ok(has_new_tasks)
     }
 
@@ -202,7 +202,7 @@ impl Edit<'_> {
         request: &Request,
         own: Topology,
     ) -> Result<(), Rejection> {
-        let (known, settings) = (self.group.members.get(id), self.world.settings);
+        let (known, settings) = (self.group.members.get(id), self.context.settings);
         if known.is_none() && self.group.members.len() >= settings.max_size {
             let message = "The group has reached group.streams.max.size.";
             return Err(Rejection(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
@@ -217,10 +217,10 @@ impl Edit<'_> {
                 return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
             }
             None => {
-                self.make(Change::Topology(Some(Arc::new(own))));
+                self.apply(Change::Topology(Some(Arc::new(own))));
                 (self.transient.layout, self.transient.shutdown_by) = (None, None);
                 self.transient.delayed_until_ms =
-                    self.world.now.monotonic_ms + settings.initial_rebalance_delay_ms;
+                    self.context.now.monotonic_ms + settings.initial_rebalance_delay_ms;
             }
         }
         if has_moved {
@@ -264,7 +264,7 @@ impl Edit<'_> {
         let profile = profile(heartbeat, before.cloned().unwrap_or_default());
         let is_new = before != Some(&profile);
         if is_new {
-            self.make(Change::Profile(id.clone(), Some(Box::new(profile))));
+            self.apply(Change::Profile(id.clone(), Some(Box::new(profile))));
         }
         is_new
     }

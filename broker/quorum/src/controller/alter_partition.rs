@@ -87,19 +87,19 @@ impl Command for AlterPartition {
     type Answer = Result<Vec<Result<PartitionImage, IsrError>>, StaleBrokerEpoch>;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
-        let known = controller.image.broker(self.broker_id).map(|broker| broker.epoch);
-        if known != Some(self.broker_epoch) {
+        let registered_epoch = controller.image.broker(self.broker_id).map(|broker| broker.epoch);
+        if registered_epoch != Some(self.broker_epoch) {
             let stale = StaleBrokerEpoch(self.broker_id, self.broker_epoch);
             return Decision::rejection(Err(stale));
         }
         let mut draft = Draft::of(controller);
-        let answer = self.partitions.iter().map(|change| {
+        let results = self.partitions.iter().map(|change| {
             let record = decide(controller, &draft.image, self.broker_id, change)?;
             draft.add(record.into_iter().collect());
-            state(&draft.image, change).cloned()
+            partition(&draft.image, change).cloned()
         });
-        let answer = Ok(answer.collect());
-        draft.decision(false, answer)
+        let results = Ok(results.collect());
+        draft.decision(false, results)
     }
 }
 
@@ -110,7 +110,10 @@ fn topic<'a>(image: &'a MetadataImage, change: &IsrChange) -> Result<&'a TopicIm
     topic.map(|topic| &**topic).ok_or(IsrError::UnknownTopic(change.topic_id))
 }
 
-fn state<'a>(image: &'a MetadataImage, change: &IsrChange) -> Result<&'a PartitionImage, IsrError> {
+fn partition<'a>(
+    image: &'a MetadataImage,
+    change: &IsrChange,
+) -> Result<&'a PartitionImage, IsrError> {
     let topic = topic(image, change)?;
     topic.partition(change.partition).ok_or(IsrError::UnknownPartition(change.partition))
 }
@@ -122,55 +125,57 @@ fn decide(
     change: &IsrChange,
 ) -> Result<Option<MetadataRecord>, IsrError> {
     let topic = topic(image, change)?;
-    let before = state(image, change)?;
+    let current = partition(image, change)?;
     let isr: Vec<i32> = change.isr.iter().map(|(id, _)| *id).collect();
-    if change.leader_epoch > before.leader_epoch || change.partition_epoch > before.partition_epoch
+    if change.leader_epoch > current.leader_epoch
+        || change.partition_epoch > current.partition_epoch
     {
         return Err(IsrError::Ahead(change.partition_epoch));
     }
-    if change.leader_epoch < before.leader_epoch {
+    if change.leader_epoch < current.leader_epoch {
         return Err(IsrError::Fenced("a later leader epoch exists"));
     }
-    let withdraws = withdrawal::is_requested(before, leader, &isr);
-    if before.leader != leader && !withdraws {
+    let is_withdrawal = withdrawal::is_requested(current, leader, &isr);
+    if current.leader != leader && !is_withdrawal {
         return Err(IsrError::Fenced("another broker leads the partition"));
     }
-    let is_stale = change.partition_epoch < before.partition_epoch;
+    let is_stale = change.partition_epoch < current.partition_epoch;
     planted!(PartitionEpochIgnored, is_stale => false);
     if is_stale {
-        return Err(IsrError::StalePartition(before.partition_epoch));
+        return Err(IsrError::StalePartition(current.partition_epoch));
     }
-    if withdraws {
+    if is_withdrawal {
         return Ok(withdrawal::decide(controller, image, leader, change));
     }
-    let twice = isr.iter().enumerate().any(|(i, id)| isr[..i].contains(id));
-    let has_non_replica = isr.iter().any(|id| !before.replicas.contains(id));
-    if twice || has_non_replica || !isr.contains(&leader) {
+    let has_duplicates = isr.iter().enumerate().any(|(i, id)| isr[..i].contains(id));
+    let has_non_replica = isr.iter().any(|id| !current.replicas.contains(id));
+    if has_duplicates || has_non_replica || !isr.contains(&leader) {
         return Err(IsrError::Invalid(isr));
     }
     for (id, epoch) in &change.isr {
         // The leader may be shutting down, but a joining replica must be active with the broker
         // epoch that the leader saw.
-        let joins = !before.isr.contains(id);
-        let known = image.broker(*id);
+        let is_joining = !current.isr.contains(id);
+        let registration = image.broker(*id);
         planted!(BrokerEpochIgnored, epoch => &-1);
-        let fits =
-            known.is_some_and(|b| (!joins || b.is_active()) && (*epoch < 0 || *epoch == b.epoch));
-        if !fits {
+        let is_eligible = registration
+            .is_some_and(|b| (!is_joining || b.is_active()) && (*epoch < 0 || *epoch == b.epoch));
+        if !is_eligible {
             return Err(IsrError::Ineligible(*id));
         }
     }
     let rules = TopicRules::of(controller, image, topic);
-    let edit = PartitionEdit::new(image, rules, topic.id, change.partition, before);
+    let edit = PartitionEdit::new(image, rules, topic.id, change.partition, current);
     let edit = edit.isr(isr).election(Election::Online);
-    let known = image.broker(leader);
-    let reads_only = known.is_some_and(|broker| broker.log_dir_offline);
-    let stops = known.is_some_and(|broker| broker.in_controlled_shutdown);
-    let others = change.isr.iter().any(|(id, _)| *id != leader && image.is_active(*id));
-    let edit = if (reads_only || stops) && others {
+    let sender_registration = image.broker(leader);
+    let is_log_dir_offline = sender_registration.is_some_and(|broker| broker.log_dir_offline);
+    let is_shutting_down = sender_registration.is_some_and(|broker| broker.in_controlled_shutdown);
+    let has_active_follower =
+        change.isr.iter().any(|(id, _)| *id != leader && image.is_active(*id));
+    let edit = if (is_log_dir_offline || is_shutting_down) && has_active_follower {
         // It led only because no writable, active replica was available.
         edit.without(leader)
-    } else if reads_only {
+    } else if is_log_dir_offline {
         edit
     } else {
         // The leader is alive, since it sent this request.

@@ -154,7 +154,7 @@ impl<W> Coordinator<W> {
         let mut out = Vec::new();
         for id in new.ids_where(|_| true) {
             new.set_deadline(&id, now);
-            new.proceed(&id, now, &mut out);
+            new.resume_completion(&id, now, &mut out);
         }
         new.schedule(&mut out);
         (new, out)

@@ -29,7 +29,7 @@ pub(super) struct Timer {
     abort_at_ms: u64,
     expire_at_ms: u64,
     /// Ending transactions that are in backoff.
-    proceed: BTreeSet<(u64, Str)>,
+    retries: BTreeSet<(u64, Str)>,
     /// Earliest wakeup requested from the owner.
     scheduled_ms: Option<u64>,
 }
@@ -39,23 +39,23 @@ impl Timer {
         Self {
             abort_at_ms: now.monotonic_ms + settings.abort_interval_ms,
             expire_at_ms: now.monotonic_ms + settings.expiration_interval_ms,
-            proceed: BTreeSet::new(),
+            retries: BTreeSet::new(),
             scheduled_ms: None,
         }
     }
 
     pub(super) fn resume_at(&mut self, at_ms: u64, id: &Str) {
-        self.proceed.insert((at_ms, id.clone()));
+        self.retries.insert((at_ms, id.clone()));
     }
 
     fn next_to_resume(&mut self, now_ms: u64) -> Option<Str> {
-        self.proceed.first().filter(|(at_ms, _)| *at_ms <= now_ms)?;
-        self.proceed.pop_first().map(|(_, id)| id)
+        self.retries.first().filter(|(at_ms, _)| *at_ms <= now_ms)?;
+        self.retries.pop_first().map(|(_, id)| id)
     }
 
     fn next_ms(&self) -> u64 {
-        let proceed = self.proceed.first().map_or(u64::MAX, |(at_ms, _)| *at_ms);
-        self.abort_at_ms.min(self.expire_at_ms).min(proceed)
+        let retry_ms = self.retries.first().map_or(u64::MAX, |(at_ms, _)| *at_ms);
+        self.abort_at_ms.min(self.expire_at_ms).min(retry_ms)
     }
 }
 
@@ -63,7 +63,7 @@ impl<W> Coordinator<W> {
     /// Requests the next wakeup unless an earlier one is pending.
     pub(super) fn schedule(&mut self, out: &mut Vec<Output<W>>) {
         let next = self.timer.next_ms();
-        if self.timer.scheduled_ms.is_none_or(|known| next < known) {
+        if self.timer.scheduled_ms.is_none_or(|scheduled_ms| next < scheduled_ms) {
             self.timer.scheduled_ms = Some(next);
             out.push(Output::WakeAt(next));
         }
@@ -85,7 +85,7 @@ impl<W> Coordinator<W> {
             self.expire(now, &mut out);
         }
         while let Some(id) = self.timer.next_to_resume(now_ms) {
-            self.proceed(&id, now, &mut out);
+            self.resume_completion(&id, now, &mut out);
         }
         self.schedule(&mut out);
         out
@@ -98,12 +98,12 @@ impl<W> Coordinator<W> {
         let open = entry
             .committed
             .as_ref()
-            .filter(|of| of.state == State::Ongoing && of.timeout_ms != UNLIMITED_MS);
+            .filter(|txn| txn.state == State::Ongoing && txn.timeout_ms != UNLIMITED_MS);
         entry.deadline_ms = open.map(|transaction| {
             let timeout_ms = i64::from(transaction.timeout_ms.max(0));
-            let began_ms = transaction.started_ms.unwrap_or(now.wall_ms);
-            let left_ms = began_ms.saturating_add(timeout_ms).saturating_sub(now.wall_ms);
-            now.monotonic_ms + left_ms.clamp(0, timeout_ms).unsigned_abs()
+            let started_ms = transaction.started_ms.unwrap_or(now.wall_ms);
+            let remaining_ms = started_ms.saturating_add(timeout_ms).saturating_sub(now.wall_ms);
+            now.monotonic_ms + remaining_ms.clamp(0, timeout_ms).unsigned_abs()
         });
     }
 
@@ -124,8 +124,8 @@ impl<W> Coordinator<W> {
     ) {
         let Some(entry) = self.ids.get(id) else { return };
         let is_timed_out = self.is_timed_out(entry, now.monotonic_ms);
-        let open = entry.stable().filter(|of| is_timed_out && of.state == State::Ongoing);
-        match open.map(|of| of.fence(self.cluster, new_producer_id, now.wall_ms)) {
+        let open = entry.stable().filter(|txn| is_timed_out && txn.state == State::Ongoing);
+        match open.map(|txn| txn.fence(self.cluster, new_producer_id, now.wall_ms)) {
             Some(Ok(next)) => self.change(id, next, None, now, out),
             Some(Err(Refusal::NeedsProducerId)) => {
                 self.allocate_producer_id(PendingOperation::Abort(id.clone()), out);
@@ -169,12 +169,13 @@ impl<W> Coordinator<W> {
         let before = |ms: i64| now.wall_ms.saturating_sub(ms);
         let (expired_ms, idle_ms) = (before(self.settings.id_expiration_ms), before(MIN_IDLE_MS));
         // Ids with a pending tombstone count as removed.
-        let stays =
+        let is_retained =
             |entry: &&IdState<W>| entry.change.as_ref().is_none_or(|change| change.to.is_some());
-        let surplus = self.ids.values().filter(stays).count().saturating_sub(EVICTION_THRESHOLD);
+        let surplus =
+            self.ids.values().filter(is_retained).count().saturating_sub(EVICTION_THRESHOLD);
         let latest_ms = if surplus > 0 { expired_ms.max(idle_ms) } else { expired_ms };
         let idle_since = |entry: &IdState<W>| {
-            let idle = entry.stable().filter(|of| of.state.is_idle())?;
+            let idle = entry.stable().filter(|txn| txn.state.is_idle())?;
             Some(idle.updated_ms).filter(|updated_ms| *updated_ms <= latest_ms)
         };
         let ids = self.ids.iter();

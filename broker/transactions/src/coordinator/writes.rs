@@ -179,7 +179,7 @@ impl<W> Coordinator<W> {
         } else if is_open(&entry.committed) != was_open {
             self.set_deadline(id, now);
         }
-        self.proceed(id, now, out);
+        self.resume_completion(id, now, out);
     }
 
     /// Times out the request waiting for `write`. The write may still commit, so its transitions
@@ -201,7 +201,7 @@ impl<W> Coordinator<W> {
 
     /// Advances a transaction whose prepare record is committed: sends the markers, then writes the
     /// completion record.
-    pub(super) fn proceed(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
+    pub(super) fn resume_completion(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let number = self.next_number();
         let Some(entry) = self.ids.get_mut(id) else { return };
         let Some(transaction) = entry.committed.as_ref().filter(|_| entry.change.is_none()) else {
@@ -273,7 +273,7 @@ impl<W> Coordinator<W> {
             }
         }
         if transaction.partitions.is_empty() {
-            self.proceed(id, now, &mut out);
+            self.resume_completion(id, now, &mut out);
         } else if !delivery.to_send.is_empty() {
             self.resume_after_backoff(id, now);
         }

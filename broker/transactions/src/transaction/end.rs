@@ -60,14 +60,14 @@ impl Transaction {
 
     /// Returns whether `producer` ended the last transaction using version 2.
     fn was_ended_by(&self, producer: Producer) -> bool {
-        let raised = producer.id == self.producer.id
+        let is_epoch_bumped = producer.id == self.producer.id
             && producer.epoch.checked_add(1) == Some(self.producer.epoch);
-        let replaced = Some(producer.id) == self.previous_producer_id
+        let is_id_rotated = Some(producer.id) == self.previous_producer_id
             && producer.id != self.producer.id
             && producer.epoch == LAST_EPOCH
             && self.producer.epoch == 0;
         // For older clients, the epoch bump cannot have come from EndTxn.
-        self.version.raises_epoch() && (raised || replaced)
+        self.version.raises_epoch() && (is_epoch_bumped || is_id_rotated)
     }
 
     /// Aborts the open transaction and fences its producer.
