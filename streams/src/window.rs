@@ -67,10 +67,10 @@ impl WindowedKeys {
     pub(crate) fn build(&mut self, window: Window, key: Value) -> Value {
         if let Value::Map(map) = &mut self.0
             && let Some(mut fields) = Arc::get_mut(map).map(Map::values_mut)
-            && let (Some(end), Some(own), Some(start)) =
+            && let (Some(end), Some(inner_key), Some(start)) =
                 (fields.next(), fields.next(), fields.next())
         {
-            (*end, *own, *start) = (window.end_ms.into(), key, window.start_ms.into());
+            (*end, *inner_key, *start) = (window.end_ms.into(), key, window.start_ms.into());
         } else {
             self.0 = window.with_key(key);
         }

@@ -69,7 +69,10 @@ impl RegistryCodec {
     }
 
     fn cached_decoder(&self, id: SchemaId) -> Option<CachedDecoder> {
-        self.decoders.lock().get(GROUP, |known| *known == id).map(|(_, cached)| cached.clone())
+        self.decoders
+            .lock()
+            .get(GROUP, |cached_id| *cached_id == id)
+            .map(|(_, cached)| cached.clone())
     }
 
     async fn fetch_schema(&self, id: SchemaId) -> Result<(), String> {
@@ -90,13 +93,16 @@ impl RegistryCodec {
 
     async fn fetch_subject(&self, Subject { name, schema }: &Subject) -> Result<(), String> {
         let found = match schema {
-            Some(own) => {
-                self.client.register(name, &own.text, false).await.map(|id| (id, own.clone()))
-            }
+            Some(definition) => self
+                .client
+                .register(name, &definition.text, false)
+                .await
+                .map(|id| (id, definition.clone())),
             None => self.client.latest(name).await.map(|(id, latest)| (id, latest.definition)),
         };
-        let what = if schema.is_some() { "registering the schema" } else { "the latest schema" };
-        let failed = |reason: String| format!("{what} of the subject `{name}`: {reason}");
+        let operation =
+            if schema.is_some() { "registering the schema" } else { "the latest schema" };
+        let failed = |reason: String| format!("{operation} of the subject `{name}`: {reason}");
         let (id, definition) = found.map_err(|error| failed(error.to_string()))?;
         let writer = SchemaWriter::new(self.language, &definition)
             .map_err(|error| failed(error.to_string()))?;

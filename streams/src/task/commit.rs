@@ -176,7 +176,7 @@ impl Task {
         }
         self.counters.commits += 1;
         self.skips_logged = 0;
-        self.moved = false;
+        self.is_dirty = false;
         if self.changelogs.is_empty() {
             return Ok(());
         }

@@ -1,6 +1,6 @@
 //! A task's part in event time: watermarks, late records and the end of input.
 
-use super::process::{Cause, NO_INPUT, call_timers};
+use super::process::{NO_INPUT, Trigger, fire_timers};
 use super::{Failure, InputQueues, RecordCounts, Task, origin};
 use crate::processor::{Clock, Late};
 use crate::raw_record::{Input, ORIGIN_HEADER, Output};
@@ -116,7 +116,7 @@ impl Task {
         if !ordered.highest.is_some_and(|highest| highest.includes(input.offset, position.epoch)) {
             ordered.highest = Some(position);
         }
-        self.moved = true;
+        self.is_dirty = true;
         self.advance_writer(stamp.map_or(Stamp::UNKNOWN_WRITER, |stamp| stamp.writer), position)
     }
 
@@ -164,9 +164,9 @@ impl Task {
         }
         let Some(source) = self.graph.source(&input.topic).map(|s| s.unit) else { return Ok(()) };
         let now_ms = self.stores.variables.raise(Variable::STREAM_TIME, watermark_ms);
-        self.run(Cause { input: Some(input), ..NO_INPUT }, out, failures, |graph, effects| {
+        self.run(Trigger { input: Some(input), ..NO_INPUT }, out, failures, |graph, effects| {
             graph.advance_watermark(source, watermark_ms, effects)?;
-            call_timers(graph, Clock::StreamTime, now_ms, effects)
+            fire_timers(graph, Clock::StreamTime, now_ms, effects)
         })
     }
 
@@ -197,7 +197,7 @@ impl Task {
                 Position { next: highest.next.min(first.unwrap_or(i64::MAX)), ..highest };
             let before =
                 self.progress.positions.insert((topic.clone(), self.id.partition), position);
-            self.moved |= before != Some(position);
+            self.is_dirty |= before != Some(position);
         }
     }
 
@@ -220,13 +220,13 @@ impl Task {
         let mut has_released = false;
         // A foreign-key join addresses its responses to the input's partition.
         let input = Input { partition: self.id.partition, ..Input::none() };
-        self.run(Cause { input: Some(&input), ..NO_INPUT }, out, failures, |graph, effects| {
+        self.run(Trigger { input: Some(&input), ..NO_INPUT }, out, failures, |graph, effects| {
             graph.flush(effects).map(|released| has_released = released)
         })?;
         if has_released {
             let flushed = self.stores.variables.named(FLUSHED);
             self.stores.variables.set(flushed, Some(1));
-            self.moved = true;
+            self.is_dirty = true;
         }
         self.event_time.is_flushed = !has_released;
         Ok(())

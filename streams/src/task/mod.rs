@@ -69,7 +69,7 @@ pub struct Task {
     claimed: bool,
     /// The unfinished commit that the next one rolls back.
     compensates: Option<CommitId>,
-    moved: bool,
+    is_dirty: bool,
     current: process::CurrentTopic,
     /// Position of the input that is processed now.
     origin: Origin,
@@ -173,7 +173,7 @@ impl Task {
 
     /// Whether there is anything to commit.
     pub fn is_dirty(&self) -> bool {
-        self.moved
+        self.is_dirty
     }
 
     /// The first `limit` rows of the store called `name`.

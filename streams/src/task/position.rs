@@ -203,7 +203,7 @@ impl Task {
             && unchanged != Some(position.next)
         {
             self.progress.positions.insert((id.topic.clone(), id.partition), position);
-            self.moved = true;
+            self.is_dirty = true;
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::store::meta::{OriginOffset, OriginPartition, Position};
 use crate::topology::{CustomPartitioner, ErrorHandler};
 use crate::watermark::Stamp;
 
-pub(super) const NO_INPUT: Cause<'static> = Cause { input: None, json: None, lineage: None };
+pub(super) const NO_INPUT: Trigger<'static> = Trigger { input: None, json: None, lineage: None };
 /// Maximum failures logged between commits. All failures are counted.
 pub(crate) const MAX_LOGGED: usize = 10;
 /// Maximum length of a reason in characters, since it may quote a large record.
@@ -28,7 +28,7 @@ const REDACTED_CAUSE: &str =
     "set processing.logRecordData to see the cause, which can quote the record";
 
 #[inline]
-pub(super) fn call_timers(
+pub(super) fn fire_timers(
     graph: &mut Graph,
     clock: Clock,
     now_ms: i64,
@@ -47,7 +47,7 @@ pub(super) type Lineage = (OriginPartition, OriginOffset);
 
 /// The trigger of a graph run.
 #[derive(Clone, Copy)]
-pub(super) struct Cause<'a> {
+pub(super) struct Trigger<'a> {
     /// `None` for a wall-clock timer.
     pub input: Option<&'a Input>,
     pub json: Option<&'a JsonText>,
@@ -107,7 +107,7 @@ impl Effects<'_> {
         record: &Record,
         partitioner: &CustomPartitioner,
     ) {
-        let partitions = match choose(partitioner, &sink.topic, record) {
+        let partitions = match choose_partitions(partitioner, &sink.topic, record) {
             Ok(Some(partitions)) => partitions,
             Ok(None) => return self.write_to(name, sink, record, None),
             Err(error) => return self.failures.push(StepFailure::new(name, error.to_string())),
@@ -124,17 +124,17 @@ impl Effects<'_> {
 }
 
 /// Returns the chosen partitions, sorted and deduplicated.
-fn choose(
-    own: &CustomPartitioner,
+fn choose_partitions(
+    partitioner: &CustomPartitioner,
     topic: &Str,
     record: &Record,
 ) -> Result<Option<Vec<i32>>, ProcessError> {
-    let count = own.partitions;
-    let chosen = (own.choose)(record, count)?;
+    let count = partitioner.partitions;
+    let chosen = (partitioner.choose)(record, count)?;
     let Some(mut chosen) = chosen else { return Ok(None) };
-    if let Some(wrong) = chosen.iter().find(|partition| !(0..count).contains(*partition)) {
+    if let Some(invalid) = chosen.iter().find(|partition| !(0..count).contains(*partition)) {
         return Err(ProcessError::Record(format!(
-            "the partitioner has chosen partition {wrong}, and the topic `{topic}` has {count}"
+            "the partitioner has chosen partition {invalid}, and the topic `{topic}` has {count}"
         )));
     }
     chosen.sort_unstable();
@@ -159,7 +159,7 @@ impl Task {
         let stamp = is_internal.then(|| Stamp::of(input)).flatten();
         let is_marker = stamp.is_some_and(|stamp| stamp.is_marker);
         if !self.admit(input, topic_id, stamp)
-            || (is_internal && !is_marker && !self.is_new_descendant(input))
+            || (is_internal && !is_marker && !self.is_new_origin(input))
         {
             self.counters.duplicates += u64::from(!is_marker);
             return Ok(());
@@ -197,10 +197,10 @@ impl Task {
             let from = OriginPartition { topic, partition: input.partition };
             (from, OriginOffset { epoch: self.leader_epoch, offset: input.offset, index: 0 })
         });
-        let cause = Cause { input: Some(input), json: json.as_ref(), lineage };
-        self.run(cause, out, failures, |graph, effects| {
+        let trigger = Trigger { input: Some(input), json: json.as_ref(), lineage };
+        self.run(trigger, out, failures, |graph, effects| {
             graph.run(unit, &mut next, effects)?;
-            now_ms.map_or(Ok(()), |now_ms| call_timers(graph, Clock::StreamTime, now_ms, effects))
+            now_ms.map_or(Ok(()), |now_ms| fire_timers(graph, Clock::StreamTime, now_ms, effects))
         })
     }
 
@@ -230,9 +230,9 @@ impl Task {
         if self.next_wall_clock_timer_ms().is_none_or(|due_ms| due_ms > now_ms) {
             return Ok(());
         }
-        self.moved = true;
+        self.is_dirty = true;
         self.run(NO_INPUT, out, failures, |graph, effects| {
-            call_timers(graph, Clock::WallClock, now_ms, effects)
+            fire_timers(graph, Clock::WallClock, now_ms, effects)
         })
     }
 
@@ -292,7 +292,7 @@ impl Task {
         let before = (out.len(), failures.len());
         self.run(NO_INPUT, out, failures, Graph::init)?;
         self.timers.has_changed = false;
-        self.moved |= before != (out.len(), failures.len()) || self.stores.dirty_bytes() > 0;
+        self.is_dirty |= before != (out.len(), failures.len()) || self.stores.dirty_bytes() > 0;
         Ok(())
     }
 
@@ -334,8 +334,8 @@ impl Task {
         failures: &mut Vec<Failure>,
     ) -> Result<Option<Input>, StoreError> {
         if let Some(Unfinished { input, lineage }) = self.unfinished.take() {
-            let cause = Cause { input: Some(&input), json: None, lineage };
-            self.run(cause, out, failures, Graph::resume)?;
+            let trigger = Trigger { input: Some(&input), json: None, lineage };
+            self.run(trigger, out, failures, Graph::resume)?;
             return Ok(Some(input));
         }
         if self.cache.is_empty()
@@ -344,7 +344,7 @@ impl Task {
             // A foreign-key join addresses its responses to the input's partition.
             let input = Input { partition: self.id.partition, ..Input::none() };
             self.run(
-                Cause { input: Some(&input), ..NO_INPUT },
+                Trigger { input: Some(&input), ..NO_INPUT },
                 out,
                 failures,
                 |graph, effects| graph.advance_watermark(unit, watermark_ms, effects),
@@ -353,8 +353,8 @@ impl Task {
         }
         let Some(mut update) = self.cache.next_released() else { return Ok(None) };
         let json = update.json();
-        let cause = Cause { input: Some(&update.input), json: json.as_ref(), lineage: None };
-        self.run(cause, out, failures, |graph, effects| {
+        let trigger = Trigger { input: Some(&update.input), json: json.as_ref(), lineage: None };
+        self.run(trigger, out, failures, |graph, effects| {
             graph.run(update.unit, &mut update.change, effects)
         })?;
         Ok(Some(update.input))
@@ -362,12 +362,12 @@ impl Task {
 
     pub(super) fn run(
         &mut self,
-        cause: Cause<'_>,
+        trigger: Trigger<'_>,
         out: &mut Vec<Output>,
         failures: &mut Vec<Failure>,
         work: impl FnOnce(&mut Graph, &mut Effects<'_>) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        match cause.input {
+        match trigger.input {
             Some(input) if input.topic == self.origin.topic => {
                 (self.origin.partition, self.origin.offset) = (input.partition, input.offset);
             }
@@ -376,14 +376,14 @@ impl Task {
         let (emitted_before, mut failed) = (out.len(), Vec::new());
         let mut effects = Effects {
             origin: &self.origin,
-            input: cause.input,
+            input: trigger.input,
             arena: &mut self.arena,
             cache: &mut self.cache,
-            json: cause.json,
+            json: trigger.json,
             stores: &mut self.stores,
             timers: &mut self.timers,
             out,
-            lineage: cause.lineage,
+            lineage: trigger.lineage,
             failures: &mut failed,
             dropped: &mut self.counters.dropped,
             result_budget: ResultBudget::new(self.max_result_bytes),
@@ -392,7 +392,7 @@ impl Task {
         self.graph.run_deferred(&mut effects)?;
         let lineage = effects.lineage;
         self.counters.emitted += (out.len() - emitted_before) as u64;
-        let input = || cause.input.map_or_else(Input::none, Input::clone);
+        let input = || trigger.input.map_or_else(Input::none, Input::clone);
         if out.len() > emitted_before {
             self.stamp(&mut out[emitted_before..]);
         }
@@ -477,8 +477,10 @@ impl Task {
     /// Sets the partition counts passed to partitioners. The default is 1.
     pub(crate) fn set_output_partitions(&mut self, partitions: &BTreeMap<Str, i32>) {
         for TopicFormat { topic, custom_partitioner, .. } in self.graph.sinks_mut() {
-            if let Some((own, count)) = custom_partitioner.as_mut().zip(partitions.get(&*topic)) {
-                own.partitions = *count;
+            if let Some((partitioner, count)) =
+                custom_partitioner.as_mut().zip(partitions.get(&*topic))
+            {
+                partitioner.partitions = *count;
             }
         }
     }
@@ -503,8 +505,8 @@ impl Task {
     /// Returns the next offset of each partition read. Omits recreated topics and topics that the
     /// task no longer reads.
     pub fn positions(&self) -> impl Iterator<Item = (&Str, i32, i64)> {
-        let known = self.progress.positions.iter();
-        known
+        let positions = self.progress.positions.iter();
+        positions
             .filter(|((topic, _), _)| self.graph.source(topic).is_some())
             .filter(|((topic, _), position)| self.topic_ids.get(topic) == Some(&position.topic_id))
             .map(|((topic, partition), position)| (topic, *partition, position.next))
@@ -514,25 +516,25 @@ impl Task {
     pub(super) fn advance(&mut self, input: &Input, topic_id: Uuid) -> bool {
         let position = Position { topic_id, next: input.offset + 1, epoch: self.leader_epoch };
         let mut positions = self.progress.positions.iter_mut();
-        let known = positions.find(|(id, _)| id.0 == input.topic && id.1 == input.partition);
-        match known.map(|(_, known)| known) {
-            Some(known)
-                if known.topic_id == topic_id
-                    && known.includes(input.offset, self.leader_epoch) =>
+        let current = positions.find(|(id, _)| id.0 == input.topic && id.1 == input.partition);
+        match current.map(|(_, current)| current) {
+            Some(current)
+                if current.topic_id == topic_id
+                    && current.includes(input.offset, self.leader_epoch) =>
             {
                 return false;
             }
-            Some(known) => *known = position,
+            Some(current) => *current = position,
             None => {
                 self.progress.positions.insert((input.topic.clone(), input.partition), position);
             }
         }
-        self.moved = true;
+        self.is_dirty = true;
         true
     }
 
     /// Whether a record of a repartition topic is the first with its origin in that topic.
-    pub(super) fn is_new_descendant(&mut self, input: &Input) -> bool {
+    pub(super) fn is_new_origin(&mut self, input: &Input) -> bool {
         planted!(OriginsIgnored, return true);
         let header = input.headers.iter().find(|(name, _)| *name == ORIGIN_HEADER);
         let Some((from, at)) =

@@ -292,7 +292,7 @@ impl Restoring {
             resets: BTreeMap::new(),
             claimed: false,
             compensates,
-            moved: false,
+            is_dirty: false,
             current: Default::default(),
             origin: Default::default(),
             leader_epoch: UNKNOWN,

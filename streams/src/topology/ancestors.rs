@@ -17,12 +17,14 @@ fn parents(nodes: &[Node], child: NodeId) -> impl Iterator<Item = NodeId> {
     earlier.filter(move |(_, node)| node.children.contains(&child)).map(|(i, _)| NodeId(i))
 }
 
-fn partition_key(nodes: &[Node], details: &[NodeDetails], node: NodeId, own: Format) -> Format {
-    let above = std::iter::successors(Some(node), |child| parents(nodes, *child).next());
-    let above: Vec<_> = above.filter_map(|node| details.get(node.0)).collect();
-    let stated = above.iter().find_map(|details| details.partition_key.as_ref());
-    let read = stated.or_else(|| above.last().map(|source| &source.key));
-    read.filter(|read| read.type_of() == own.type_of()).map_or(own, Format::widened)
+fn partition_key(nodes: &[Node], details: &[NodeDetails], node: NodeId, default: Format) -> Format {
+    let upstream = std::iter::successors(Some(node), |child| parents(nodes, *child).next());
+    let upstream: Vec<_> = upstream.filter_map(|node| details.get(node.0)).collect();
+    let explicit = upstream.iter().find_map(|details| details.partition_key.as_ref());
+    let inherited = explicit.or_else(|| upstream.last().map(|source| &source.key));
+    inherited
+        .filter(|inherited| inherited.type_of() == default.type_of())
+        .map_or(default, Format::widened)
 }
 
 /// Deduplication requires a resent record to reach the same partition, so the producer must not
@@ -43,7 +45,7 @@ pub(crate) struct Windowing {
 
 impl Windowing {
     /// Combines the parents' windowing. Returns `None` unless all are windowed.
-    pub(super) fn below(mut parents: impl Iterator<Item = Option<Windowing>>) -> Option<Windowing> {
+    pub(super) fn merge(mut parents: impl Iterator<Item = Option<Windowing>>) -> Option<Windowing> {
         let first = parents.next()??;
         parents.try_fold(first, |all, parent| {
             let Windowing { size_ms, closes_after_ms, is_inclusive } = parent?;
@@ -70,11 +72,11 @@ impl Windowing {
 
 impl Topology {
     /// [`GraphBuilder::partition_key`] of the rows of the store with this index, whose keys have
-    /// the format `own`.
-    pub(crate) fn store_partition_key(&self, store: usize, own: Format) -> Format {
+    /// the format `default`.
+    pub(crate) fn store_partition_key(&self, store: usize, default: Format) -> Format {
         match self.nodes.iter().position(|node| node.stores.contains(&store)) {
-            Some(user) => partition_key(&self.nodes, &self.details, NodeId(user), own),
-            None => own,
+            Some(user) => partition_key(&self.nodes, &self.details, NodeId(user), default),
+            None => default,
         }
     }
 
@@ -94,17 +96,17 @@ impl Topology {
 impl GraphBuilder {
     /// The nodes whose records reach `node`, also through repartition topics, `node` included.
     pub(super) fn ancestors(&self, node: NodeId) -> BTreeSet<NodeId> {
-        let (mut found, mut open) = (BTreeSet::new(), vec![node]);
-        while let Some(id) = open.pop() {
+        let (mut found, mut stack) = (BTreeSet::new(), vec![node]);
+        while let Some(id) = stack.pop() {
             let Some(node) = self.nodes.get(id.0).filter(|_| found.insert(id)) else {
                 continue;
             };
-            open.extend(parents(&self.nodes, id));
+            stack.extend(parents(&self.nodes, id));
             if let NodeKind::Source(Source { topic: topic @ Topic::Repartition(_), .. }) =
                 &node.kind
             {
                 let writes = |node: &Node| matches!(&node.kind, NodeKind::Sink(sink) if sink.topic == *topic);
-                open.extend(self.nodes.iter().position(writes).map(NodeId));
+                stack.extend(self.nodes.iter().position(writes).map(NodeId));
             }
         }
         found
@@ -123,7 +125,7 @@ impl GraphBuilder {
 
     /// Returns whether one of two tables can forward a change while the other's view already shows
     /// a change that it has yet to forward. `stores` are those of both views.
-    pub(crate) fn change_together(&self, tables: [NodeId; 2], stores: &[&str]) -> bool {
+    pub(crate) fn can_change_together(&self, tables: [NodeId; 2], stores: &[&str]) -> bool {
         let [left, right] = tables.map(|table| self.ancestors_in_task(table));
         let has_deferred = left.union(&right).any(|node| self.details[node.0].is_deferred);
         let is_viewed = |store: &usize| stores.contains(&self.stores[*store].name.as_str());
@@ -178,9 +180,9 @@ impl GraphBuilder {
     }
 
     /// Returns the key format that co-partitions with `node`. This is its first source topic's
-    /// format, or `own` if that topic has a different key type.
-    pub(crate) fn partition_key(&self, node: NodeId, own: Format) -> Format {
-        partition_key(&self.nodes, &self.details, node, own)
+    /// format, or `default` if that topic has a different key type.
+    pub(crate) fn partition_key(&self, node: NodeId, default: Format) -> Format {
+        partition_key(&self.nodes, &self.details, node, default)
     }
 
     pub(crate) fn set_partition_key(&mut self, node: NodeId, key: Format) {

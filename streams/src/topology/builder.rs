@@ -89,7 +89,7 @@ impl GraphBuilder {
         }
         let id = NodeId(self.nodes.len());
         self.nodes.push(node);
-        let windowing = Windowing::below(parents.iter().map(|parent| self.windowing(*parent)));
+        let windowing = Windowing::merge(parents.iter().map(|parent| self.windowing(*parent)));
         self.details.push(NodeDetails { windowing, ..NodeDetails::new(formats) });
         for parent in parents {
             self.nodes[parent.0].children.push(id);

@@ -11,7 +11,7 @@ use protocol::{ErrorCode, Str};
 
 use super::assignor::Member;
 use super::partitions::push_limited;
-use super::topic_watch::{Counts, Watch};
+use super::topic_watch::{PartitionCounts, Watch};
 use super::wire::Subscription;
 use super::{AssignmentStrategy, ConsumeError, Shared, wire};
 use crate::group::coordinator::Coordinator;
@@ -181,7 +181,7 @@ impl GroupProtocol for Membership {
         });
         let mut state = consumer.state.lock();
         if !assigned.is_leader() {
-            state.watch = Watch::Nothing;
+            state.watch = Watch::Inactive;
         }
         if is_cooperative {
             // Skip topics unsubscribed since the join. The next rejoin would revoke them anyway.
@@ -197,7 +197,7 @@ impl GroupProtocol for Membership {
         {
             let mut state = consumer.state.lock();
             // Only a leader watches topics, and joins again when they change.
-            state.watch = Watch::Nothing;
+            state.watch = Watch::Inactive;
             push_limited(&mut state.errors, ConsumeError::Group(error));
         }
         consumer.poll_wakeup.notify_one();
@@ -252,7 +252,7 @@ impl Shared {
             members.iter().flat_map(|m| m.subscription.topics.clone()).collect();
         let counts = self.count_partitions(topics.into_iter().collect()).await?;
         let assigned = assignor.assign(&members, &counts);
-        self.state.lock().watch = Watch::since_now(counts);
+        self.state.lock().watch = Watch::assigned(counts);
         let encode = |(member, partitions): (Member, _)| {
             let bytes = wire::assignment(partitions).map_err(crate::CallError::Encode)?;
             Ok((member.id, bytes))
@@ -261,12 +261,15 @@ impl Shared {
     }
 
     /// Returns each topic's partition count, or 0 for a missing topic.
-    pub(super) async fn count_partitions(&self, topics: Vec<Str>) -> Result<Counts, ClientError> {
+    pub(super) async fn count_partitions(
+        &self,
+        topics: Vec<Str>,
+    ) -> Result<PartitionCounts, ClientError> {
         if topics.is_empty() {
-            return Ok(Counts::new());
+            return Ok(PartitionCounts::new());
         }
         let results = self.client.fetch_metadata(Some(&topics), true).await?;
-        let mut counts: Counts = topics.into_iter().map(|t| (t, 0)).collect();
+        let mut counts: PartitionCounts = topics.into_iter().map(|t| (t, 0)).collect();
         for (topic, result) in results {
             if let Err(error) = &result
                 && error.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED

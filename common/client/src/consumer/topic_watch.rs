@@ -9,23 +9,23 @@ use super::{Shared, wire};
 use crate::{ClientError, GroupDescription, TopicPartition};
 
 /// Partitions of each subscribed topic; 0 for one that does not exist.
-pub(super) type Counts = BTreeMap<Str, i32>;
+pub(super) type PartitionCounts = BTreeMap<Str, i32>;
 
 /// Baseline for detecting topic changes.
 #[derive(Debug, Clone, Default)]
 pub(super) enum Watch {
     /// This member is not the leader.
     #[default]
-    Nothing,
+    Inactive,
     /// The leader rejoined and knows the subscribed topics, but not the assigned partition counts.
     Rejoined(BTreeSet<Str>),
     /// Partition counts used for the assignment, and the time of the last check.
-    Assigned { counts: Counts, looked: Instant },
+    Assigned { counts: PartitionCounts, checked_at: Instant },
 }
 
 impl Watch {
-    pub(super) fn since_now(counts: Counts) -> Watch {
-        Watch::Assigned { counts, looked: Instant::now() }
+    pub(super) fn assigned(counts: PartitionCounts) -> Watch {
+        Watch::Assigned { counts, checked_at: Instant::now() }
     }
 }
 
@@ -38,7 +38,7 @@ impl Shared {
             (state.watch.clone(), member)
         };
         let counts = match watch {
-            Watch::Nothing => return,
+            Watch::Inactive => return,
             Watch::Rejoined(topics) => match self.assigned_counts(topics).await {
                 Ok(Some(counts)) => counts,
                 Ok(None) => return,
@@ -47,23 +47,23 @@ impl Shared {
                     return;
                 }
             },
-            Watch::Assigned { counts, looked } => {
+            Watch::Assigned { counts, checked_at } => {
                 let missing = counts.values().any(|count| *count == 0);
-                if !missing && looked.elapsed() < self.client.config().metadata_max_age() {
+                if !missing && checked_at.elapsed() < self.client.config().metadata_max_age() {
                     return;
                 }
                 counts
             }
         };
         match self.count_partitions(counts.keys().cloned().collect()).await {
-            Ok(now) => {
-                let changed = now != counts;
+            Ok(current) => {
+                let changed = current != counts;
                 {
                     let mut state = self.state.lock();
-                    if matches!(state.watch, Watch::Nothing) {
+                    if matches!(state.watch, Watch::Inactive) {
                         return;
                     }
-                    state.watch = Watch::since_now(now);
+                    state.watch = Watch::assigned(current);
                 }
                 if changed {
                     tracing::info!("subscribed topics have changed: rebalancing");
@@ -75,15 +75,18 @@ impl Shared {
     }
 
     /// Returns the assigned partition count per topic, or `None` during a rebalance.
-    async fn assigned_counts(&self, topics: BTreeSet<Str>) -> Result<Option<Counts>, ClientError> {
+    async fn assigned_counts(
+        &self,
+        topics: BTreeSet<Str>,
+    ) -> Result<Option<PartitionCounts>, ClientError> {
         let Some(coordinator) = &self.coordinator else { return Ok(None) };
         let group = self.client.admin().describe_group(&coordinator.group).await?;
         Ok((group.state == "Stable").then(|| count_assigned(topics, &group)))
     }
 }
 
-fn count_assigned(topics: BTreeSet<Str>, group: &GroupDescription) -> Counts {
-    let mut counts: Counts = topics.into_iter().map(|topic| (topic, 0)).collect();
+fn count_assigned(topics: BTreeSet<Str>, group: &GroupDescription) -> PartitionCounts {
+    let mut counts: PartitionCounts = topics.into_iter().map(|topic| (topic, 0)).collect();
     let assigned: BTreeSet<TopicPartition> = group
         .members
         .iter()

@@ -199,13 +199,13 @@ impl ConfigKey {
                 ));
             }
         };
-        let wrong = |why: String| {
-            let shown = if self.type_ == ConfigType::Password { "[hidden]" } else { text };
-            format!("Invalid value {shown} for configuration {}: {why}", self.name)
+        let invalid_value = |reason: String| {
+            let displayed = if self.type_ == ConfigType::Password { "[hidden]" } else { text };
+            format!("Invalid value {displayed} for configuration {}: {reason}", self.name)
         };
-        let value = value::parse(self.type_, text).map_err(wrong)?;
+        let value = value::parse(self.type_, text).map_err(invalid_value)?;
         if let Some(validator) = &self.validator {
-            validator.check(text, &value).map_err(wrong)?;
+            validator.check(text, &value).map_err(invalid_value)?;
         }
         Ok(value)
     }
@@ -224,7 +224,7 @@ impl ConfigDef {
 
     /// Adds a key, replacing any with the same name.
     pub fn define(mut self, key: ConfigKey) -> ConfigDef {
-        self.keys.retain(|known| known.name != key.name);
+        self.keys.retain(|existing| existing.name != key.name);
         self.keys.push(key);
         self
     }
@@ -306,9 +306,9 @@ mod tests {
 
     #[test]
     fn error_messages_match_kafka() {
-        let wrong =
+        let invalid =
             config(&[("tasks.max", "0"), ("mode", "some"), ("on", "yes"), ("password", "p")]);
-        let (_, problems) = def().parse(&wrong);
+        let (_, problems) = def().parse(&invalid);
         let messages: Vec<&str> = problems.iter().map(|p| p.message.as_str()).collect();
         assert_eq!(
             messages,

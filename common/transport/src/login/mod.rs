@@ -57,7 +57,7 @@ impl Login {
         } else if mechanism == Mechanism::Gssapi {
             Credentials::Keytab(Box::new(kerberos::Client::new(properties, &options)?))
         } else {
-            let is_token = option("tokenauth").is_ok_and(|is| is.eq_ignore_ascii_case("true"));
+            let is_token = option("tokenauth").is_ok_and(|flag| flag.eq_ignore_ascii_case("true"));
             Credentials::Password {
                 user: option("username")?,
                 password: option("password")?,

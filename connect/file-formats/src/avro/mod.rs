@@ -59,26 +59,26 @@ impl Codec {
     }
 
     fn decompress(self, block: Bytes) -> Result<Bytes, FileError> {
-        let plain = match self {
+        let uncompressed = match self {
             Codec::Null => return Ok(block),
             Codec::Deflate => compression::inflate(&block)?,
             Codec::Zstandard => compression::unzstd(&block)?,
             Codec::Snappy => {
                 let invalid = || FileError::damaged("a block has a wrong checksum");
-                let (compressed, stated) = block.split_last_chunk().ok_or_else(invalid)?;
-                let plain = compression::unsnappy(compressed)?;
-                if checksum(&plain) != *stated {
+                let (compressed, expected_crc) = block.split_last_chunk().ok_or_else(invalid)?;
+                let uncompressed = compression::unsnappy(compressed)?;
+                if checksum(&uncompressed) != *expected_crc {
                     return Err(invalid());
                 }
-                plain
+                uncompressed
             }
         };
-        Ok(plain.into())
+        Ok(uncompressed.into())
     }
 }
 
-fn checksum(plain: &[u8]) -> [u8; 4] {
+fn checksum(uncompressed: &[u8]) -> [u8; 4] {
     let mut crc = flate2::Crc::new();
-    crc.update(plain);
+    crc.update(uncompressed);
     crc.sum().to_be_bytes()
 }

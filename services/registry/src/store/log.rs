@@ -32,12 +32,12 @@ pub(crate) struct Log {
     progress: watch::Receiver<i64>,
     wake: Arc<Notify>,
     /// Cancelled when the reader stops.
-    ended: CancellationToken,
+    stopped: CancellationToken,
 }
 
 impl Drop for Log {
     fn drop(&mut self) {
-        self.ended.cancel();
+        self.stopped.cancel();
     }
 }
 
@@ -57,22 +57,23 @@ impl Log {
         };
         let consumer = Consumer::new(client, config);
         consumer.assign(vec![partition.clone()]);
-        let (caller, progress) = watch::channel(0);
+        let (progress_sender, progress) = watch::channel(0);
         let (state, wake) = (Arc::new(RwLock::new(state)), Arc::new(Notify::new()));
         let tail = Tail {
             consumer,
             partition: partition.clone(),
             state: Arc::clone(&state),
-            progress: caller,
+            progress: progress_sender,
             wake: Arc::clone(&wake),
         };
-        let ended = CancellationToken::new();
-        let (run, ends) = (ended.clone().run_until_cancelled_owned(tail.run()), ended.clone());
+        let stopped = CancellationToken::new();
+        let (run, token) = (stopped.clone().run_until_cancelled_owned(tail.run()), stopped.clone());
         tokio::spawn(async move {
-            let _also_after_a_panic = ends.drop_guard();
+            let _cancel_on_drop = token.drop_guard();
             run.await
         });
-        let log = Log { client: client.clone(), partition, topic_id, state, progress, wake, ended };
+        let log =
+            Log { client: client.clone(), partition, topic_id, state, progress, wake, stopped };
         loop {
             let before = *log.progress.borrow();
             match log.catch_up(STALL_TIMEOUT).await {
@@ -84,7 +85,7 @@ impl Log {
 
     /// Fails when the topic has lost records.
     pub(crate) fn check(&self) -> Result<(), ApiError> {
-        if !self.ended.is_cancelled() {
+        if !self.stopped.is_cancelled() {
             return Ok(());
         }
         Err(ApiError::Store(format!(
@@ -99,7 +100,7 @@ impl Log {
         let found = super::topic::find(&self.client.admin(), topic).await;
         let failed = |error| ApiError::Store(format!("failed to find the topic {topic}: {error}"));
         if found.map_err(failed)?.topic_id != self.topic_id {
-            self.ended.cancel();
+            self.stopped.cancel();
         }
         self.check()
     }

@@ -130,7 +130,7 @@ pub(super) fn add(
     let (tables, parents) = (Tables { left, right, joiner }, [left_node, right_node]);
     let stores: Vec<&str> = tables.stores().collect();
     let (mut timing, is_buffered) = (graph.timing(&parents), is_buffered(graph, parents));
-    let is_deferred = is_buffered || graph.change_together(parents, &stores);
+    let is_deferred = is_buffered || graph.can_change_together(parents, &stores);
     let nodes = [(Side::Left, left_node), (Side::Right, right_node)].map(|(side, parent)| {
         let name = format!("{}-join", side.name(name));
         let supplier =

@@ -42,12 +42,13 @@ impl Expected {
         if self.issuer.as_deref().is_some_and(|issuer| claims.text("iss") != Some(issuer)) {
             return Err(invalid_claim("iss"));
         }
-        let is_ours = |audience: &str| self.audiences.iter().any(|ours| ours == audience);
+        let is_accepted =
+            |audience: &str| self.audiences.iter().any(|accepted| accepted == audience);
         let has_audience = claims.0.contains_key("aud") || !self.audiences.is_empty();
-        if has_audience && !claims.texts("aud").any(is_ours) {
+        if has_audience && !claims.texts("aud").any(is_accepted) {
             return Err(invalid_claim("aud"));
         }
-        claims.proved(&self.subject_claim, now_ms, self.clock_skew_ms)
+        claims.authenticate(&self.subject_claim, now_ms, self.clock_skew_ms)
     }
 }
 
@@ -62,10 +63,10 @@ impl Unsecured {
         if claims.time("iat")?.is_some_and(|at| at > now_ms.saturating_add(self.clock_skew_ms)) {
             return Err(invalid_claim("iat"));
         }
-        let proved = claims.proved(&self.subject_claim, now_ms, self.clock_skew_ms)?;
-        let has =
+        let identity = claims.authenticate(&self.subject_claim, now_ms, self.clock_skew_ms)?;
+        let has_scope =
             |scope: &String| claims.texts(&self.scope_claim).any(|granted| granted.trim() == scope);
-        self.required_scopes.iter().all(has).then_some(proved).ok_or(TokenError::Scope)
+        self.required_scopes.iter().all(has_scope).then_some(identity).ok_or(TokenError::Scope)
     }
 }
 
@@ -90,12 +91,15 @@ impl Claims {
     }
 
     /// Returns the token's subject if the token is currently valid.
-    fn proved(&self, subject: &str, now_ms: i64, skew_ms: i64) -> Result<Proved, TokenError> {
+    fn authenticate(&self, subject: &str, now_ms: i64, skew_ms: i64) -> Result<Proved, TokenError> {
         let expires_ms = self.time("exp")?.ok_or_else(|| invalid_claim("exp"))?;
         if now_ms.saturating_sub(skew_ms) >= expires_ms {
             return Err(TokenError::Expired);
         }
-        if self.time("nbf")?.is_some_and(|from| from > now_ms.saturating_add(skew_ms)) {
+        if self
+            .time("nbf")?
+            .is_some_and(|not_before_ms| not_before_ms > now_ms.saturating_add(skew_ms))
+        {
             return Err(invalid_claim("nbf"));
         }
         let name = self.text(subject).map(str::trim).filter(|name| !name.is_empty());
