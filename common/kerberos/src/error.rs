@@ -46,7 +46,7 @@ pub enum KerberosError {
     #[error("only the quality of protection `auth` is supported: use TLS for more")]
     Protection,
     /// The KDC's error code.
-    #[error("the KDC refuses: {} (error {})", kdc_error_text(*.0), .0)]
+    #[error("the KDC rejected the request: {} (error {})", kdc_error_text(*.0), .0)]
     Kdc(i64),
     /// The random number generator failed.
     #[error("the system's random number generator failed")]

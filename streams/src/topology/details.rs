@@ -27,7 +27,7 @@ pub(crate) struct CustomPartitioner {
 
 impl std::fmt::Debug for CustomPartitioner {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "OwnPartitioner of {} partitions", self.partitions)
+        write!(f, "CustomPartitioner of {} partitions", self.partitions)
     }
 }
 

@@ -46,7 +46,7 @@ impl Job {
         let (sender, outcome) = mpsc::channel();
         std::thread::spawn(move || {
             let has_passed = child.wait().is_ok_and(|status| status.success());
-            // Nobody listens after a timeout.
+            // The receiver is dropped after a timeout.
             let _ = sender.send(Outcome::finished(has_passed, start.elapsed()));
         });
         Ok(Self { _stdin: stdin, outcome, log })
