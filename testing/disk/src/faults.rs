@@ -1,7 +1,5 @@
 //! Fault injection.
 
-use std::path::PathBuf;
-
 use super::SimDisk;
 use super::state::{Meanwhile, Stop};
 
@@ -24,16 +22,6 @@ impl SimDisk {
     /// Takes back [`SimDisk::fail_dir_sync_after`]: folders can be synced again.
     pub fn cancel_dir_sync_failure(&self) {
         self.state.lock().dir_sync_fails_after = None;
-    }
-
-    /// Makes reads in `folder` fail with EIO for every process. `None` clears the fault.
-    pub fn fail_reads_in(&self, folder: Option<PathBuf>) {
-        self.state.lock().unreadable = folder;
-    }
-
-    /// Returns whether a directory is unreadable.
-    pub fn rejects_reads(&self) -> bool {
-        self.state.lock().unreadable.is_some()
     }
 
     /// Sets whether writes fail with EIO.
@@ -87,25 +75,19 @@ impl SimDisk {
         self.state.lock().cold_percent = percent;
     }
 
-    /// Returns whether a capacity, read, sync or write fault is set, or a read or sync has failed
-    /// since the last start or crash.
+    /// Returns whether a capacity, sync or write fault is set, or a sync has failed since the last
+    /// start or crash.
     pub fn is_faulty(&self) -> bool {
         let state = self.state.lock();
         state.has_failed
             || state.capacity_bytes != usize::MAX
             || state.failing_syncs > 0
             || state.dir_sync_fails_after.is_some()
-            || state.unreadable.is_some()
             || state.writes_fail
     }
 
     /// Makes syncs succeed without persisting anything.
     pub fn break_sync(&self) {
         self.state.lock().sync_works = false;
-    }
-
-    /// Restores normal syncs.
-    pub fn repair_sync(&self) {
-        self.state.lock().sync_works = true;
     }
 }

@@ -47,11 +47,7 @@ impl SimFile {
 
 impl DiskFile for SimFile {
     fn read_at(&self, buf: &mut [u8], offset: u64) -> Result<usize, DiskError> {
-        let fails = self.state.lock().fails_read(&self.path);
         self.with("read", |content| {
-            if fails {
-                return Err(io::Error::from_raw_os_error(5));
-            }
             let rest = content.current.get(offset as usize..).unwrap_or_default();
             let len = rest.len().min(buf.len());
             buf[..len].copy_from_slice(&rest[..len]);

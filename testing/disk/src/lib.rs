@@ -59,11 +59,11 @@ impl SimDisk {
     pub fn look<T>(&self, at: impl FnOnce() -> T) -> T {
         let before = {
             let state = &mut *self.state.lock();
-            (state.stop.take(), state.calls, state.unreadable.take())
+            (state.stop.take(), state.calls)
         };
         let seen = at();
         let state = &mut *self.state.lock();
-        (state.stop, state.calls, state.unreadable) = before;
+        (state.stop, state.calls) = before;
         seen
     }
 

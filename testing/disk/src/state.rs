@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use parking_lot::{Mutex, MutexGuard};
 use storage::DiskError;
@@ -45,8 +45,6 @@ pub(super) struct State {
     pub(super) failing_syncs: u32,
     /// Directory syncs that succeed before one fails.
     pub(super) dir_sync_fails_after: Option<u32>,
-    /// Directory whose files cannot be read.
-    pub(super) unreadable: Option<PathBuf>,
     pub(super) has_failed: bool,
     pub(super) writes_fail: bool,
     pub(super) calls: u64,
@@ -68,7 +66,6 @@ impl State {
             sync_works: true,
             failing_syncs: 0,
             dir_sync_fails_after: None,
-            unreadable: None,
             has_failed: false,
             writes_fail: false,
             calls: 0,
@@ -89,12 +86,6 @@ impl State {
         self.stop = None;
         self.meanwhile = None;
         self.cold_percent = 0;
-    }
-
-    pub(super) fn fails_read(&mut self, path: &Path) -> bool {
-        let fails = self.unreadable.as_ref().is_some_and(|folder| path.starts_with(folder));
-        self.has_failed |= fails;
-        fails
     }
 
     pub(super) fn fails_dir_sync(&mut self) -> bool {
