@@ -50,6 +50,22 @@ jobs:
         if: env.RUN_ALL == 'true'
       - run: cargo xtask dist --quick
 
+  simulation:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      # Each run takes new seeds from the clock. Short runs keep the job within its limit at any
+      # speed of the runner.
+      - name: Simulate new seeds for two hours
+        shell: bash
+        run: while ((SECONDS < 7200)); do cargo xtask sim --seeds 25; done
+
   advisories:
     runs-on: ubuntu-24.04
     steps:
