@@ -5,11 +5,13 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Properties;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -30,15 +32,18 @@ public final class Client {
     /** Values are slices of this text, which lz4 compresses to about half its size. */
     private static final byte[] TEXT = text();
 
-    private final KafkaProducer<byte[], byte[]> producer;
+    /** The producers take turns, so a record's index identifies its producer. */
+    private final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
     private final KafkaConsumer<ByteBuffer, ByteBuffer> consumer;
     private final List<TopicPartition> partitions;
     private final String topic;
     private final int records;
     private final int recordBytes;
+    /** Whether a record has its index as its key. The hash of the key selects the partition. */
+    private final boolean isKeyed;
     /** Records per second, or 0 for no limit. */
     private final int rate;
-    /** Records per transaction, or 0 for no transactions. */
+    /** Records per transaction, or 0 for no transactions. Requires a single producer. */
     private final int transaction;
     private final long[] latencies;
     private final AtomicReference<Exception> failure = new AtomicReference<>();
@@ -71,6 +76,7 @@ public final class Client {
             String result = "";
             switch (command) {
                 case "produce" -> client.produce();
+                case "produce-and-tail" -> client.produceAndTail();
                 case "consume" -> client.consume();
                 case "p99" -> result = Double.toString(client.p99Millis());
                 case "close" -> client.close();
@@ -80,19 +86,28 @@ public final class Client {
         }
     }
 
-    /** Writes a tombstone to each partition, so that connections and replicas are ready. */
     private Client(Properties config) throws Exception {
         topic = config.getProperty("bench.topic");
         records = Integer.parseInt(config.getProperty("bench.records"));
         recordBytes = Integer.parseInt(config.getProperty("bench.record.bytes"));
+        isKeyed = Boolean.parseBoolean(config.getProperty("bench.keyed"));
         rate = Integer.parseInt(config.getProperty("bench.rate", "0"));
         transaction = Integer.parseInt(config.getProperty("bench.transaction", "0"));
         latencies = new long[rate > 0 ? records : 0];
-        producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
+        while (producers.size() < Integer.parseInt(config.getProperty("bench.producers"))) {
+            producers.add(new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer()));
+        }
         consumer = new KafkaConsumer<>(config, new ByteBufferDeserializer(), new ByteBufferDeserializer());
-        partitions = producer.partitionsFor(topic).stream()
+        partitions = producers.get(0).partitionsFor(topic).stream()
                 .map(info -> new TopicPartition(topic, info.partition()))
                 .toList();
+        for (var producer : producers) prepare(producer);
+        consumer.assign(partitions);
+        consumer.endOffsets(partitions);
+    }
+
+    /** Writes a tombstone to each partition, so that connections and replicas are ready. */
+    private void prepare(KafkaProducer<byte[], byte[]> producer) throws Exception {
         if (transaction > 0) {
             producer.initTransactions();
             producer.beginTransaction();
@@ -101,8 +116,6 @@ public final class Client {
                 .map(id -> producer.send(new ProducerRecord<>(topic, id.partition(), null, null)))
                 .toList();
         for (var acknowledgement : sent) acknowledgement.get();
-        consumer.assign(partitions);
-        consumer.endOffsets(partitions);
     }
 
     private void produce() throws Exception {
@@ -111,33 +124,45 @@ public final class Client {
         long started = System.nanoTime();
         for (int index = 0; index < records; index++) {
             if (transaction > 0 && index % transaction == 0) {
-                producer.commitTransaction();
-                producer.beginTransaction();
+                producers.get(0).commitTransaction();
+                producers.get(0).beginTransaction();
             }
             value.clear().putInt(index).put(body(index));
             send(index, value.array(), started);
         }
-        if (transaction > 0) producer.commitTransaction();
-        producer.flush();
+        if (transaction > 0) producers.get(0).commitTransaction();
+        producers.forEach(KafkaProducer::flush);
         if (failure.get() != null) throw failure.get();
+    }
+
+    /** Consumes while producing, and returns when the consumer has verified the last record. */
+    private void produceAndTail() throws Exception {
+        var consumed = CompletableFuture.runAsync(this::consume);
+        produce();
+        consumed.get();
     }
 
     /** Latency counts from the scheduled time, so that a stalled producer cannot hide it. */
     private void send(int index, byte[] value, long started) {
         long due = rate > 0 ? started + index * 1_000_000_000L / rate : 0;
         while (rate > 0 && System.nanoTime() < due) LockSupport.parkNanos(500_000);
-        producer.send(new ProducerRecord<>(topic, value), (metadata, error) -> {
+        byte[] key = isKeyed ? Arrays.copyOf(value, Integer.BYTES) : null;
+        var producer = producers.get(index % producers.size());
+        producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
             if (error != null) failure.set(error);
             if (rate > 0) latencies[index] = System.nanoTime() - due;
         });
     }
 
-    /** Reads the whole topic and verifies that each record is present once, intact and in order. */
+    /**
+     * Reads the whole topic and verifies that each record is present once, intact, and in order for
+     * its producer and partition.
+     */
     private void consume() {
         var ends = consumer.endOffsets(partitions);
         partitions.forEach(id -> consumer.seek(id, 0));
         var seen = new BitSet(records);
-        int[] previous = new int[partitions.size()];
+        int[][] previous = new int[producers.size()][partitions.size()];
         long deadline = System.nanoTime() + STALL_TIMEOUT.toNanos();
         int count = 0;
         while (count < records || partitions.stream().anyMatch(id -> consumer.position(id) < ends.get(id))) {
@@ -147,13 +172,17 @@ public final class Client {
             var polled = consumer.poll(Duration.ofMillis(20));
             if (!polled.isEmpty()) deadline = System.nanoTime() + STALL_TIMEOUT.toNanos();
             for (var record : polled) {
-                if (record.offset() == 0 && record.value() == null) continue;
+                if (record.offset() < producers.size() && record.value() == null) continue;
                 int index = record.value().getInt();
                 check(index >= 0 && index < records && record.value().equals(body(index)), index, "corrupt");
+                var key = record.key();
+                boolean hasIndexAsKey = key != null && key.remaining() == Integer.BYTES && key.getInt() == index;
+                check(isKeyed ? hasIndexAsKey : key == null, index, "stored with a wrong key");
                 check(!seen.get(index), index, "duplicated");
-                check(index >= previous[record.partition()], index, "out of order");
+                int producer = index % producers.size();
+                check(index >= previous[producer][record.partition()], index, "out of order");
                 seen.set(index);
-                previous[record.partition()] = index;
+                previous[producer][record.partition()] = index;
                 count++;
             }
         }
@@ -165,7 +194,7 @@ public final class Client {
     }
 
     private void close() {
-        producer.close();
+        producers.forEach(KafkaProducer::close);
         consumer.close();
     }
 

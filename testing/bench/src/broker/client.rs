@@ -26,7 +26,7 @@ impl Client {
         Ok(Self { process: Process::spawn(&mut java, &classes.join("output"))?, port })
     }
 
-    /// Connects a producer and a consumer. Of two properties with the same key, the last applies.
+    /// Connects the producers and a consumer. Of two properties with one key, the last applies.
     pub(super) fn open(&self, properties: &[String]) -> Result<Session> {
         let connect = || Ok(TcpStream::connect(("127.0.0.1", self.port))?);
         let stream = self.process.until("the Java client", connect)?;

@@ -19,6 +19,9 @@ const CLIENT_PROPERTIES: [&str; 6] = [
     "fetch.max.wait.ms=10",
 ];
 
+/// Number of unthrottled rounds whose fastest counts as Kafka's peak rate.
+const PEAK_ROUNDS: u32 = 3;
+
 /// A round, which writes records to a new topic, reads them back and deletes the topic.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Traffic {
@@ -26,6 +29,10 @@ pub(super) struct Traffic {
     pub(super) records: u64,
     pub(super) record_bytes: u32,
     pub(super) partitions: i32,
+    /// Whether keys spread the records. Without keys, a producer fills one partition's batch at a
+    /// time, so the number of partitions hardly matters.
+    pub(super) keyed: bool,
+    pub(super) producers: u32,
     pub(super) tls: bool,
     /// Whether to also measure [`Broker::Floor`].
     pub(super) with_floor: bool,
@@ -36,16 +43,29 @@ pub(super) struct Traffic {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Measured {
     Produce,
-    Latency { records_per_second: u32 },
-    Consume { passes: u64 },
+    /// Producing while a consumer reads, until it has the last record.
+    Tailing,
+    /// Producing in transactions. The round counts commits instead of records.
+    Commits {
+        records_per_commit: u64,
+    },
+    Latency {
+        records_per_second: u32,
+    },
+    Consume {
+        passes: u64,
+    },
 }
 
 impl Traffic {
+    /// Writes over 300 MiB, so that a round includes the broker's periodic work, such as checkpoints.
     pub(super) const PRODUCE: Self = Self {
         measured: Measured::Produce,
-        records: 300_000,
+        records: 310_000,
         record_bytes: 1024,
         partitions: 6,
+        keyed: false,
+        producers: 1,
         tls: false,
         with_floor: false,
         properties: &[],
@@ -90,13 +110,15 @@ impl Fixture {
 
     /// Returns contenders that serve the same traffic.
     pub(super) fn compare(&self, traffic: Traffic) -> Result<Vec<Contender<'_>>> {
-        if !self.is_primed.replace(true) {
-            self.prime_kafka()?;
-        }
+        self.prime_kafka()?;
+        let options = &self.environment.options;
         let start = |broker| anyhow::Ok(contender(broker, self.rounds(broker, traffic)?));
         let mut contenders = vec![start(Broker::Vltava)?];
-        if !matches!(traffic.measured, Measured::Consume { .. }) {
+        if !options.without_flush_off && !matches!(traffic.measured, Measured::Consume { .. }) {
             contenders.push(start(Broker::VltavaFlushOff)?);
+        }
+        if options.baseline.is_some() {
+            contenders.push(start(Broker::VltavaBaseline)?);
         }
         contenders.push(contender(Broker::Kafka, move || self.round(&self.kafka, traffic)));
         if traffic.with_floor {
@@ -113,9 +135,23 @@ impl Fixture {
         ])
     }
 
+    /// Returns the highest number of records per second that Kafka reaches with `traffic`.
+    pub(super) fn kafka_peak(&self, traffic: Traffic) -> Result<u32> {
+        self.prime_kafka()?;
+        let mut peak = 0_u32;
+        for _ in 0..PEAK_ROUNDS {
+            peak = peak.max(self.round(&self.kafka, traffic)?.per_second() as u32);
+        }
+        eprintln!("  Kafka's peak is {peak} records/s");
+        Ok(peak)
+    }
+
     /// Sends many small requests, because the JVM optimises a method after 5,000 calls or more. With
     /// full batches, code that runs once per request would stay slow on a plateau that looks stable.
     fn prime_kafka(&self) -> Result<()> {
+        if self.is_primed.replace(true) {
+            return Ok(());
+        }
         eprintln!("  sending small requests to Kafka to trigger its JIT compiler");
         let properties: &[&str] = match self.kafka.nodes.len() {
             1 => &["batch.size=1200", "max.partition.fetch.bytes=1200"],
@@ -139,12 +175,16 @@ impl Fixture {
         Wire::connect(&cluster.bootstrap)?.create_topic(&topic, traffic.partitions)?;
         let mut session = self.client.open(&properties)?;
 
+        let is_tailing = matches!(traffic.measured, Measured::Tailing);
         let meter = Meter::start(cluster.pids())?;
-        session.call("produce")?;
+        session.call(if is_tailing { "produce-and-tail" } else { "produce" })?;
         let mut round = meter.finish(records)?;
         session.call("consume")?;
         match traffic.measured {
-            Measured::Produce => {}
+            Measured::Produce | Measured::Tailing => {}
+            Measured::Commits { records_per_commit } => {
+                round.records = records.div_ceil(records_per_commit);
+            }
             Measured::Latency { .. } => round.p99_ms = Some(session.call("p99")?.parse()?),
             Measured::Consume { passes } => {
                 let meter = Meter::start(cluster.pids())?;
@@ -166,7 +206,16 @@ impl Fixture {
             format!("bench.topic={topic}"),
             format!("bench.records={}", traffic.records),
             format!("bench.record.bytes={}", traffic.record_bytes),
+            format!("bench.keyed={}", traffic.keyed),
+            format!("bench.producers={}", traffic.producers),
         ];
+        if let Measured::Commits { records_per_commit } = traffic.measured {
+            properties.extend([
+                format!("bench.transaction={records_per_commit}"),
+                "transactional.id=bench".to_owned(),
+                "isolation.level=read_committed".to_owned(),
+            ]);
+        }
         if let Measured::Latency { records_per_second } = traffic.measured {
             properties.push(format!("bench.rate={records_per_second}"));
         }

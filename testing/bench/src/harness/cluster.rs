@@ -17,6 +17,8 @@ pub(crate) enum Broker {
     Vltava,
     /// With Kafka's guarantee, which acknowledges from the page cache.
     VltavaFlushOff,
+    /// The binary of `--baseline`, with its default settings.
+    VltavaBaseline,
     Kafka,
     /// The minimal server in `bin/floor`.
     Floor,
@@ -87,12 +89,11 @@ impl Node {
         Ok(path)
     }
 
-    fn vltava(&self, environment: &Environment, plan: &Plan, nodes: &[Self]) -> Result<Command> {
+    fn vltava(&self, mut command: Command, plan: &Plan, nodes: &[Self]) -> Result<Command> {
         let mut config = plan.clone().set("listeners", self.listeners(plan));
         if nodes.len() > 1 {
             config = config.set("controller.quorum.voters", voters(nodes, |node| &node.address));
         }
-        let mut command = environment.vltava()?;
         command.args(["broker", "--node-id", &self.id.to_string(), "--cluster-id", CLUSTER_ID]);
         command.args(["--listen", &self.address, "--data-dir"]).arg(self.directory.join("data"));
         command.arg("--config").arg(self.write_config(config)?);
@@ -154,10 +155,12 @@ impl Cluster {
         let nodes = (1..).take(plan.nodes).map(|id| Node::new(environment, id));
         let nodes = nodes.collect::<Result<Vec<_>>>()?;
         let commands = nodes.iter().map(|node| match broker {
-            Broker::Vltava => node.vltava(environment, plan, &nodes),
+            Broker::Vltava => node.vltava(environment.vltava()?, plan, &nodes),
             Broker::VltavaFlushOff => {
-                node.vltava(environment, &plan.clone().set("log.flush.before.ack", false), &nodes)
+                let plan = plan.clone().set("log.flush.before.ack", false);
+                node.vltava(environment.vltava()?, &plan, &nodes)
             }
+            Broker::VltavaBaseline => node.vltava(environment.baseline()?, plan, &nodes),
             Broker::Kafka => node.kafka(environment, plan, &nodes),
             Broker::Floor => node.floor(environment),
         });

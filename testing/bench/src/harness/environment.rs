@@ -42,6 +42,11 @@ impl Environment {
         }
     }
 
+    pub(super) fn baseline(&self) -> Result<Command> {
+        let path = self.options.baseline.as_ref().context("set --baseline to a `vltava` binary")?;
+        Ok(Command::new(std::path::absolute(path)?))
+    }
+
     /// Returns a command for a binary next to this program.
     pub(crate) fn program(&self, name: &str) -> Result<Command> {
         let path = std::env::current_exe()?.with_file_name(name);

@@ -30,6 +30,9 @@ pub(crate) struct Options {
     /// Skip the other products, to profile Vltava; results are not saved
     #[arg(long)]
     pub(crate) without_peers: bool,
+    /// Skip "Vltava (flush off)" in the broker workloads
+    #[arg(long)]
+    pub(crate) without_flush_off: bool,
     /// Print the results without saving them
     #[arg(long)]
     no_save: bool,
@@ -39,6 +42,9 @@ pub(crate) struct Options {
     /// An optimised `vltava` binary [default: next to this program]
     #[arg(long, env = "BENCH_VLTAVA")]
     pub(super) vltava: Option<PathBuf>,
+    /// Another `vltava` binary, such as a release, to compare with in the table `broker`
+    #[arg(long, value_name = "PATH")]
+    pub(crate) baseline: Option<PathBuf>,
     /// Directory with Apache Kafka's jars
     #[arg(long, env = "BENCH_KAFKA_LIB")]
     pub(super) kafka_lib: Option<PathBuf>,
@@ -61,6 +67,7 @@ mod tests {
     fn saves_only_full_runs() {
         let saves = |argument| Options::parse_from(["bench", argument]).saves_results();
         assert!(saves("produce") && saves("--rounds=7"));
+        assert!(saves("--without-flush-off") && saves("--baseline=vltava"));
         assert!(!saves("--rounds=4") && !saves("--shrink=2") && !saves("--no-save"));
         assert!(!saves("--without-peers"));
     }

@@ -21,6 +21,8 @@ pub(crate) struct Workload {
 pub(crate) enum Kind {
     /// Records per second and per CPU second.
     Throughput,
+    /// Transactions per second and per CPU second. Each counts as one record of a round.
+    Commits,
     /// The p99 latency at a load that is the same for all contenders.
     Latency,
     /// The duration and CPU time of a round, such as a startup.

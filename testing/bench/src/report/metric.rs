@@ -10,6 +10,8 @@ pub(super) const WARM_UP_NOTE: &str =
 pub(super) enum Metric {
     Throughput,
     Efficiency,
+    CommitRate,
+    CommitEfficiency,
     P99,
     Seconds,
     CpuSeconds,
@@ -20,6 +22,7 @@ impl Metric {
     pub(super) fn of(kind: Kind) -> [Self; 3] {
         match kind {
             Kind::Throughput => [Self::Throughput, Self::Efficiency, Self::Memory],
+            Kind::Commits => [Self::CommitRate, Self::CommitEfficiency, Self::Memory],
             Kind::Latency => [Self::P99, Self::Efficiency, Self::Memory],
             Kind::Duration => [Self::Seconds, Self::CpuSeconds, Self::Memory],
         }
@@ -29,6 +32,8 @@ impl Metric {
         match self {
             Self::Throughput => "1,000 records/s",
             Self::Efficiency => "1,000 records/CPU s",
+            Self::CommitRate => "Commits/s",
+            Self::CommitEfficiency => "Commits/CPU s",
             Self::P99 => "p99 latency, ms",
             Self::Seconds => "Seconds",
             Self::CpuSeconds => "CPU seconds",
@@ -40,6 +45,8 @@ impl Metric {
         match self {
             Self::Throughput => Some(round.per_second() / 1e3),
             Self::Efficiency => Some(round.per_cpu_second() / 1e3),
+            Self::CommitRate => Some(round.per_second()),
+            Self::CommitEfficiency => Some(round.per_cpu_second()),
             Self::P99 => round.p99_ms,
             Self::Seconds => Some(round.seconds),
             Self::CpuSeconds => Some(round.cpu_seconds),
@@ -55,7 +62,10 @@ impl Metric {
     pub(super) fn ratio(self, subject: &Series, other: &Series) -> Option<Spread> {
         Spread::of(subject.rounds.iter().zip(&other.rounds).filter_map(|(ours, theirs)| {
             let ratio = self.value(ours)? / self.value(theirs)?;
-            let higher_is_better = matches!(self, Self::Throughput | Self::Efficiency);
+            let higher_is_better = matches!(
+                self,
+                Self::Throughput | Self::Efficiency | Self::CommitRate | Self::CommitEfficiency
+            );
             Some(if higher_is_better { ratio } else { ratio.recip() })
         }))
     }

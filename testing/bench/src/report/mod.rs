@@ -57,7 +57,7 @@ fn fill(page: &str, measurements: &[Measurement]) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::{Role, Round, Series, WarmUp, Workload};
+    use crate::harness::{Kind, Role, Round, Series, WarmUp, Workload};
 
     fn example() -> Measurement {
         let series = |name: &str, role, warm_up, peak_bytes, cpu: [f64; 3]| {
@@ -90,6 +90,16 @@ mod tests {
                     | | Kafka † | 6.00 | 1.50 (1.00–4.00) | 50.0 |\n\
                     | | Vltava vs Kafka † | **1.00×** | **3.00×** (2.00–6.00) | **5.00×** |\n";
         assert!(table.contains(rows) && table.contains(metric::WARM_UP_NOTE), "{table}");
+    }
+
+    #[test]
+    fn table_reports_commits_per_second() {
+        let mut measurement = example();
+        measurement.workload.kind = Kind::Commits;
+        let table = tables(&[&measurement]);
+        for text in ["| Commits/s | Commits/CPU s |", "| Kafka † | 6000 | 1500 (", "**3.00×**"] {
+            assert!(table.contains(text), "{text}: {table}");
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ pub(crate) fn tables(measurements: &[&Measurement]) -> String {
         return "Not measured yet.\n".to_owned();
     }
     let mut text = String::new();
-    for kind in [Kind::Throughput, Kind::Latency, Kind::Duration] {
+    for kind in [Kind::Throughput, Kind::Commits, Kind::Latency, Kind::Duration] {
         let of_kind = measurements.iter().filter(|m| m.workload.kind == kind);
         let body: String = of_kind.map(|measurement| rows(measurement)).collect();
         if !body.is_empty() {
