@@ -138,7 +138,8 @@ mod tests {
     use protocol::records::{BatchBuilder, Compression};
     use quorum::MetadataImage;
     use quorum::record::{MetadataRecord, PartitionRecord};
-    use storage::{Flusher, LogDir, OsDisk};
+    use storage::journal::JournalLimits;
+    use storage::{LogDir, OsDisk};
     use tokio::sync::watch;
 
     use super::*;
@@ -152,15 +153,14 @@ mod tests {
 
     /// The only partition of this topic, led under this epoch.
     fn leading(dir: &tempfile::TempDir, topic: &str, leader_epoch: i32) -> Partitions {
-        let directory = Directory::new(
+        let directory = Directory::start(
             Uuid([9; 16]),
             String::new(),
-            Arc::new(LogDir::open(Arc::new(OsDisk), dir.path()).unwrap()),
-            (
-                Arc::new(Flusher::start(Box::new(|_| {})).unwrap()),
-                LogDirGate::new(Arc::new(watch::Sender::new(None))),
-            ),
-        );
+            LogDir::open(Arc::new(OsDisk), dir.path()).unwrap(),
+            LogDirGate::new(Arc::new(watch::Sender::new(None))),
+            JournalLimits::default(),
+        )
+        .unwrap();
         let partitions = Partitions::new(
             NODE,
             Directories::new(directory, Vec::new(), Vec::new(), None),

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use super::flush::FlushRequests;
 use super::hosted::Partition;
 use super::waiters::{PartitionEvent, Wakeups};
 
@@ -21,6 +22,7 @@ impl PendingCommit {
 impl Drop for PendingCommit {
     fn drop(&mut self) {
         let mut wakeups = Wakeups::default();
+        let mut flushes = FlushRequests::default();
         for partition in &self.0 {
             let mut inner = partition.inner.lock();
             let deferred = std::mem::take(&mut inner.deferred);
@@ -29,9 +31,10 @@ impl Drop for PendingCommit {
             }
             drop(inner);
             if deferred.flush {
-                partition.request_flush();
+                flushes.add(partition);
             }
         }
+        drop(flushes);
         // Wake followers last, so that one response includes all partitions.
         wakeups.wake();
     }

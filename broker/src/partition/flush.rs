@@ -3,15 +3,22 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use planted_bugs::planted;
 use protocol::ErrorCode;
-use replica::Replica;
+use replica::{Changed, Replica};
+use storage::log::FlushPlan;
 use storage::{DiskError, FlushTarget};
 
-use super::hosted::Partition;
+use super::directories::Directory;
+use super::hosted::{Inner, Partition};
 use super::registry::Partitions;
-use super::waiters::PartitionEvent;
+use super::waiters::{PartitionEvent, Wakeups};
+
+/// How long the journal waits for a partition's lock. A longer holder, such as a truncation, would
+/// delay all other partitions.
+const JOURNAL_LOCK_TIMEOUT: Duration = Duration::from_millis(5);
 
 /// Tracks the age of unflushed records by periodic sampling.
 #[derive(Debug, Default)]
@@ -62,54 +69,89 @@ impl Partition {
 
     /// Queues a flush of everything that is appended until it begins.
     pub(super) fn request_flush(self: &Arc<Self>) {
-        if !self.flush_queued.swap(true, Ordering::AcqRel) {
-            self.directory().flusher.request(Arc::clone(self) as Arc<dyn FlushTarget>);
+        FlushRequests::default().add(self);
+    }
+
+    /// Records that a flush covers all appends so far. The lock orders this with later ones.
+    fn begin_flush(&self, inner: &mut Inner) {
+        self.flush_queued.store(false, Ordering::Release);
+        inner.deferred.flush = false;
+        inner.is_flushing = true;
+    }
+}
+
+/// Flushes that are queued together when this is dropped, so that they share a sync.
+#[derive(Default)]
+pub(crate) struct FlushRequests(Vec<(Arc<Directory>, Arc<dyn FlushTarget>)>);
+
+impl FlushRequests {
+    pub(super) fn add(&mut self, partition: &Arc<Partition>) {
+        if !partition.flush_queued.swap(true, Ordering::AcqRel) {
+            self.0.push((partition.directory(), Arc::clone(partition) as _));
         }
+    }
+}
+
+impl Drop for FlushRequests {
+    fn drop(&mut self) {
+        while let Some(directory) = self.0.first().map(|(directory, _)| Arc::clone(directory)) {
+            let here = self.0.extract_if(.., |(other, _)| Arc::ptr_eq(other, &directory));
+            directory.flusher.request_all(here.map(|(_, partition)| partition));
+        }
+    }
+}
+
+impl Inner {
+    /// Ends a successful flush.
+    fn complete_flush(&mut self, plan: &FlushPlan) -> Wakeups {
+        self.is_flushing = false;
+        planted!(FlushCoversLaterAppends, plan => &self.replica.log_mut().plan_flush());
+        // If the log has moved instead, everything planned is durable in its new directory.
+        let is_current = self.replica.log().has_planned(plan);
+        let changed = if is_current { self.replica.flushed(plan) } else { Changed::default() };
+        let mut wakeups = self.wakeups_for(changed);
+        self.waiters.notify(PartitionEvent::Flushed, &mut wakeups);
+        wakeups
     }
 }
 
 impl FlushTarget for Partition {
     fn flush(&self) -> Result<(), DiskError> {
-        let (plan, directory) = {
-            let mut inner = self.inner.lock();
-            // Clear these under the lock, so that an append that this flush covers needs no other.
-            self.flush_queued.store(false, Ordering::Release);
-            inner.deferred.flush = false;
-            inner.running_flushes += 1;
-            (inner.replica.log_mut().plan_flush(), self.directory())
-        };
-        let mut result = plan.run();
         let mut inner = self.inner.lock();
-        inner.running_flushes -= 1;
-        planted!(FlushCoversLaterAppends, plan => inner.replica.log_mut().plan_flush());
-        let has_moved = !Arc::ptr_eq(&directory, &self.directory());
-        if has_moved {
-            // The log has moved, and everything planned is durable on the new disk.
-            result = Ok(());
-        }
-        let wakeups = match &result {
-            Ok(()) => {
-                let flushed = (!has_moved).then(|| inner.replica.flushed(&plan));
-                let changed = flushed.unwrap_or_default();
-                let mut wakeups = inner.wakeups_for(changed);
-                inner.waiters.notify(PartitionEvent::Flushed, &mut wakeups);
-                wakeups
-            }
-            Err(error) => {
-                inner.replica.log_mut().flush_failed(&plan, error);
-                if error.is_transient() {
-                    inner.report(self, error);
+        self.begin_flush(&mut inner);
+        let plan = inner.replica.log_mut().plan_flush();
+        drop(inner);
+        let result = plan.run();
+        let mut inner = self.inner.lock();
+        let (wakeups, result) = match result {
+            Err(error) if inner.replica.log().has_planned(&plan) => {
+                inner.is_flushing = false;
+                inner.replica.log_mut().flush_failed(&plan, &error);
+                // A full disk is not fatal. The next append retries.
+                let is_fatal = !error.is_transient();
+                if !is_fatal {
+                    inner.report(self, &error);
                 }
-                inner.waiters.fail(ErrorCode::KAFKA_STORAGE_ERROR)
+                let wakeups = inner.waiters.fail(ErrorCode::KAFKA_STORAGE_ERROR);
+                (wakeups, if is_fatal { Err(error) } else { Ok(()) })
             }
+            _ => (inner.complete_flush(&plan), Ok(())),
         };
         drop(inner);
         wakeups.wake();
-        match result {
-            // A full disk is not fatal. The next append retries.
-            Err(error) if error.is_transient() => Ok(()),
-            other => other,
-        }
+        result
+    }
+
+    fn try_plan(&self) -> Option<FlushPlan> {
+        let mut inner = self.inner.try_lock_for(JOURNAL_LOCK_TIMEOUT)?;
+        let plan = inner.replica.log_mut().plan_journaled_flush()?;
+        self.begin_flush(&mut inner);
+        Some(plan)
+    }
+
+    fn try_complete(&self, plan: &FlushPlan) -> bool {
+        let inner = self.inner.try_lock_for(JOURNAL_LOCK_TIMEOUT);
+        inner.map(|mut inner| inner.complete_flush(plan)).map(Wakeups::wake).is_some()
     }
 }
 

@@ -14,6 +14,7 @@ use storage::DiskError;
 use storage::log::AppendError;
 use thiserror::Error;
 
+use super::flush::FlushRequests;
 use super::hosted::Partition;
 use super::waiters::{FetchWait, PartitionEvent};
 use crate::platform::observe;
@@ -43,7 +44,7 @@ impl Partition {
         if next == NextFetch::AfterFlush {
             inner.waiters.add_fetch(wait, PartitionEvent::Flushed);
             // A running flush usually suffices. If not, the caller returns here when it ends.
-            if inner.running_flushes == 0 {
+            if !inner.is_flushing {
                 self.request_flush();
             }
         }
@@ -72,13 +73,14 @@ impl Partition {
     }
 
     /// Appends fetched records with one `pwritev` per batch, unless the disk is unwritable.
-    /// Requests a flush if the next fetch needs one.
+    /// Adds to `flushes` if the next fetch needs a flush.
     ///
     /// # Errors
     /// [`TakeError`].
     pub(crate) fn append_as_follower(
         self: &Arc<Self>,
         response: &FromLeader,
+        flushes: &mut FlushRequests,
         now_ms: i64,
     ) -> Result<FollowerAppend, TakeError> {
         if !self.is_writable() {
@@ -99,7 +101,7 @@ impl Partition {
         drop(inner);
         wakeups.wake();
         if flush {
-            self.request_flush();
+            flushes.add(self);
         }
         appended.map(|_| FollowerAppend { start_moved })
     }
@@ -135,13 +137,14 @@ impl Partition {
     ) -> Result<(), TruncateError> {
         planted!(TruncationSkipped, return Ok(()));
         let mut inner = loop {
-            let directory = {
+            let (directory, drain_journal) = {
                 let mut inner = self.inner.lock();
                 if !inner.replica.prepare(truncation) {
                     return Ok(());
                 }
-                self.directory()
+                (self.directory(), inner.replica.log().journal_drain())
             };
+            drain_journal().map_err(|error| TruncateError::Truncate(error.into()))?;
             directory.log_dir.checkpoint().map_err(TruncateError::Checkpoint)?;
             let inner = self.inner.lock();
             // The log may have moved to another directory, whose checkpoints were not lowered.

@@ -63,7 +63,8 @@ pub(super) struct Inner {
     pub(super) touched: bool,
     pub(super) unflushed: Unflushed,
     pub(super) deferred: Deferred,
-    pub(super) running_flushes: u32,
+    /// Whether a flush has begun that will notify the waiters. It may be cleared early.
+    pub(super) is_flushing: bool,
     /// The log is being copied to another directory.
     pub(super) active_move: Option<Arc<Move>>,
     /// Whether the current disk error has been logged.
@@ -131,7 +132,7 @@ impl Partition {
                 touched: true,
                 unflushed: Unflushed::default(),
                 deferred: Deferred::default(),
-                running_flushes: 0,
+                is_flushing: false,
                 active_move: None,
                 reported: false,
             }),

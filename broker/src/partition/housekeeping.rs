@@ -10,6 +10,7 @@ use super::registry::Partitions;
 impl Partitions {
     /// Applies retention, expires idle producers and releases idle partitions' memory.
     pub(crate) fn clean_up(&self, now_ms: i64, producer_expiration_ms: i64) {
+        let mut has_removed = false;
         for partition in self.view().online() {
             let compaction = partition.settings().compaction;
             let inner = &mut *partition.inner.lock();
@@ -24,6 +25,7 @@ impl Partitions {
             match log.apply_retention(high_watermark, now_ms) {
                 Ok(0) => {}
                 Ok(removed) => {
+                    has_removed = true;
                     tracing::info!(
                         %partition, removed, start = log.start_offset(), "retention removed segments"
                     );
@@ -34,6 +36,10 @@ impl Partitions {
             if !std::mem::take(&mut inner.touched) {
                 log.cool();
             }
+        }
+        // The journal keeps its segments open, and with them the space of deleted ones.
+        if has_removed && let Err(error) = self.for_each_directory(checkpoint_journal) {
+            tracing::error!("cannot checkpoint the journal: {error}");
         }
     }
 
@@ -56,7 +62,7 @@ impl Partitions {
                 partition.request_flush();
             }
         }
-        self.for_each_directory(LogDir::checkpoint)
+        self.for_each_directory(|log_dir| checkpoint_journal(log_dir).and(log_dir.checkpoint()))
     }
 
     /// Runs `write` for every log directory that has not failed. Returns the first error.
@@ -141,7 +147,11 @@ impl Partitions {
     }
 }
 
-/// Writes a directory's checkpoints and, if clean, its shutdown marker.
+fn checkpoint_journal(log_dir: &LogDir) -> Result<(), DiskError> {
+    log_dir.journal().map_or(Ok(()), |journal| journal.checkpoint())
+}
+
+/// Writes a directory's checkpoints, empties its journal and, if clean, writes its shutdown marker.
 fn write_shutdown_state(directory: &Directory, clean_epoch: Option<i64>) -> Result<(), DiskError> {
     let log_dir = &directory.log_dir;
     log_dir.checkpoint().and_then(|()| log_dir.checkpoint_high_watermarks())?;
@@ -149,5 +159,6 @@ fn write_shutdown_state(directory: &Directory, clean_epoch: Option<i64>) -> Resu
         tracing::warn!("{} has failed: not recording a clean shutdown", directory.name);
         return Ok(());
     }
+    log_dir.close_journal()?;
     clean_epoch.map_or(Ok(()), |epoch| log_dir.mark_clean(epoch))
 }

@@ -51,6 +51,7 @@ pub(crate) use compaction::Compactor;
 pub(crate) use directories::{
     Directories, Directory, OfflineDirectory, PlacementFile, PlacementFileError,
 };
+pub(crate) use flush::FlushRequests;
 pub(crate) use follower::{PartitionProposal, TruncateError};
 pub(crate) use gate::{LogDirGate, Probe};
 pub(crate) use hosted::{Accepted, Partition, Produce, ProduceError};

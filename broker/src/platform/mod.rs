@@ -10,6 +10,7 @@ pub(crate) use std::{sync::mpsc, thread, time::Instant};
 
 use quorum::node::Limits;
 use security::Principal;
+use storage::journal::JournalLimits;
 use storage::{Disk, OsDisk};
 /// Sockets that are never simulated.
 pub(crate) use tokio::net::{TcpListener as OsListener, TcpStream as OsStream};
@@ -29,6 +30,10 @@ pub(crate) fn disk() -> Arc<dyn Disk> {
 
 pub(crate) fn metadata_limits() -> Limits {
     Limits::default()
+}
+
+pub(crate) fn journal_limits() -> JournalLimits {
+    JournalLimits::default()
 }
 
 pub(crate) fn plaintext(socket: OsStream) -> Stream {

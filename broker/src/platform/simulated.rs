@@ -11,6 +11,7 @@ pub(crate) use sim_runtime::os::net::{TcpListener as OsListener, TcpStream as Os
 pub(crate) use sim_runtime::time::{Instant, now_ms};
 pub(crate) use sim_runtime::{mpsc, thread};
 use storage::Disk;
+use storage::journal::JournalLimits;
 use transport::tls::{Acceptor, HandshakeError};
 use transport::{ClientSecurity, ConnectError, SecurityProtocol};
 
@@ -23,6 +24,7 @@ pub mod simulation {
     use quorum::node::{Limits, QuorumNode};
     use replica::Replica;
     use storage::Disk;
+    use storage::journal::JournalLimits;
 
     /// A local value that the scenario gives to each broker process.
     #[allow(missing_debug_implementations)]
@@ -30,6 +32,7 @@ pub mod simulation {
         pub disk: Arc<dyn Disk>,
         pub observer: Box<dyn Observer>,
         pub metadata_limits: Limits,
+        pub journal_limits: JournalLimits,
     }
 
     /// Receives a broker's changes before they have any other effect.
@@ -63,6 +66,10 @@ pub(crate) fn disk() -> Arc<dyn Disk> {
 
 pub(crate) fn metadata_limits() -> Limits {
     environment().metadata_limits
+}
+
+pub(crate) fn journal_limits() -> JournalLimits {
+    environment().journal_limits
 }
 
 pub(crate) fn plaintext(socket: Stream) -> Stream {

@@ -7,7 +7,7 @@ use protocol::{ErrorCode, Records};
 use replica::{Divergence, FetchPosition, FromLeader, TakeError};
 use thiserror::Error;
 
-use crate::partition::{Directory, Partition, TruncateError};
+use crate::partition::{Directory, FlushRequests, Partition, TruncateError};
 
 /// One partition's part of a fetch response.
 pub(super) struct PartitionResponse {
@@ -55,9 +55,10 @@ pub(super) fn apply_all(
 ) -> Vec<(Arc<Partition>, Result<(), ApplyError>)> {
     let mut dirs_to_checkpoint: Vec<Arc<Directory>> = Vec::new();
     let mut outcomes = Vec::with_capacity(responses.len());
+    let mut flushes = FlushRequests::default();
     for response in responses {
         let partition = Arc::clone(&response.partition);
-        let applied = response.apply(now_ms);
+        let applied = response.apply(&mut flushes, now_ms);
         if matches!(applied, Ok(true)) {
             let directory = partition.directory();
             if !dirs_to_checkpoint.iter().any(|other| Arc::ptr_eq(other, &directory)) {
@@ -66,6 +67,7 @@ pub(super) fn apply_all(
         }
         outcomes.push((partition, applied.map(|_| ())));
     }
+    drop(flushes);
     // Deleted records must not come back when this node leads after a crash.
     for directory in dirs_to_checkpoint {
         if let Err(error) = directory.log_dir.checkpoint() {
@@ -77,7 +79,7 @@ pub(super) fn apply_all(
 
 impl PartitionResponse {
     /// Returns whether the log's start has moved.
-    fn apply(self, now_ms: i64) -> Result<bool, ApplyError> {
+    fn apply(self, flushes: &mut FlushRequests, now_ms: i64) -> Result<bool, ApplyError> {
         let Self { partition, position, data } = self;
         match ErrorCode(data.error_code) {
             ErrorCode::NONE => {}
@@ -108,7 +110,7 @@ impl PartitionResponse {
             log_start_offset: data.log_start_offset,
             records,
         };
-        let error = match partition.append_as_follower(&response, now_ms) {
+        let error = match partition.append_as_follower(&response, flushes, now_ms) {
             Ok(applied) => return Ok(applied.start_moved),
             Err(error) => error,
         };

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf, absolute};
 use std::sync::Arc;
 
 use quorum::identity::{Identity, IdentityError};
-use storage::{Disk, DiskError, Flusher, LogDir, LogDirError, probe_room};
+use storage::journal::JournalLimits;
+use storage::{Disk, DiskError, LogDir, LogDirError, probe_room};
 use tokio_util::sync::CancellationToken;
 
 use super::StartError;
@@ -60,6 +61,7 @@ pub(super) struct Opener<'a> {
     /// The first directory's disk, with space reserved for metadata.
     pub(super) metadata_disk: &'a Arc<dyn Disk>,
     pub(super) identity: &'a Identity,
+    pub(super) journal_limits: JournalLimits,
     pub(super) stop: &'a CancellationToken,
 }
 
@@ -144,13 +146,10 @@ impl Opener<'_> {
         })?;
         let identity = self.identity.establish_further(&**self.disk, path, &mut SystemEntropy);
         let identity = identity.map_err(failed)?;
+        let (name, log_dir) = (path.display().to_string(), log_dir.sharing_memory_with(first));
         let gate = first_gate.sibling();
-        let failure_gate = Arc::clone(&gate);
-        let flusher = Flusher::start(Box::new(move |error| failure_gate.report_error(error)));
-        let flusher = flusher.map_err(|error| OpenFailure::Fatal(StartError::Thread(error)))?;
-        let log_dir = Arc::new(log_dir.sharing_memory_with(first));
-        let name = path.display().to_string();
-        Ok(Directory::new(identity.directory_id, name, log_dir, (Arc::new(flusher), gate)))
+        Directory::start(identity.directory_id, name, log_dir, gate, self.journal_limits)
+            .map_err(|error| OpenFailure::Fatal(StartError::Thread(error)))
     }
 }
 

@@ -7,7 +7,7 @@ use protocol::Str;
 use quorum::controller::Entropy;
 use quorum::identity::{Identity, METADATA_DIR};
 use quorum::node::{NodeConfig, QuorumNode};
-use storage::{BoundedDisk, Disk, EpochFile, Flusher, LogDir, Reserve, ReservedDisk};
+use storage::{BoundedDisk, Disk, EpochFile, LogDir, Reserve, ReservedDisk};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -80,7 +80,7 @@ impl Parts {
             Arc::new(BoundedDisk::new(platform::disk(), descriptors::log_files(self.descriptors)));
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let dir = self.config.data_dir.clone();
-        let log_dir = Arc::new(lock_dir(&disk, &dir, &self.stop)?);
+        let log_dir = lock_dir(&disk, &dir, &self.stop)?;
         let identity = self.identity(&*disk, &log_dir)?;
         let gate = LogDirGate::new(Arc::clone(&self.failed));
         let reserve = reserve(&disk, &dir, &gate);
@@ -244,18 +244,28 @@ impl Parts {
     fn directories(
         &self,
         identity: &Identity,
-        (log_dir, gate): (Arc<LogDir>, Arc<LogDirGate>),
+        (log_dir, gate): (LogDir, Arc<LogDirGate>),
         disk: &Arc<dyn Disk>,
         metadata_disk: &Arc<dyn Disk>,
     ) -> Result<Directories, StartError> {
-        let flusher = Arc::new(self.flusher(&gate)?);
         let data_dir = &self.config.data_dir;
         // Tools compare it with the absolute paths of the others.
         let absolute = std::path::absolute(data_dir).ok().filter(|_| !self.additional.is_empty());
         let name = absolute.as_ref().unwrap_or(data_dir).display().to_string();
-        let disks = (flusher, Arc::clone(&gate));
-        let first = Directory::new(identity.directory_id, name, log_dir, disks);
-        let opener = Opener { disk, metadata_disk, identity, stop: &self.stop };
+        let mut journal_limits = platform::journal_limits();
+        // The segments of both generations stay open.
+        let max_segments =
+            descriptors::log_files(self.descriptors) / 2 / (1 + self.additional.len());
+        journal_limits.generation_segments = journal_limits.generation_segments.min(max_segments);
+        let first = Directory::start(
+            identity.directory_id,
+            name,
+            log_dir,
+            Arc::clone(&gate),
+            journal_limits,
+        )
+        .map_err(StartError::Thread)?;
+        let opener = Opener { disk, metadata_disk, identity, journal_limits, stop: &self.stop };
         opener.open(first, &gate, &self.additional)
     }
 
@@ -275,11 +285,6 @@ impl Parts {
             let watched = directory.watch(probe, Arc::clone(clock), shutdown.clone());
             tasks.spawn_on(watched, &self.runtime);
         }
-    }
-
-    fn flusher(&self, gate: &Arc<LogDirGate>) -> Result<Flusher, StartError> {
-        let gate = Arc::clone(gate);
-        Flusher::start(Box::new(move |error| gate.report_error(error))).map_err(StartError::Thread)
     }
 
     fn quorum(

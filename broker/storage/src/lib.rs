@@ -9,6 +9,7 @@
 //! - [`folder_mark`]: detection of copied directories.
 //! - [`failure`]: permanent directory failures.
 //! - [`flusher`]: group commit.
+//! - `journal`: one sync for the appends to all logs of a directory.
 //! - [`write_gate`]: whether the directory accepts writes, and when to probe a full one.
 //! - [`log_dir`]: the directory's partitions and shutdown state.
 //! - [`checkpoint`]: Kafka's offset checkpoint files.
@@ -16,21 +17,21 @@
 //! This crate must not depend on the network, tokio or topic semantics.
 //!
 //! # Invariants
-//! - Data before the recovery point is durable, and corruption there is an error
-//!   ([`log::OpenError::Corrupt`]). Corruption after it is a torn tail and is truncated.
+//! - Data before the recovery point is durable, in its segment or in the journal. Corruption there is
+//!   an error ([`log::OpenError::Corrupt`]). Corruption after it is a torn tail and is truncated.
 //! - Readers see whole batches only: a segment's length is published after the write.
 //! - Open files are bounded by [`BoundedDisk`], regardless of segment count. Logs use
 //!   [`Disk::open_kept`], and other files are opened briefly.
 //! - A failed sync is final, for the whole directory: no flush succeeds after it. A full disk is
 //!   not: the append is undone and may be tried again.
 //! - A violated invariant fails the directory too (`log::invariant`).
-//! - An error that the system reports to one of several syncs fails them all (`log::syncing`).
+//! - An error that the system reports to one of several syncs fails them all (`segment_file`).
 //! - Checkpoints describe only the currently open logs, never earlier ones of the same name. A
 //!   partition's entries are removed before its directory (`log_dir::forget`).
 //! - A log modifies files by path only while it owns the directory (`log::shared::DirGuard`), since
 //!   another log may reuse the name.
 //! - A new directory entry gets exactly one directory sync, from any caller (`dir_entries`).
-//! - Kafka's `kafka-dump-log` reads every file that is written here.
+//! - Kafka's `kafka-dump-log` reads every segment, index and snapshot that is written here.
 
 #[cfg(feature = "simulation")]
 extern crate sim_runtime as parking_lot;
@@ -43,9 +44,12 @@ pub mod epochs;
 pub mod failure;
 pub mod flusher;
 pub mod folder_mark;
+#[doc(hidden)]
+pub mod journal;
 pub mod log;
 pub mod log_dir;
 pub mod producers;
+mod segment_file;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod write_gate;

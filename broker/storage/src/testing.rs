@@ -44,6 +44,12 @@ pub fn is_log(path: &Path) -> bool {
     path.extension().is_some_and(|suffix| suffix == "log")
 }
 
+/// Returns whether `path` is a file of the journal.
+#[must_use]
+pub fn is_journal(path: &Path) -> bool {
+    crate::journal::FILE_NAMES.iter().any(|name| path.ends_with(name))
+}
+
 impl HookedDisk {
     /// Creates a disk that passes each call to `hook`.
     pub fn new(hook: impl Fn(Call, &Path) -> io::Result<()> + Send + Sync + 'static) -> Arc<Self> {

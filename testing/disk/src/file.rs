@@ -106,6 +106,20 @@ impl DiskFile for SimFile {
         })
     }
 
+    /// A failure syncs nothing and loses nothing, as if it concerned the file of another process.
+    fn sync_file_system(&self, _files: &[&dyn DiskFile]) -> Result<bool, DiskError> {
+        self.with("sync", |_| Ok(()))?;
+        let state = &mut *self.state.lock();
+        if let Some(remaining) = state.failing_syncs.checked_sub(1) {
+            state.failing_syncs = remaining;
+            return Err(DiskError::new("sync", &self.path, io::Error::from_raw_os_error(5)));
+        }
+        if state.sync_works {
+            state.inodes.values_mut().for_each(Content::sync);
+        }
+        Ok(true)
+    }
+
     fn truncate(&self, len: u64) -> Result<(), DiskError> {
         self.check_writable("truncate")?;
         self.with("truncate", |content| {

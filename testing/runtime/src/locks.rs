@@ -8,12 +8,14 @@ use parking_lot::lock_api::{self, GuardNoSend};
 
 use crate::coroutine;
 use crate::scheduler::{self, ThreadId, try_world, world};
+use crate::time::Instant;
 
 /// One in this many acquisitions lets other threads run first.
 const PREEMPTION_ODDS: u32 = 24;
 /// One in this many preemptions lasts long enough for messages to arrive and syncs to end.
 const STALL_ODDS: u32 = 40;
 const MAX_STALL_US: u64 = 8_000;
+const POLL_INTERVAL: Duration = Duration::from_micros(500);
 const EXCLUSIVE: usize = usize::MAX;
 
 pub type Mutex<T> = lock_api::Mutex<RawLock, T>;
@@ -42,6 +44,16 @@ impl WaitQueue {
     }
 }
 
+/// Occasionally lets other threads run first.
+fn preempt() {
+    if fastrand::u32(..PREEMPTION_ODDS) == 0 {
+        match fastrand::u32(..STALL_ODDS) {
+            0 => crate::thread::sleep(Duration::from_micros(fastrand::u64(..MAX_STALL_US))),
+            _ => scheduler::yield_now(),
+        }
+    }
+}
+
 #[derive(Debug)]
 pub struct RawLock {
     /// The number of readers, or [`EXCLUSIVE`].
@@ -61,12 +73,7 @@ impl RawLock {
             }
             return;
         }
-        if fastrand::u32(..PREEMPTION_ODDS) == 0 {
-            match fastrand::u32(..STALL_ODDS) {
-                0 => crate::thread::sleep(Duration::from_micros(fastrand::u64(..MAX_STALL_US))),
-                _ => scheduler::yield_now(),
-            }
-        }
+        preempt();
         while !try_acquire(self) {
             self.waiters.join();
             scheduler::park();
@@ -103,6 +110,28 @@ unsafe impl lock_api::RawMutex for RawLock {
 
     unsafe fn unlock(&self) {
         self.release_exclusive();
+    }
+}
+
+// SAFETY: as for `RawMutex`.
+#[allow(unsafe_code)]
+unsafe impl lock_api::RawMutexTimed for RawLock {
+    type Duration = Duration;
+    type Instant = Instant;
+
+    fn try_lock_for(&self, timeout: Duration) -> bool {
+        self.try_lock_until(Instant::now() + timeout)
+    }
+
+    fn try_lock_until(&self, deadline: Instant) -> bool {
+        preempt();
+        while !self.try_exclusive() {
+            if Instant::now() >= deadline {
+                return false;
+            }
+            crate::thread::sleep(POLL_INTERVAL);
+        }
+        true
     }
 }
 

@@ -117,13 +117,34 @@ catalog! {
         AbortIndexNotTruncated: "A transaction stays aborted when its marker is truncated.",
     }
 
+    /// Bugs in `storage::journal` and its callers.
+    JOURNAL {
+        CommitUnsynced: "A commit is acknowledged before it is synced.",
+        NewSegmentJournaled: "The journal replaces the sync that makes a new file durable.",
+        CheckpointSkipsSync: "A checkpoint discards entries without syncing their segments.",
+        SyncfsErrorIgnored: "A failed sync of the file system counts as a sync of the segments.",
+        DiscardUnsynced: "A checkpoint does not sync the salt that discards its entries.",
+        SaltReused: "A generation keeps the salt of the previous one in its file.",
+        SaltIgnored: "Replay applies the commits of earlier generations.",
+        TornCommitReplayed: "Replay does not verify checksums.",
+        OneJournalFileReplayed: "Replay reads only the first file.",
+        DeletedSegmentReplayed: "Replay recreates a segment that retention has deleted.",
+        TruncatedRecordsReplayed: "A truncation leaves the log's entries in the journal.",
+        CompactedRecordsReplayed: "Compaction leaves the old segment's entries in the journal.",
+        RemovedLogReplayed: "A log that is removed or moved leaves its entries in the journal.",
+        StaleEntryJournaled: "An entry is committed although its log was drained since its plan.",
+        ReplayUnsynced: "Replay empties the journal without syncing the segments.",
+        ReplayedJournalUnsynced: "A replayed journal can reappear after a power failure.",
+        JournalClosedEarly: "A clean stop empties the journal without a checkpoint.",
+        JournalUnmarked: "An older release can open a directory whose journal has entries.",
+    }
+
     /// Bugs in `storage` that only a cluster exposes.
     STORAGE {
         ReadSkipsSegment: "A read from a closed segment is served from the next one.",
         ReleasedDirModified: "A log modifies a directory that another log may now own.",
         RemovedPartitionCheckpointed: "A removed partition stays in the checkpoint files.",
         CompactedSegmentUnsynced: "Compaction swaps in a segment before it is durable.",
-        ConcurrentFlushes: "A flush does not wait for an in-flight flush of the same log.",
         FailedSyncRetried: "A failed sync is retried, although the kernel has dropped the pages.",
     }
 

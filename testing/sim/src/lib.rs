@@ -35,6 +35,7 @@ pub mod streams;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use sim_disk::SimDisk;
+use storage::journal::JournalLimits;
 
 use bugs::Bug;
 
@@ -77,6 +78,16 @@ pub(crate) fn simulate_threads<T: Send + 'static>(
         scenario()
     });
     result.map_err(|panic| Violation { seed, step: panic.time_ms as u32, what: panic.message })
+}
+
+/// Returns journal limits that a short run reaches.
+pub(crate) fn journal_limits(random: &mut fastrand::Rng) -> JournalLimits {
+    let mut limits = JournalLimits::default();
+    limits.generation_bytes = 4096 << random.u8(1..7);
+    limits.generation_segments = [2, 100, 100][random.usize(..3)];
+    limits.max_entry_bytes = [600, 10_000, 10_000][random.usize(..3)];
+    limits.min_segments_for_syncfs = [1, 100, 100][random.usize(..3)];
+    limits
 }
 
 /// Adds the product's log lines to the trace.

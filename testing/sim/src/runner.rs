@@ -16,6 +16,8 @@ const METADATA_STEPS: u32 = 100;
 pub enum Simulation {
     /// Crashes of a partition's log and of the metadata log.
     Logs,
+    /// Crashes of several logs that share a journal.
+    Journal,
     /// The metadata quorum in isolation.
     Quorum,
     Cluster(Scenario),
@@ -26,13 +28,15 @@ pub enum Simulation {
 impl Simulation {
     pub fn all() -> Vec<Self> {
         let clusters = Scenario::ALL.map(Self::Cluster);
-        [&[Self::Logs, Self::Quorum][..], &clusters, &[Self::Connect, Self::Streams]].concat()
+        [&[Self::Logs, Self::Journal, Self::Quorum][..], &clusters, &[Self::Connect, Self::Streams]]
+            .concat()
     }
 
     /// Returns the command-line name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Logs => "logs",
+            Self::Journal => "journal",
             Self::Quorum => "quorum",
             Self::Cluster(scenario) => scenario.name(),
             Self::Connect => "connect",
@@ -50,6 +54,7 @@ impl Simulation {
                 let log = log_crash::run(seed, LOG_STEPS, bug)?;
                 format!("{log:?} {:?}", metadata_crash::run(seed, METADATA_STEPS, bug)?)
             }
+            Self::Journal => format!("{:?}", log_crash::journal::run(seed, LOG_STEPS, bug)?),
             Self::Quorum => format!("{:?}", quorum::run(seed, bug, trace)?),
             Self::Cluster(scenario) => format!("{:?}", cluster::run(scenario, seed, bug, trace)?),
             Self::Connect => format!("{:?}", connect::run(seed, bug, trace)?),
@@ -83,6 +88,7 @@ impl Simulation {
 pub fn planted_bugs() -> Vec<(Bug, Simulation)> {
     let components = [
         (bugs::LOG_CRASH, Simulation::Logs),
+        (bugs::JOURNAL, Simulation::Journal),
         (bugs::TABLES, Simulation::Quorum),
         (bugs::CONNECT_GROUP, Simulation::Connect),
         (bugs::STREAMS, Simulation::Streams),

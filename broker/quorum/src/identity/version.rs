@@ -11,6 +11,7 @@
 use std::path::{Path, PathBuf};
 
 use storage::disk::{Disk, DiskError};
+use storage::journal::MARK;
 
 use super::FILE_NAME;
 use crate::features;
@@ -69,13 +70,8 @@ impl DirectoryVersion {
         if self.written == Some(version) {
             return Ok(());
         }
-        if let Some(bytes) = disk.read_file(&self.path)? {
-            let text = String::from_utf8_lossy(&bytes);
-            let changed = with_version(&text, version);
-            if changed != text {
-                disk.write_file_atomically(&self.path, changed.as_bytes())?;
-            }
-        }
+        let edit = |text: &str| Some(with_version(text, version)).filter(|edited| edited != text);
+        disk.update_file(&self.path, &edit)?;
         self.written = Some(version);
         Ok(())
     }
@@ -89,8 +85,11 @@ fn is_enabled(feature: &str, level: i16) -> bool {
     level > 0 && features::supported(feature).is_some_and(|known| known.may_be_off)
 }
 
-/// Returns `text` with only the version replaced.
+/// Returns `text` with only the version replaced. The journal's mark stays.
 fn with_version(text: &str, version: u8) -> String {
+    if let Some(rest) = text.strip_prefix(MARK) {
+        return [MARK, &with_version(rest, version)].concat();
+    }
     let is_version =
         |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "version");
     let line = |line: &str| {

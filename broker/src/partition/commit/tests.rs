@@ -96,13 +96,13 @@ async fn follower_does_not_repeat_a_running_flush() {
         FromLeader { position, high_watermark: 0, log_start_offset: 0, records: batch() };
     {
         let _blocked = syncs.gate.write();
-        partition.append_as_follower(&response, 0).unwrap();
+        partition.append_as_follower(&response, &mut FlushRequests::default(), 0).unwrap();
         while syncs.count.load(Ordering::SeqCst) == 0 {
             std::thread::yield_now();
         }
         assert_eq!(partition.next_fetch(&wait), NextFetch::AfterFlush);
         let inner = partition.inner.lock();
-        assert!(inner.running_flushes == 1 && !partition.flush_queued.load(Ordering::Acquire));
+        assert!(inner.is_flushing && !partition.flush_queued.load(Ordering::Acquire));
     }
     wait.woken().await;
     assert!(matches!(partition.next_fetch(&wait), NextFetch::From(next) if next.offset == 1));

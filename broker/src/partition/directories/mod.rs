@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use protocol::Uuid;
+use storage::journal::JournalLimits;
 use storage::{DiskError, Flusher, LogDir, Writes};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -41,21 +42,38 @@ pub(crate) struct Directory {
     pub(crate) id: Uuid,
     /// Its path, as clients see it.
     pub(crate) name: String,
-    pub(crate) log_dir: Arc<LogDir>,
-    pub(super) flusher: Arc<Flusher>,
+    pub(crate) log_dir: LogDir,
+    pub(super) flusher: Flusher,
     pub(super) gate: Arc<LogDirGate>,
 }
 
 impl Directory {
-    pub(crate) fn new(
+    /// Starts the directory's journal and flusher, whose errors go to `gate`.
+    ///
+    /// # Errors
+    /// If a thread cannot be spawned.
+    pub(crate) fn start(
         id: Uuid,
         name: String,
-        log_dir: Arc<LogDir>,
-        (flusher, gate): (Arc<Flusher>, Arc<LogDirGate>),
-    ) -> Self {
-        let failure_gate = Arc::clone(&gate);
-        log_dir.failure().on_failure(Box::new(move |error| failure_gate.report_error(error)));
-        Self { id, name, log_dir, flusher, gate }
+        log_dir: LogDir,
+        gate: Arc<LogDirGate>,
+        limits: JournalLimits,
+    ) -> std::io::Result<Self> {
+        let report = || {
+            let gate = Arc::clone(&gate);
+            Box::new(move |error: &DiskError| gate.report_error(error))
+        };
+        log_dir.failure().on_failure(report());
+        if let Err(error) = log_dir.start_journal(limits) {
+            tracing::warn!(
+                "{name} has no journal until the next start, so writes are slower: {error}"
+            );
+            if error.leaves_in_doubt() {
+                gate.report_error(&error);
+            }
+        }
+        let flusher = Flusher::with_journal(log_dir.journal().cloned(), report())?;
+        Ok(Self { id, name, log_dir, flusher, gate })
     }
 
     /// Probes for free space while the disk is full. Runs until `shutdown`.

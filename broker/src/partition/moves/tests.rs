@@ -10,7 +10,7 @@ use storage::{Disk, FlushTarget, OsDisk};
 
 use super::*;
 use crate::partition::registry::tests::{NODE, append, image, image_of, with_two_directories};
-use crate::partition::waiters::FetchWait;
+use crate::partition::{FetchWait, FlushRequests};
 
 const TOPIC: Uuid = Uuid([1; 16]);
 
@@ -157,7 +157,9 @@ fn from_leader(partition: &Arc<Partition>, value: &str) -> FromLeader {
 }
 
 fn take(partition: &Arc<Partition>, value: &str) {
-    partition.append_as_follower(&from_leader(partition, value), 0).unwrap();
+    partition
+        .append_as_follower(&from_leader(partition, value), &mut FlushRequests::default(), 0)
+        .unwrap();
     FlushTarget::flush(&**partition).unwrap();
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use protocol::Uuid;
 use protocol::records::{BatchBuilder, Compression};
 use quorum::record::{BrokerRecord, ConfigResource, MetadataRecord, PartitionChange};
-use storage::testing::{Call, HookedDisk, is_log};
+use storage::testing::{Call, HookedDisk, is_journal, is_log};
 use storage::{DiskError, FlushTarget, LogConfig, LogDir, OsDisk};
 
 use super::tests::{NODE, append, image, image_of, with_disk, with_two_directories};
@@ -36,7 +36,10 @@ fn flaky_partitions(dir: &Path, faults: &Arc<Faults>) -> (Partitions, Failed) {
     let disk = HookedDisk::new(move |call, path| {
         let fails = match call {
             Call::Read => faults.reads.load(Ordering::SeqCst),
-            Call::Sync => is_log(path) && faults.late_write.swap(false, Ordering::SeqCst),
+            Call::Sync => {
+                (is_log(path) || is_journal(path))
+                    && faults.late_write.swap(false, Ordering::SeqCst)
+            }
             _ => false,
         };
         if fails { Err(std::io::Error::from_raw_os_error(5)) } else { Ok(()) }

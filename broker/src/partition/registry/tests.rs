@@ -3,7 +3,8 @@ use std::path::Path;
 use protocol::Uuid;
 use protocol::records::{Batch, BatchBuilder, Compression};
 use quorum::record::{MetadataRecord, PartitionRecord};
-use storage::{Disk, FlushTarget, Flusher, LogConfig, LogDir, OsDisk};
+use storage::journal::JournalLimits;
+use storage::{Disk, FlushTarget, LogConfig, LogDir, OsDisk};
 
 use super::super::hosted::Produce;
 use super::*;
@@ -31,10 +32,9 @@ pub(in crate::partition) fn configured(
     gate: Arc<LogDirGate>,
     properties: &BTreeMap<String, String>,
 ) -> Partitions {
-    let flusher = Arc::new(Flusher::start(Box::new(|_| {})).unwrap());
     Partitions::new(
         NODE,
-        Directories::new(open_directory(dir, disk, (flusher, gate)), Vec::new(), Vec::new(), None),
+        Directories::new(open_directory(dir, disk, gate), Vec::new(), Vec::new(), None),
         Arc::new(Configs::new(NODE, properties).unwrap()),
         Arc::new(SystemClock::new()),
         Arc::new(Metrics::new()),
@@ -49,9 +49,8 @@ pub(in crate::partition) fn with_two_directories(
     let gate = LogDirGate::new(Arc::new(watch::Sender::new(None)));
     let gates = [Arc::clone(&gate), gate.sibling()];
     let [first, second] = [("a", 10), ("b", 11)].map(|(name, id)| {
-        let flusher = Arc::new(Flusher::start(Box::new(|_| {})).unwrap());
-        let disks = (flusher, Arc::clone(&gates[usize::from(id - 10_u8)]));
-        let directory = open_directory(&root.join(name), Arc::new(OsDisk), disks);
+        let gate = Arc::clone(&gates[usize::from(id - 10_u8)]);
+        let directory = open_directory(&root.join(name), Arc::new(OsDisk), gate);
         Directory { id: Uuid([id; 16]), ..directory }
     });
     let dir = root.join("a");
@@ -67,13 +66,9 @@ pub(in crate::partition) fn with_two_directories(
     )
 }
 
-fn open_directory(
-    dir: &Path,
-    disk: Arc<dyn Disk>,
-    disks: (Arc<Flusher>, Arc<LogDirGate>),
-) -> Directory {
-    let log_dir = Arc::new(LogDir::open(disk, dir).unwrap());
-    Directory::new(Uuid([9; 16]), dir.display().to_string(), log_dir, disks)
+fn open_directory(dir: &Path, disk: Arc<dyn Disk>, gate: Arc<LogDirGate>) -> Directory {
+    let (name, log_dir) = (dir.display().to_string(), LogDir::open(disk, dir).unwrap());
+    Directory::start(Uuid([9; 16]), name, log_dir, gate, JournalLimits::default()).unwrap()
 }
 
 /// Topic `t` with one partition, on these nodes.

@@ -35,6 +35,8 @@ struct Shared {
     disk: Arc<dyn Disk>,
     capacity: usize,
     files: Mutex<Files>,
+    /// Locked during [`Disk::update_file`].
+    updating: Mutex<()>,
 }
 
 #[derive(Default)]
@@ -63,16 +65,16 @@ struct Slot {
     mode: OpenMode,
     /// In-flight writes and syncs.
     users: u32,
-    /// There are writes that no sync has covered.
-    dirty: bool,
+    /// The highest end of the writes that no sync has covered, if any.
+    dirty_end: Option<u64>,
     /// Whether its path was removed or reused, so it must not be reopened.
     retired: bool,
 }
 
 impl Slot {
-    /// Clears the dirty flag. Any write that finishes later sets it again.
+    /// Marks the file as clean. Any write that finishes later makes it dirty again.
     fn begin_sync(&mut self) {
-        self.dirty = false;
+        self.dirty_end = None;
         self.users += 1;
     }
 }
@@ -80,8 +82,8 @@ impl Slot {
 impl BoundedDisk {
     /// Keeps up to `capacity` of the kept files open.
     pub fn new(disk: Arc<dyn Disk>, capacity: usize) -> Self {
-        let files = Mutex::default();
-        Self { shared: Arc::new(Shared { disk, capacity: capacity.max(1), files }) }
+        let (files, updating) = Default::default();
+        Self { shared: Arc::new(Shared { disk, capacity: capacity.max(1), files, updating }) }
     }
 
     /// Returns the number of long-lived files currently open.
@@ -129,7 +131,7 @@ impl Shared {
             me: Weak::clone(me),
             path: Arc::clone(&path),
             used: AtomicBool::new(true),
-            slot: Mutex::new(Slot { file, mode, users: 0, dirty: false, retired: false }),
+            slot: Mutex::new(Slot { file, mode, users: 0, dirty_end: None, retired: false }),
         });
         let before = self.files.lock().names.insert(path, Arc::downgrade(&kept));
         if let Some(before) = before.and_then(|before| before.upgrade()) {
@@ -232,14 +234,16 @@ impl KeptFile {
             return Some(None);
         }
         let used = self.used.swap(false, Ordering::Relaxed);
-        if (used && !is_emergency) || slot.dirty || slot.users > 0 {
+        if (used && !is_emergency) || slot.dirty_end.is_some() || slot.users > 0 {
             return None;
         }
         Some(slot.file.take())
     }
 
+    /// Runs a call that changes nothing past `end`.
     fn write<T>(
         &self,
+        end: u64,
         call: impl FnOnce(&dyn DiskFile) -> Result<T, DiskError>,
     ) -> Result<T, DiskError> {
         let file = self.open(|slot| slot.users += 1)?;
@@ -247,7 +251,7 @@ impl KeptFile {
         let slot = &mut *self.slot.lock();
         slot.users -= 1;
         // Mark after the write, since a concurrent sync may not have covered it.
-        slot.dirty = true;
+        slot.dirty_end = slot.dirty_end.max(Some(end));
         written
     }
 
@@ -255,7 +259,7 @@ impl KeptFile {
         {
             let slot = &mut *self.slot.lock();
             slot.users -= 1;
-            slot.dirty |= synced.is_err();
+            slot.dirty_end = slot.dirty_end.max(synced.is_err().then_some(u64::MAX));
         }
         if synced.is_ok() {
             // The file may be evictable now.
@@ -288,6 +292,10 @@ impl Disk for BoundedDisk {
 
     fn create_kept(&self, path: &Path) -> Result<Arc<dyn DiskFile>, DiskError> {
         Ok(self.shared.keep(path, None, OpenMode::Create))
+    }
+
+    fn open_direct(&self, path: &Path) -> Result<Arc<dyn DiskFile>, DiskError> {
+        self.shared.with(|| self.shared.disk.open_direct(path))
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
@@ -327,6 +335,15 @@ impl Disk for BoundedDisk {
         self.shared.with(|| self.shared.disk.sync_dir(dir))
     }
 
+    fn update_file(
+        &self,
+        path: &Path,
+        edit: &dyn Fn(&str) -> Option<String>,
+    ) -> Result<(), DiskError> {
+        let _updating = self.shared.updating.lock();
+        self.shared.with(|| self.shared.disk.update_file(path, edit))
+    }
+
     fn identity(&self, path: &Path) -> Result<Option<FileIdentity>, DiskError> {
         self.shared.disk.identity(path)
     }
@@ -346,7 +363,8 @@ impl DiskFile for KeptFile {
     }
 
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError> {
-        self.write(|file| file.write_at(bufs, offset))
+        let len: usize = bufs.iter().map(|buf| buf.len()).sum();
+        self.write(offset + len as u64, |file| file.write_at(bufs, offset))
     }
 
     fn sync(&self) -> Result<(), DiskError> {
@@ -362,17 +380,17 @@ impl DiskFile for KeptFile {
         self.end_sync(file.sync())
     }
 
-    fn sync_through(&self, other: &dyn DiskFile) -> Result<(), DiskError> {
-        self.slot.lock().begin_sync();
-        self.end_sync(other.sync())
+    fn mark_synced(&self, len: u64) {
+        self.slot.lock().dirty_end.take_if(|end| *end <= len);
+        self.shared.trim();
     }
 
     fn truncate(&self, len: u64) -> Result<(), DiskError> {
-        self.write(|file| file.truncate(len))
+        self.write(u64::MAX, |file| file.truncate(len))
     }
 
     fn allocate(&self, bytes: u64) -> Result<(), DiskError> {
-        self.write(|file| file.allocate(bytes))
+        self.write(u64::MAX, |file| file.allocate(bytes))
     }
 
     fn len(&self) -> Result<u64, DiskError> {

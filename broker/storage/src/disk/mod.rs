@@ -8,6 +8,7 @@ mod bounded;
 #[cfg(test)]
 mod bounded_tests;
 mod error;
+mod file_system;
 mod identity;
 mod os;
 mod reserved;
@@ -54,6 +55,11 @@ pub trait Disk: Send + Sync + Debug {
     /// use.
     fn create_kept(&self, path: &Path) -> Result<Arc<dyn DiskFile>, DiskError> {
         self.open_kept(path, OpenMode::Create)
+    }
+    /// Opens or creates a file whose writes bypass the page cache, where that is supported. Their
+    /// memory, position and size must be multiples of 4 KiB, and they still need a sync.
+    fn open_direct(&self, path: &Path) -> Result<Arc<dyn DiskFile>, DiskError> {
+        self.open(path, OpenMode::Create)
     }
     /// Removes a file; a missing file is not an error.
     fn remove(&self, path: &Path) -> Result<(), DiskError>;
@@ -109,6 +115,17 @@ pub trait Disk: Send + Sync + Debug {
         self.rename(temporary, path)?;
         self.sync_dir(path.parent().unwrap_or(Path::new(".")))
     }
+
+    /// Atomically replaces a small text file with the result of `edit`, unless the file is missing
+    /// or that is `None`. [`BoundedDisk`] runs one update at a time, so that none is lost.
+    fn update_file(
+        &self,
+        path: &Path,
+        edit: &dyn Fn(&str) -> Option<String>,
+    ) -> Result<(), DiskError> {
+        let edited = self.read_file(path)?.and_then(|bytes| edit(&String::from_utf8_lossy(&bytes)));
+        edited.map_or(Ok(()), |text| self.write_file_atomically(path, text.as_bytes()))
+    }
 }
 
 /// Fallback for file systems without preallocation.
@@ -137,9 +154,19 @@ pub trait DiskFile: Send + Sync + Debug {
     /// treated as lost, even if a retry succeeds.
     fn sync(&self) -> Result<(), DiskError>;
     /// Syncs this file through `other`, a second handle to it, while this one may be in use.
+    #[deprecated(since = "0.3.0", note = "logs no longer sync a file concurrently; use `sync`")]
     fn sync_through(&self, other: &dyn DiskFile) -> Result<(), DiskError> {
         other.sync()
     }
+    /// Syncs this file's whole file system, to make `files` durable. Returns `false` if that is
+    /// unsupported or might not cover them all.
+    ///
+    /// Fails once if writeback of any file has failed since this one was opened.
+    fn sync_file_system(&self, _files: &[&dyn DiskFile]) -> Result<bool, DiskError> {
+        Ok(false)
+    }
+    /// Records that [`DiskFile::sync_file_system`] has covered all writes to the first `len` bytes.
+    fn mark_synced(&self, _len: u64) {}
     /// Truncates or extends the file to `len` bytes.
     fn truncate(&self, len: u64) -> Result<(), DiskError>;
     /// Allocates space for the first `bytes` of the file. Their contents are unspecified.

@@ -4,6 +4,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::io::{Errno, ReadWriteFlags};
 
 use super::{Disk, DiskError, DiskFile, FileIdentity, OpenMode};
@@ -33,6 +34,16 @@ impl Disk for OsDisk {
         }
         let file = options.open(path).map_err(|e| DiskError::new("open", path, e))?;
         Ok(Arc::new(OsFile { file: Arc::new(file), path: path.to_owned() }))
+    }
+
+    fn open_direct(&self, path: &Path) -> Result<Arc<dyn DiskFile>, DiskError> {
+        let file = self.open(path, OpenMode::Create)?;
+        if let Some(raw) = file.raw()
+            && let Err(error) = fcntl_setfl(&*raw, OFlags::DIRECT)
+        {
+            tracing::debug!(%error, "{} does not support direct I/O", path.display());
+        }
+        Ok(file)
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
@@ -90,6 +101,14 @@ impl OsFile {
     fn failed(&self, op: &'static str) -> impl Fn(io::Error) -> DiskError + '_ {
         move |e| DiskError::new(op, &self.path, e)
     }
+
+    /// Returns whether direct I/O was on. A file system may accept the flag and reject the writes.
+    fn disable_direct_io(&self) -> bool {
+        fcntl_getfl(&*self.file).is_ok_and(|flags| {
+            flags.contains(OFlags::DIRECT)
+                && fcntl_setfl(&*self.file, flags - OFlags::DIRECT).is_ok()
+        })
+    }
 }
 
 impl DiskFile for OsFile {
@@ -125,6 +144,7 @@ impl DiskFile for OsFile {
                     offset += n as u64;
                 }
                 Err(Errno::INTR) => {}
+                Err(Errno::INVAL) if self.disable_direct_io() => {}
                 Err(e) => return Err(self.failed("write")(e.into())),
             }
         }
@@ -133,6 +153,10 @@ impl DiskFile for OsFile {
 
     fn sync(&self) -> Result<(), DiskError> {
         self.file.sync_data().map_err(self.failed(super::error::SYNC))
+    }
+
+    fn sync_file_system(&self, files: &[&dyn DiskFile]) -> Result<bool, DiskError> {
+        super::file_system::sync(&self.file, files).map_err(self.failed("sync the file system of"))
     }
 
     fn truncate(&self, len: u64) -> Result<(), DiskError> {

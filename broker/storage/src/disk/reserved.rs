@@ -163,6 +163,14 @@ impl Disk for ReservedDisk {
         self.disk().sync_dir(dir)
     }
 
+    fn update_file(
+        &self,
+        path: &Path,
+        edit: &dyn Fn(&str) -> Option<String>,
+    ) -> Result<(), DiskError> {
+        self.0.with(|| self.disk().update_file(path, edit))
+    }
+
     fn identity(&self, path: &Path) -> Result<Option<FileIdentity>, DiskError> {
         self.disk().identity(path)
     }

@@ -7,13 +7,13 @@ use super::segment::Segment;
 use super::shared::{Files, LogShared};
 use super::{Log, OffsetPosition};
 use crate::epochs::EpochsFile;
+use crate::journal::Entry;
 use crate::producers::Producers;
 use crate::{Disk, DiskError, invariant};
 
 /// The syncs needed to make the log durable up to `end`. Run it without the log's lock.
 ///
-/// Plans for one log may run concurrently and in any order. They serialize only if they do more
-/// than sync the active segment.
+/// Plans for one log may be started concurrently and in any order. They run one at a time.
 #[derive(Debug)]
 pub struct FlushPlan {
     disk: Arc<dyn Disk>,
@@ -28,6 +28,7 @@ pub struct FlushPlan {
     end: OffsetPosition,
     /// The log's truncation count at planning time.
     truncations: u64,
+    journal_entry: Option<Entry>,
 }
 
 impl FlushPlan {
@@ -47,32 +48,6 @@ impl FlushPlan {
     /// # Errors
     /// If this or an earlier flush failed.
     pub fn run(&self) -> Result<(), DiskError> {
-        planted!(ConcurrentFlushes, return self.sync(&Files::default()));
-        planted!(FailedSyncRetried, _ = self.sync(&Files::default()));
-        match &self.active {
-            Some(active) if !self.has_files_to_sync() && self.shared.claim().is_durable() => {
-                self.sync_active(active)
-            }
-            _ => self.sync_all(),
-        }
-    }
-
-    /// Whether there is more than the active segment.
-    fn has_files_to_sync(&self) -> bool {
-        let names = self.shared.names();
-        !self.closed.is_empty() || self.epochs.is_some() || !names.are_durable(self.names)
-    }
-
-    fn sync_active(&self, active: &Segment) -> Result<(), DiskError> {
-        let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
-        let _files = dir_guard.files_to_sync();
-        let failure = self.shared.failure();
-        failure.check(&self.dir)?;
-        self.shared.sync_active(&*self.disk, active)?;
-        failure.check(&self.dir)
-    }
-
-    fn sync_all(&self) -> Result<(), DiskError> {
         let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
         let files = dir_guard.files();
         let failure = self.shared.failure();
@@ -85,6 +60,18 @@ impl FlushPlan {
             return Err(error);
         }
         failure.check(&self.dir)
+    }
+
+    /// Returns the entry whose commit can replace [`FlushPlan::run`], if any.
+    #[doc(hidden)]
+    pub fn journal_entry(&self) -> Option<&Entry> {
+        self.journal_entry.as_ref()
+    }
+
+    /// Returns whether there is more than the active segment.
+    fn has_files_to_sync(&self) -> bool {
+        let names = self.shared.names();
+        !self.closed.is_empty() || self.epochs.is_some() || !names.are_durable(self.names)
     }
 
     fn sync(&self, files: &Files) -> Result<(), DiskError> {
@@ -126,7 +113,32 @@ impl Log {
             epochs,
             end,
             truncations: self.truncations,
+            journal_entry: None,
         }
+    }
+
+    /// Like [`Log::plan_flush`], but returns `None` unless the plan has a
+    /// [`FlushPlan::journal_entry`]. The journal holds only small appends to a file that already
+    /// survives a crash.
+    #[doc(hidden)]
+    pub fn plan_journaled_flush(&mut self) -> Option<FlushPlan> {
+        let journal_entry = Some(self.shared.journal()?.entry(self.active().segment_file())?);
+        let plan = FlushPlan { journal_entry, ..self.plan_flush() };
+        planted!(NewSegmentJournaled, return Some(plan));
+        (!plan.has_files_to_sync() && self.shared.claim().is_durable()).then_some(plan)
+    }
+
+    /// Returns a function that waits until the journal has no entry of this log. Calling it without
+    /// the log's lock saves a truncation from waiting with it.
+    #[doc(hidden)]
+    pub fn journal_drain(&self) -> impl FnOnce() -> Result<(), DiskError> + use<> {
+        let shared = Arc::clone(&self.shared);
+        move || shared.drain_journal()
+    }
+
+    /// Returns whether `plan` is from this log, rather than from one that it has replaced.
+    pub fn has_planned(&self, plan: &FlushPlan) -> bool {
+        Arc::ptr_eq(&self.shared, &plan.shared)
     }
 
     /// Records that `plan` has run. Returns whether the log is durable up to its end, which it is

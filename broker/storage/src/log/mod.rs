@@ -17,7 +17,6 @@ mod read;
 mod segment;
 mod segments;
 mod shared;
-mod syncing;
 mod timestamps;
 mod truncate;
 mod walk;

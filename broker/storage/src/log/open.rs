@@ -61,7 +61,8 @@ impl Log {
         budget: HotBudget,
         now_ms: i64,
     ) -> Result<(Self, RecoveryReport), OpenError> {
-        let shared = LogShared::new(Arc::new(LogDirFailure::default()), Claim::new(Arc::default()));
+        let shared =
+            LogShared::new(Arc::new(LogDirFailure::default()), Claim::new(Arc::default()), None);
         Self::open_shared(disk, dir, config, state, (budget, shared), now_ms)
     }
 

@@ -4,7 +4,7 @@
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
 use protocol::records::BatchHeader;
@@ -12,6 +12,7 @@ use protocol::records::BatchHeader;
 use super::aborted::{AbortedIndex, AbortedTransaction};
 use super::index::{OffsetEntry, SparseIndex, TimeEntry};
 use super::walk::{Walk, WalkError};
+use crate::segment_file::SegmentFile;
 use crate::{Disk, DiskError, DiskFailure, DiskFile, OpenMode};
 
 /// No record yet: Kafka's value for "no timestamp".
@@ -48,11 +49,7 @@ pub(super) struct Indexes {
 #[derive(Debug)]
 pub(super) struct Segment {
     base_offset: i64,
-    path: PathBuf,
-    file: Arc<dyn DiskFile>,
-    /// Bytes that hold whole batches; published after the write, so that a reader never goes past
-    /// it.
-    len: AtomicU64,
+    log: Arc<SegmentFile>,
     max_timestamp: AtomicI64,
     /// Last offset of the batch with the largest timestamp.
     max_timestamp_offset: AtomicI64,
@@ -140,9 +137,7 @@ impl Segment {
         });
         Self {
             base_offset,
-            path,
-            file,
-            len: AtomicU64::new(len),
+            log: Arc::new(SegmentFile::new(file, path, len)),
             max_timestamp: AtomicI64::new(max_timestamp),
             max_timestamp_offset: AtomicI64::new(max_timestamp_offset),
             first_timestamp: AtomicI64::new(NO_TIMESTAMP),
@@ -163,15 +158,19 @@ impl Segment {
     }
 
     pub(super) fn path(&self) -> &Path {
-        &self.path
+        self.log.path()
     }
 
     pub(super) fn file(&self) -> &Arc<dyn DiskFile> {
-        &self.file
+        self.log.file()
+    }
+
+    pub(super) fn segment_file(&self) -> &Arc<SegmentFile> {
+        &self.log
     }
 
     pub(super) fn len(&self) -> u64 {
-        self.len.load(Ordering::Acquire)
+        self.log.len()
     }
 
     /// Returns the max timestamp in Unix milliseconds, or -1.
@@ -197,17 +196,17 @@ impl Segment {
         index_interval_bytes: u32,
         aborts: Option<AbortedTransaction>,
     ) -> Result<u64, DiskError> {
-        let position = self.len.load(Ordering::Relaxed);
+        let position = self.len();
         let written = self
-            .file
+            .file()
             .write_at(pieces, position)
             .and_then(|()| self.note(header, position, index_interval_bytes))
             .and_then(|()| aborts.map_or(Ok(()), |transaction| self.add_aborted(transaction)));
         if let Err(error) = written {
-            self.file.truncate(position)?;
+            self.file().truncate(position)?;
             return Err(error);
         }
-        self.len.store(position + header.size() as u64, Ordering::Release);
+        self.log.grow_to(position + header.size() as u64);
         Ok(position)
     }
 
@@ -219,12 +218,12 @@ impl Segment {
         index_interval_bytes: u32,
     ) -> Result<(), DiskError> {
         let mut position = self.len();
-        self.file.write_at(&mut [IoSlice::new(bytes)], position)?;
+        self.file().write_at(&mut [IoSlice::new(bytes)], position)?;
         for header in headers {
             self.note(header, position, index_interval_bytes)?;
             position += header.size() as u64;
         }
-        self.len.store(position, Ordering::Release);
+        self.log.grow_to(position);
         Ok(())
     }
 
@@ -262,7 +261,7 @@ impl Segment {
 
     /// Syncs the batches. Does nothing if the segment was removed.
     pub(super) fn sync(&self) -> Result<(), DiskError> {
-        match self.file.sync() {
+        match self.log.sync() {
             Err(error) if error.failure == DiskFailure::NotFound && self.is_removed() => Ok(()),
             other => other,
         }
@@ -291,7 +290,7 @@ impl Segment {
         if self.aborted(|list| list.has_file()) {
             self.set_aborted(AbortedIndex::stale(
                 disk.clone(),
-                self.path.with_extension("txnindex"),
+                self.path().with_extension("txnindex"),
             ));
         }
     }
@@ -309,7 +308,7 @@ impl Segment {
     /// Keeps the file open until it is synced. The previous process's writes may still be in
     /// writeback, whose errors reach only open descriptors.
     pub(super) fn hold_until_synced(&self) -> Result<(), DiskError> {
-        self.file.write_at(&mut [], self.len())
+        self.file().write_at(&mut [], self.len())
     }
 
     /// Rewrites the file from `start`, so that the next sync really writes it to disk.
@@ -318,11 +317,11 @@ impl Segment {
         let mut chunk = vec![0; REWRITE_CHUNK_BYTES];
         while at < end {
             let want = chunk.len().min(usize::try_from(end - at).unwrap_or(usize::MAX));
-            let read = self.file.read_at(&mut chunk[..want], at)?;
+            let read = self.file().read_at(&mut chunk[..want], at)?;
             if read == 0 {
                 break;
             }
-            self.file.write_at(&mut [IoSlice::new(&chunk[..read])], at)?;
+            self.file().write_at(&mut [IoSlice::new(&chunk[..read])], at)?;
             at += read as u64;
         }
         Ok(())
@@ -352,7 +351,7 @@ impl Segment {
         interval: u32,
         visit: &mut dyn FnMut(&BatchHeader),
     ) -> Result<Scan, DiskError> {
-        let mut walk = Walk::new(&*self.file, start, self.len());
+        let mut walk = Walk::new(&**self.file(), start, self.len());
         let mut next_offset = self.base_offset;
         loop {
             let step = walk.peek().and_then(|header| {
@@ -397,7 +396,7 @@ impl Segment {
     }
 
     pub(super) fn load_first_timestamp(&self) -> Result<(), WalkError> {
-        let mut walk = Walk::new(&*self.file, 0, self.len()).in_chunks_of(0);
+        let mut walk = Walk::new(&**self.file(), 0, self.len()).in_chunks_of(0);
         if let Some(header) = walk.peek()? {
             self.first_timestamp.store(header.max_timestamp, Ordering::Relaxed);
         }
@@ -410,9 +409,7 @@ impl Segment {
         // A batch that begins before `position` also ends there or before.
         indexes.offsets.truncate(|e| u64::from(e.position) < position)?;
         indexes.since_last = 0;
-        self.len.store(position, Ordering::Release);
-        self.file.truncate(position)?;
-        self.file.sync()
+        self.log.truncate(position)
     }
 
     /// Drops time and transaction index entries past `next_offset` after [`Segment::truncate`]. The
@@ -488,7 +485,7 @@ impl Segment {
     pub(super) fn lock_indexes(&self) -> Result<MutexGuard<'_, Indexes>, DiskError> {
         let indexes = self.indexes.lock();
         if indexes.replaced {
-            return Err(DiskError::new("open", &self.path, io::ErrorKind::NotFound.into()));
+            return Err(DiskError::new("open", self.path(), io::ErrorKind::NotFound.into()));
         }
         Ok(indexes)
     }
@@ -503,7 +500,7 @@ impl Segment {
 
     fn remove_indexes(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         INDEX_SUFFIXES.iter().try_for_each(|suffix| {
-            disk.remove(&self.path.with_extension(suffix.trim_start_matches('.')))
+            disk.remove(&self.path().with_extension(suffix.trim_start_matches('.')))
         })
     }
 
@@ -512,7 +509,7 @@ impl Segment {
     pub(super) fn remove(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         let indexes = &mut *self.indexes.lock();
         indexes.removed = true;
-        disk.remove(&self.path)?;
+        disk.remove(self.path())?;
         self.remove_indexes(disk)
     }
 }

@@ -4,15 +4,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 
-use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use planted_bugs::planted;
 
 use super::claim::Claim;
 use super::compaction::progress::Progress;
-use super::syncing::Syncs;
+use super::segment::Segment;
 use crate::dir_entries::DirEntries;
 use crate::epochs::EpochsFile;
 use crate::failure::LogDirFailure;
+use crate::journal::{self, Journal};
 use crate::{Disk, DiskError};
 
 /// No high watermark has been noted.
@@ -36,11 +37,11 @@ pub(crate) struct LogShared {
     dir_lock: RwLock<()>,
     /// Whether the directory is being removed, after which another log may reuse its name.
     released: AtomicBool,
-    files: RwLock<Files>,
+    files: Mutex<Files>,
     /// The directory's entries.
     names: DirEntries,
     claim: Claim,
-    syncs: Syncs,
+    journal: Option<Arc<journal::Handle>>,
     failure: Arc<LogDirFailure>,
 }
 
@@ -51,24 +52,23 @@ pub(super) struct DirGuard<'a> {
     _lock: RwLockReadGuard<'a, ()>,
 }
 
-/// A token for exclusive flushing or truncation. Syncs of only the active segment share it.
+/// A token for exclusive flushing or truncation.
 #[derive(Debug, Default)]
 pub(super) struct Files(());
 
 impl DirGuard<'_> {
-    /// Waits for the flushes that are under way, if any.
-    pub(super) fn files(&self) -> RwLockWriteGuard<'_, Files> {
-        self.shared.files.write()
-    }
-
-    /// Takes shared access, waiting only for an exclusive holder.
-    pub(super) fn files_to_sync(&self) -> RwLockReadGuard<'_, Files> {
-        self.shared.files.read()
+    /// Waits for the flush that is running, if any.
+    pub(super) fn files(&self) -> MutexGuard<'_, Files> {
+        self.shared.files.lock()
     }
 }
 
 impl LogShared {
-    pub(crate) fn new(failure: Arc<LogDirFailure>, claim: Claim) -> Arc<Self> {
+    pub(crate) fn new(
+        failure: Arc<LogDirFailure>,
+        claim: Claim,
+        journal: Option<Arc<Journal>>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             recovery_point: AtomicI64::new(0),
             start_offset: AtomicI64::new(0),
@@ -78,10 +78,10 @@ impl LogShared {
             epochs_written: AtomicU64::new(0),
             dir_lock: RwLock::default(),
             released: AtomicBool::new(false),
-            files: RwLock::default(),
+            files: Mutex::default(),
             names: DirEntries::default(),
             claim,
-            syncs: Syncs::default(),
+            journal: journal.map(|journal| Arc::new(journal::Handle::new(journal))),
             failure,
         })
     }
@@ -201,8 +201,21 @@ impl LogShared {
         &self.claim
     }
 
-    pub(super) fn syncs(&self) -> &Syncs {
-        &self.syncs
+    pub(super) fn journal(&self) -> Option<&Arc<journal::Handle>> {
+        self.journal.as_ref()
+    }
+
+    /// Waits until the journal has no entry of the log, so that replay cannot undo a truncation.
+    pub(super) fn drain_journal(&self) -> Result<(), DiskError> {
+        planted!(TruncatedRecordsReplayed, return Ok(()));
+        self.journal().map_or(Ok(()), |journal| journal.drain())
+    }
+
+    /// Waits until the journal has no entry of segments that compaction is about to replace.
+    pub(super) fn drain_segments(&self, segments: &[Arc<Segment>]) -> Result<(), DiskError> {
+        planted!(CompactedRecordsReplayed, return Ok(()));
+        let files = segments.iter().map(|segment| &**segment.segment_file());
+        self.journal().map_or(Ok(()), |journal| journal.drain_segments(files))
     }
 
     pub(super) fn failure(&self) -> &Arc<LogDirFailure> {
@@ -210,9 +223,12 @@ impl LogShared {
     }
 
     /// Releases the directory before it is removed or renamed, waiting for in-flight operations.
-    pub(crate) fn release_dir(&self) {
+    /// On success, the journal has no entry that replay could apply to a later log of this name.
+    pub(crate) fn release_dir(&self) -> Result<(), DiskError> {
         // Set this first, so that a running compaction stops early.
         self.released.store(true, Ordering::Release);
         drop(self.dir_lock.write());
+        planted!(RemovedLogReplayed, return Ok(()));
+        self.journal().map_or(Ok(()), |journal| journal.close())
     }
 }

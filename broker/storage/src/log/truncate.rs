@@ -78,7 +78,7 @@ impl Log {
         let shared = Arc::clone(&self.shared);
         let dir_guard = self.lock_dir_for_truncation(&shared)?;
         let files = dir_guard.files();
-        let checked = shared.failure().check(&self.dir);
+        let checked = shared.failure().check(&self.dir).and_then(|()| shared.drain_journal());
         let new = checked.and_then(|()| Segment::create(&self.disk, &self.dir, offset));
         let reset = match new {
             Err(error) if error.is_transient() => return Err(error),
@@ -153,6 +153,7 @@ impl Log {
             return Ok(());
         }
         let mut offset = offset;
+        self.shared.drain_journal()?;
         progress::lower(&*self.disk, &self.dir, &self.shared, offset)?;
         self.truncations += 1;
         self.hot.clear();

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::removal::removal_dir_name;
 use super::{Folder, LogDir, UNCLAIMED};
-use crate::log::{Claim, Log, LogConfig, LogShared, OpenError, OpenState};
+use crate::log::{Log, LogConfig, LogShared, OpenError, OpenState};
 use crate::{DiskError, DiskFailure};
 
 /// The suffix used by Kafka.
@@ -116,7 +116,7 @@ impl LogDir {
             let stored = self.topic_id(&dir)?;
             self.put_aside(&partition_dir.topic, partition_dir.partition, stored.as_deref())?;
         }
-        self.forget(std::slice::from_ref(&name));
+        self.forget(std::slice::from_ref(&name))?;
         self.checkpoint_without(std::slice::from_ref(&name))?;
         self.disk.rename(&self.future_dir(&partition_dir), &dir)?;
         self.sync_names()?;
@@ -138,7 +138,7 @@ impl LogDir {
         state: OpenState,
         now_ms: i64,
     ) -> Result<(Log, Arc<LogShared>), OpenError> {
-        let shared = LogShared::new(Arc::clone(&self.failure), Claim::new(Arc::clone(&self.names)));
+        let shared = self.new_shared();
         let shares = (self.budget.clone(), Arc::clone(&shared));
         let disk = Arc::clone(&self.disk);
         let (log, _) = Log::open_shared(disk, dir, config, state, shares, now_ms)?;

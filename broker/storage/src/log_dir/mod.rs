@@ -9,7 +9,7 @@ mod removal;
 
 use std::io::{ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use thiserror::Error;
@@ -17,6 +17,7 @@ use thiserror::Error;
 use crate::checkpoint::{CheckpointError, PartitionName};
 use crate::dir_entries::DirEntries;
 use crate::failure::LogDirFailure;
+use crate::journal::{self, Journal, JournalLimits};
 use crate::log::{
     Claim, HotBudget, Log, LogConfig, LogShared, OpenError, OpenState, RecoveryReport,
 };
@@ -56,6 +57,7 @@ pub struct LogDir {
     clean_epoch: Option<i64>,
     known: Mutex<Checkpoints>,
     failure: Arc<LogDirFailure>,
+    journal: OnceLock<Arc<Journal>>,
     /// The entries of the partition directories.
     names: Arc<DirEntries>,
     /// Serialises writers of the checkpoint files.
@@ -82,7 +84,8 @@ impl Folder {
 }
 
 impl LogDir {
-    /// Opens or creates the directory and locks it. Completes interrupted partition deletions.
+    /// Opens or creates the directory and locks it. Completes interrupted partition deletions and
+    /// replays the journal.
     ///
     /// # Errors
     /// [`LogDirError`].
@@ -99,6 +102,7 @@ impl LogDir {
                 tracing::error!("cannot remove the files of a deleted partition: {error}");
             }
         }
+        journal::replay(&*disk, path)?;
         // From here on a crash is unclean.
         disk.remove(&clean_file)?;
         disk.sync_dir(path)?;
@@ -110,6 +114,7 @@ impl LogDir {
             clean,
             clean_epoch,
             known: Mutex::new(known),
+            journal: OnceLock::new(),
             names: Arc::default(),
             writing: Mutex::new(()),
             lock,
@@ -121,6 +126,36 @@ impl LogDir {
     pub fn sharing_memory_with(mut self, other: &LogDir) -> Self {
         self.budget = other.budget.clone();
         self
+    }
+
+    /// Creates the journal, which the logs that are opened afterwards can use. Does nothing if there
+    /// is one.
+    ///
+    /// # Errors
+    /// If its files cannot be created.
+    #[doc(hidden)]
+    pub fn start_journal(&self, limits: JournalLimits) -> Result<(), DiskError> {
+        if self.journal().is_none() {
+            let (disk, failure) = (Arc::clone(&self.disk), Arc::clone(&self.failure));
+            let journal = Journal::start(disk, &self.path, failure, limits)?;
+            self.journal.get_or_init(|| Arc::new(journal));
+        }
+        Ok(())
+    }
+
+    /// Returns the journal, if it has been started.
+    #[doc(hidden)]
+    pub fn journal(&self) -> Option<&Arc<Journal>> {
+        self.journal.get()
+    }
+
+    /// Syncs the segments and empties the journal, which then accepts no entries.
+    ///
+    /// # Errors
+    /// If a disk operation fails. The next start replays the journal.
+    #[doc(hidden)]
+    pub fn close_journal(&self) -> Result<(), DiskError> {
+        self.journal().map_or(Ok(()), |journal| journal.close())
     }
 
     /// Returns the directory's path.
@@ -183,11 +218,7 @@ impl LogDir {
     ) -> Result<(Log, RecoveryReport), OpenError> {
         let dir = self.partition_dir(topic, partition);
         let name = (topic.to_owned(), partition);
-        // Stop any previous log from modifying the directory.
-        let before = self.known.lock().open.get(&name).cloned();
-        if let Some(before) = before {
-            before.release_dir();
-        }
+        self.release_log(&name)?;
         let mut exists = self.disk.exists(&dir)?;
         if exists {
             let stored = self.topic_id(&dir)?;
@@ -205,21 +236,25 @@ impl LogDir {
         } else {
             // No sync is needed: an empty directory lost in a crash is recreated from the metadata.
             // The first flush makes it durable.
-            self.forget(std::slice::from_ref(&name));
+            self.forget(std::slice::from_ref(&name))?;
             self.checkpoint_without(std::slice::from_ref(&name))?;
             self.create_partition_dir(&dir, topic_id)?;
             state.clean = self.clean;
             state.is_new = true;
         }
         let (disk, budget) = (self.disk.clone(), self.budget.clone());
-        let claim = Claim::new(Arc::clone(&self.names));
-        let shared = LogShared::new(Arc::clone(&self.failure), claim);
+        let shared = self.new_shared();
         let shares = (budget, Arc::clone(&shared));
         let opened = Log::open_shared(disk, &dir, config, state, shares, now_ms)?;
         let known = &mut *self.known.lock();
         known.opened.insert(name.clone());
         known.open.insert(name, shared);
         Ok(opened)
+    }
+
+    fn new_shared(&self) -> Arc<LogShared> {
+        let claim = Claim::new(Arc::clone(&self.names));
+        LogShared::new(Arc::clone(&self.failure), claim, self.journal().cloned())
     }
 
     /// Creates a partition directory with its topic id file.
@@ -260,6 +295,7 @@ impl LogDir {
 
     /// Releases the directory lock. No writes are allowed afterwards.
     pub fn release(&self) {
+        self.journal().inspect(|journal| journal.release());
         if let Some(raw) = self.lock.raw()
             && let Err(error) = rustix::fs::flock(&*raw, rustix::fs::FlockOperation::Unlock)
         {

@@ -60,8 +60,7 @@ impl LogDir {
         let leaving: Vec<_> =
             partition_dirs.iter().filter(|of| keep(self.has_matching_topic_id(of))).collect();
         let names: Vec<_> = leaving.iter().map(|partition_dir| partition_dir.name()).collect();
-        self.forget(&names);
-        if let Err(error) = self.try_checkpoint_without(&names) {
+        if let Err(error) = self.forget(&names).and_then(|()| self.try_checkpoint_without(&names)) {
             errors.push(error);
             return (Vec::new(), errors);
         }
@@ -137,8 +136,7 @@ impl LogDir {
     /// errors.
     pub fn put_all_aside(&self, partition_dirs: &[Folder]) -> Vec<DiskError> {
         let names: Vec<_> = partition_dirs.iter().map(Folder::name).collect();
-        self.forget(&names);
-        if let Err(error) = self.try_checkpoint_without(&names) {
+        if let Err(error) = self.forget(&names).and_then(|()| self.try_checkpoint_without(&names)) {
             return vec![error];
         }
         let renamed = partition_dirs.iter().map(|partition_dir| self.quarantine(partition_dir));
@@ -190,14 +188,20 @@ impl LogDir {
 
     /// Waits for the logs to release their directories and drops their in-memory state.
     /// [`LogDir::checkpoint_without`] updates the checkpoint files.
-    pub(super) fn forget(&self, names: &[PartitionName]) {
+    pub(super) fn forget(&self, names: &[PartitionName]) -> Result<(), DiskError> {
         for name in names {
-            let open = self.known.lock().open.remove(name);
-            if let Some(log) = open {
-                log.release_dir();
-            }
-            self.known.lock().forget(name);
+            self.release_log(name)?;
+            let known = &mut *self.known.lock();
+            known.open.remove(name);
+            known.forget(name);
         }
+        Ok(())
+    }
+
+    /// Stops the partition's open log, if any, from modifying its directory.
+    pub(super) fn release_log(&self, name: &PartitionName) -> Result<(), DiskError> {
+        let open = self.known.lock().open.get(name).cloned();
+        open.map_or(Ok(()), |log| log.release_dir())
     }
 
     /// Drops checkpoint entries for which `is_here` is false, left by a crash or an older version.
@@ -209,7 +213,7 @@ impl LogDir {
         let mut others = self.known.lock().listed_partitions();
         others.retain(|(topic, partition)| !is_here(topic, *partition));
         let others: Vec<_> = others.into_iter().collect();
-        self.forget(&others);
+        self.forget(&others)?;
         self.try_checkpoint_without(&others)
     }
 

@@ -7,6 +7,7 @@ mod descriptors;
 mod failure;
 mod first_record;
 mod flush;
+mod journal;
 mod late_errors;
 mod log;
 mod log_dir;

@@ -56,7 +56,6 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             LostMetadataAccepted,
             CopyMistakenForOriginal,
             FailedSyncRetried,
-            ConcurrentFlushes,
             LostLogRecreated,
             UnreadableLogReplaced,
             SnapshotsNotServed,

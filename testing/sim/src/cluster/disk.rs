@@ -146,6 +146,10 @@ impl DiskFile for ProcessFile {
         self.disk.sync(|| self.file.sync())
     }
 
+    fn sync_file_system(&self, files: &[&dyn DiskFile]) -> Result<bool, DiskError> {
+        self.disk.sync(|| self.file.sync_file_system(files).map(drop)).map(|()| true)
+    }
+
     fn truncate(&self, len: u64) -> Result<(), DiskError> {
         self.disk.call().and_then(|_| self.file.truncate(len))
     }

@@ -190,6 +190,7 @@ impl World {
         process.set_local(Environment {
             disk: Arc::new(ProcessDisk { disk, controls: Arc::clone(&machine.controls) }),
             observer: Box::new(Observer { world: Rc::clone(self), machine: id }),
+            journal_limits: crate::journal_limits(&mut fastrand::Rng::new()),
             metadata_limits: Limits {
                 compact_from_bytes: snapshot_bytes,
                 keep_bytes: snapshot_bytes / 3,

@@ -11,10 +11,11 @@
 //! - `read_committed` consumers see exactly the committed records up to the first open transaction;
 //! - appends resume at the log end offset.
 //!
-//! The run then tests a compacted log: see [`compacted`].
+//! The run then tests a compacted log: see [`compacted`]. [`journal`] is a separate scenario.
 
 mod check;
 pub mod compacted;
+pub mod journal;
 mod producers;
 mod steps;
 mod transactions;
@@ -50,6 +51,8 @@ pub struct Report {
     pub interruptions: u32,
     /// Groups of segments that were compacted.
     pub compactions: u32,
+    /// Flushes that the journal has committed.
+    pub journaled_flushes: u32,
 }
 
 const TOPIC: &str = "t";

@@ -40,6 +40,29 @@ fn flushed_records_survive_crashes() {
 }
 
 #[test]
+fn journaled_records_survive_crashes() {
+    let (mut journaled, mut interruptions, mut compactions, mut deletions) = (0, 0, 0, 0);
+    for seed in 0..SEEDS {
+        let report = log_crash::journal::run(seed, STEPS, None)
+            .unwrap_or_else(|violation| panic!("{violation}"));
+        journaled += report.journaled_flushes;
+        interruptions += report.interruptions;
+        compactions += report.compactions;
+        deletions += report.deletions;
+    }
+    assert!(journaled > 5_000 && interruptions > 1_000, "{journaled} and {interruptions}");
+    assert!(compactions > 100 && deletions > 100, "{compactions} and {deletions}");
+}
+
+#[test]
+fn detects_planted_journal_bugs() {
+    let is_missed = |bug: &&bugs::Bug| {
+        found(|seed| log_crash::journal::run(seed, STEPS, Some(**bug)).is_err()).is_none()
+    };
+    assert_eq!(bugs::JOURNAL.iter().filter(is_missed).collect::<Vec<_>>(), [] as [&bugs::Bug; 0]);
+}
+
+#[test]
 fn acknowledged_metadata_survives_crashes() {
     let (mut compactions, mut failures) = (0, 0);
     for seed in 0..SEEDS {

@@ -231,6 +231,7 @@ impl Log {
     /// Swaps the files and returns the new segment.
     fn swap_in(&self, compacted: &Compacted) -> Result<Segment, OpenError> {
         let Compacted { old, end, progress: reached, .. } = compacted;
+        self.shared.drain_segments(old)?;
         // Persist this first, since a key's older records may be gone after a crash.
         let superseding = Progress { to: 0, ..*reached };
         progress::raise(&*self.disk, &self.dir, &self.shared, superseding)?;

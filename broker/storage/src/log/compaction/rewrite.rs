@@ -117,6 +117,10 @@ impl Compaction {
             // Free the space in case the disk is full.
             swap::remove_work_dir(&*self.disk, &self.dir)?;
         }
+        if let Ok(Some(compacted)) = &written {
+            // Otherwise the swap would wait for this with the log's lock.
+            shared.drain_segments(&compacted.old)?;
+        }
         written
     }
 

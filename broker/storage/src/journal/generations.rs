@@ -1,0 +1,122 @@
+//! Decides which generation receives a commit and which is checkpointed next. Does no I/O.
+
+use super::limits::JournalLimits;
+
+/// The generations with entries: the active one, and possibly its predecessor. `S` is a segment.
+#[derive(Debug)]
+pub(super) struct Generations<S> {
+    limits: JournalLimits,
+    /// The number of the active generation, from 1.
+    active: u64,
+    bytes: u64,
+    segments: Vec<S>,
+    /// The segments of the previous generation, until its checkpoint has finished.
+    sealed: Option<Vec<S>>,
+}
+
+impl<S: Clone> Generations<S> {
+    pub(super) fn new(limits: JournalLimits) -> Self {
+        Self { limits, active: 1, bytes: 0, segments: Vec::new(), sealed: None }
+    }
+
+    pub(super) fn active(&self) -> u64 {
+        self.active
+    }
+
+    pub(super) fn sealed(&self) -> Option<u64> {
+        self.sealed.as_ref().map(|_| self.active - 1)
+    }
+
+    /// Returns the last generation that has or had entries, or 0.
+    pub(super) fn last_used(&self) -> u64 {
+        self.active - u64::from(self.segments.is_empty())
+    }
+
+    /// Returns whether the active generation must accept no further entry.
+    pub(super) fn is_full(&self) -> bool {
+        !self.segments.is_empty()
+            && (self.bytes >= self.limits.generation_bytes
+                || self.segments.len() >= self.limits.generation_segments)
+    }
+
+    pub(super) fn add_segment(&mut self, segment: S) {
+        self.segments.push(segment);
+    }
+
+    pub(super) fn add_bytes(&mut self, bytes: u64) {
+        self.bytes += bytes;
+    }
+
+    /// Starts the next generation if the active one is full and the other file is free.
+    pub(super) fn rotate_if_full(&mut self) {
+        if self.is_full() {
+            self.seal();
+        }
+    }
+
+    fn seal(&mut self) {
+        if self.sealed.is_none() {
+            self.sealed = Some(std::mem::take(&mut self.segments));
+            self.active += 1;
+            self.bytes = 0;
+        }
+    }
+
+    /// Returns the oldest generation and its segments. It receives no further entries.
+    pub(super) fn begin_checkpoint(&mut self) -> (u64, Vec<S>) {
+        self.seal();
+        (self.active - 1, self.sealed.clone().unwrap_or_default())
+    }
+
+    /// Frees the file of the sealed generation.
+    pub(super) fn end_checkpoint(&mut self) {
+        self.sealed = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn generations() -> Generations<char> {
+        let defaults = JournalLimits::default();
+        Generations::new(JournalLimits { generation_bytes: 10, generation_segments: 3, ..defaults })
+    }
+
+    fn commit(generations: &mut Generations<char>, segment: char, bytes: u64) {
+        generations.add_segment(segment);
+        generations.add_bytes(bytes);
+        generations.rotate_if_full();
+    }
+
+    #[test]
+    fn stays_full_until_the_previous_generation_is_checkpointed() {
+        let mut generations = generations();
+        commit(&mut generations, 'a', 10);
+        assert_eq!((generations.sealed(), generations.is_full()), (Some(1), false));
+        commit(&mut generations, 'b', 10);
+        assert_eq!(generations.begin_checkpoint(), (1, vec!['a']));
+        generations.rotate_if_full();
+        assert_eq!((generations.active(), generations.is_full()), (2, true));
+        generations.end_checkpoint();
+        generations.rotate_if_full();
+        assert_eq!((generations.sealed(), generations.is_full()), (Some(2), false));
+    }
+
+    #[test]
+    fn rotates_at_the_segment_limit() {
+        let mut generations = generations();
+        "abcd".chars().for_each(|segment| commit(&mut generations, segment, 1));
+        assert_eq!(generations.begin_checkpoint(), (1, vec!['a', 'b', 'c']));
+    }
+
+    #[test]
+    fn checkpoint_ends_a_partial_generation() {
+        let mut generations = generations();
+        assert_eq!(generations.last_used(), 0);
+        commit(&mut generations, 'a', 1);
+        assert_eq!(generations.last_used(), 1);
+        assert_eq!(generations.begin_checkpoint(), (1, vec!['a']));
+        assert_eq!((generations.active(), generations.last_used()), (2, 1));
+    }
+}

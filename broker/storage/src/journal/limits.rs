@@ -1,0 +1,50 @@
+//! The sizes that govern the journal. None is a user setting.
+
+use super::format::BLOCK_BYTES;
+use crate::DiskFile;
+
+/// A file may use this fraction of a small volume.
+const VOLUME_DIVISOR: u64 = 64;
+/// A file grows in this many steps, so that most commits change no file system metadata.
+const GROWTH_STEPS: u64 = 256;
+
+/// The limits of a journal. Tests and simulations lower them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct JournalLimits {
+    /// A generation ends at this size. Twice as much is replayed after a crash.
+    pub generation_bytes: u64,
+    /// A generation ends when it covers this many segments, which stay open until its checkpoint.
+    pub generation_segments: usize,
+    /// For a larger append, syncing its segment is cheaper than writing it twice.
+    pub max_entry_bytes: u64,
+    /// A checkpoint of at least this many segments syncs their whole file system, if possible.
+    pub min_segments_for_syncfs: usize,
+}
+
+impl Default for JournalLimits {
+    fn default() -> Self {
+        Self {
+            generation_bytes: 64 << 20,
+            generation_segments: 8_192,
+            max_entry_bytes: 128 << 10,
+            min_segments_for_syncfs: 64,
+        }
+    }
+}
+
+impl JournalLimits {
+    /// Limits the journal to a small part of the volume that holds `file`.
+    pub(super) fn fit_to_volume(self, file: &dyn DiskFile) -> Self {
+        let volume = file.raw().and_then(|file| rustix::fs::fstatvfs(&*file).ok());
+        let volume_bytes = volume.map(|volume| volume.f_blocks.saturating_mul(volume.f_frsize));
+        // Some file systems report no size.
+        let share =
+            volume_bytes.filter(|bytes| *bytes > 0).map_or(u64::MAX, |b| b / VOLUME_DIVISOR);
+        Self { generation_bytes: self.generation_bytes.min(share), ..self }
+    }
+
+    pub(super) fn growth_bytes(&self) -> u64 {
+        (self.generation_bytes / GROWTH_STEPS).max(1).next_multiple_of(BLOCK_BYTES as u64)
+    }
+}

@@ -1,0 +1,156 @@
+//! Builds commits from entries, and writes them to the file of the active generation.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use planted_bugs::planted;
+
+use super::file::JournalFile;
+use super::format::CommitBuffer;
+use super::generations::Generations;
+use super::handle::Entry;
+use super::limits::JournalLimits;
+use super::{Journal, mark};
+use crate::segment_file::SegmentFile;
+use crate::{Disk, DiskError, DiskFile};
+
+#[derive(Debug)]
+pub(super) struct Writer {
+    pub(super) generations: Generations<Arc<SegmentFile>>,
+    disk: Arc<dyn Disk>,
+    dir: PathBuf,
+    files: [JournalFile; 2],
+    buffer: CommitBuffer,
+    /// The number of commits so far.
+    sequence: u64,
+    is_marked: bool,
+    accepts_commits: bool,
+    is_released: bool,
+}
+
+/// The result of one attempt to commit.
+pub(super) enum Progress {
+    /// Whether each of the first entries is now durable.
+    Committed(Vec<bool>),
+    /// Nothing fits until this generation is checkpointed.
+    Full { sealed: u64 },
+}
+
+impl Writer {
+    pub(super) fn new(
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+        files: [Arc<dyn DiskFile>; 2],
+        limits: JournalLimits,
+    ) -> Self {
+        Self {
+            generations: Generations::new(limits),
+            disk,
+            dir: dir.to_owned(),
+            files: files.map(|file| JournalFile::new(file, limits.growth_bytes())),
+            buffer: CommitBuffer::default(),
+            sequence: 0,
+            is_marked: false,
+            accepts_commits: true,
+            is_released: false,
+        }
+    }
+
+    /// Writes one commit with as many of `entries` as fit.
+    pub(super) fn commit(
+        &mut self,
+        journal: &Journal,
+        entries: &[&Entry],
+    ) -> Result<Progress, DiskError> {
+        if !self.accepts_commits {
+            return Ok(Progress::Committed(vec![false; entries.len()]));
+        }
+        self.generations.rotate_if_full();
+        if let Some(sealed) = self.generations.sealed().filter(|_| self.generations.is_full()) {
+            return Ok(Progress::Full { sealed });
+        }
+        self.buffer.clear();
+        let mut staged = Vec::with_capacity(entries.len());
+        for entry in entries {
+            staged.push(entry.is_for(journal) && self.stage(entry));
+            if self.buffer.is_full() || self.generations.is_full() {
+                break;
+            }
+        }
+        if !self.buffer.is_empty() {
+            self.set_mark()?;
+            let file = &mut self.files[file_index(self.generations.active())];
+            file.append(&mut self.buffer, self.sequence + 1)?;
+            self.sequence += 1;
+            self.generations.add_bytes(self.buffer.padded_size() as u64);
+        }
+        for (entry, _) in entries.iter().zip(&staged).filter(|(_, is_staged)| **is_staged) {
+            entry.segment.mark_durable(entry.end);
+        }
+        self.generations.rotate_if_full();
+        Ok(Progress::Committed(staged))
+    }
+
+    fn set_mark(&mut self) -> Result<(), DiskError> {
+        planted!(JournalUnmarked, return Ok(()));
+        if !self.is_marked {
+            mark::set(&*self.disk, &self.dir)?;
+            self.is_marked = true;
+        }
+        Ok(())
+    }
+
+    /// Copies the bytes that `entry` lacks into the buffer. Returns `false` to decline the entry.
+    fn stage(&mut self, entry: &Entry) -> bool {
+        let segment = &entry.segment;
+        let Some(is_first) = entry.assign(self.generations.active()) else { return false };
+        if is_first {
+            self.generations.add_segment(Arc::clone(segment));
+        }
+        let start = segment.durable_len();
+        // Bytes that left the page cache have been written back, and only a sync of the segment
+        // reports whether that succeeded. A slow read would also delay all other logs.
+        let read = |out: &mut [u8]| {
+            segment.file().read_cached_at(out, start).is_ok_and(|read| read == Some(out.len()))
+        };
+        start >= entry.end
+            || self.buffer.push(segment.relative_path(), start, (entry.end - start) as usize, read)
+    }
+
+    /// Discards the sealed `generation`, whose segments have been synced.
+    pub(super) fn discard(&mut self, generation: u64) -> Result<(), DiskError> {
+        self.check_not_released()?;
+        self.files[file_index(generation)].discard()?;
+        self.generations.end_checkpoint();
+        Ok(())
+    }
+
+    /// Empties both files and clears the mark.
+    pub(super) fn clear(&mut self) -> Result<(), DiskError> {
+        self.check_not_released()?;
+        self.files.iter_mut().try_for_each(JournalFile::truncate)?;
+        mark::clear(&*self.disk, &self.dir)
+    }
+
+    pub(super) fn stop_commits(&mut self) {
+        self.accepts_commits = false;
+    }
+
+    pub(super) fn release(&mut self) {
+        self.stop_commits();
+        self.is_released = true;
+    }
+
+    fn check_not_released(&self) -> Result<(), DiskError> {
+        if self.is_released {
+            let source = io::Error::other("the log directory has been released");
+            return Err(DiskError::new("checkpoint the journal of", &self.dir, source));
+        }
+        Ok(())
+    }
+}
+
+fn file_index(generation: u64) -> usize {
+    (generation % 2) as usize
+}

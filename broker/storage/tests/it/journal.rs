@@ -1,0 +1,217 @@
+//! The journal on a real file system. `sim::log_crash::journal` covers crashes at every step.
+
+use std::fs;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+use storage::journal::{FILE_NAMES, JournalLimits};
+use storage::testing::{Call, HookedDisk, is_log};
+use storage::{BoundedDisk, Disk, Log, LogConfig, LogDir, OsDisk};
+use tempfile::TempDir;
+
+use crate::support::batch;
+
+const BLOCK: u64 = 4096;
+const META: &str = "version=1\n";
+/// The file of the first generation.
+const FIRST_FILE: &str = FILE_NAMES[1];
+
+struct Fixture {
+    root: TempDir,
+    dir: LogDir,
+    logs: Vec<Log>,
+    /// The size of each segment when it was last synced.
+    synced_len: u64,
+}
+
+fn open_log(dir: &LogDir, partition: i32) -> Log {
+    dir.open_log("t", partition, "id", LogConfig::default(), 0).unwrap().0
+}
+
+fn append(log: &mut Log, value: &str) {
+    log.append(&batch(&[value], 0), 0, None, 0).unwrap();
+}
+
+fn segment(root: &Path, partition: usize) -> PathBuf {
+    root.join(format!("t-{partition}/00000000000000000000.log"))
+}
+
+impl Fixture {
+    /// Creates logs with one synced record each.
+    fn new(disk: Arc<dyn Disk>, partitions: i32, limits: JournalLimits) -> Self {
+        let root = tempfile::tempdir().unwrap();
+        fs::write(root.path().join("meta.properties"), META).unwrap();
+        let dir = LogDir::open(disk, root.path()).unwrap();
+        dir.start_journal(limits).unwrap();
+        let mut logs: Vec<_> = (0..partitions).map(|index| open_log(&dir, index)).collect();
+        for log in &mut logs {
+            append(log, "first");
+            assert!(log.plan_journaled_flush().is_none(), "the file may not survive a crash yet");
+            log.flush().unwrap();
+        }
+        Self { synced_len: logs[0].size(), root, dir, logs }
+    }
+
+    fn with_commits(count: usize, limits: JournalLimits) -> Self {
+        let mut fixture = Self::new(Arc::new(OsDisk), 1, limits);
+        (0..count).for_each(|_| assert!(fixture.commit()));
+        fixture
+    }
+
+    /// Appends a record to each log. Returns whether the journal has committed them all.
+    fn commit(&mut self) -> bool {
+        self.logs.iter_mut().for_each(|log| append(log, "value"));
+        let plans = self.logs.iter_mut().map(|log| log.plan_journaled_flush().unwrap());
+        let plans: Vec<_> = plans.collect();
+        let entries: Vec<_> = plans.iter().map(|plan| plan.journal_entry().unwrap()).collect();
+        !self.dir.journal().unwrap().commit(&entries).contains(&false)
+    }
+
+    fn meta(&self) -> String {
+        fs::read_to_string(self.root.path().join("meta.properties")).unwrap()
+    }
+
+    fn damage(&self, name: &str, position: u64) {
+        let file = fs::File::options().write(true).open(self.root.path().join(name)).unwrap();
+        file.write_all_at(b"damage", position).unwrap();
+    }
+
+    /// Drops all unsynced bytes of the segments, and returns the log ends after a restart.
+    fn lose_power(&self) -> Result<Vec<i64>, String> {
+        self.dir.release();
+        for partition in 0..self.logs.len() {
+            let file = fs::File::options().write(true).open(segment(self.root.path(), partition));
+            file.unwrap().set_len(self.synced_len).unwrap();
+        }
+        let dir = LogDir::open(Arc::new(OsDisk), self.root.path()).map_err(|e| e.to_string())?;
+        Ok((0..self.logs.len() as i32).map(|index| open_log(&dir, index).end_offset()).collect())
+    }
+}
+
+fn limits(change: impl FnOnce(&mut JournalLimits)) -> JournalLimits {
+    let mut limits = JournalLimits::default();
+    change(&mut limits);
+    limits
+}
+
+#[test]
+fn one_sync_makes_many_logs_durable() {
+    let syncs = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&syncs);
+    let disk = HookedDisk::new(move |call, _| {
+        counted.fetch_add(usize::from(call == Call::Sync), Ordering::SeqCst);
+        Ok(())
+    });
+    let mut fixture = Fixture::new(disk, 20, JournalLimits::default());
+    assert!(fixture.commit());
+    syncs.store(0, Ordering::SeqCst);
+    assert!(fixture.commit());
+    assert_eq!(syncs.load(Ordering::SeqCst), 1);
+    assert_eq!(fixture.lose_power(), Ok(vec![3; 20]));
+}
+
+#[test]
+fn large_append_bypasses_the_journal() {
+    let mut fixture = Fixture::with_commits(1, limits(|limits| limits.max_entry_bytes = 500));
+    append(&mut fixture.logs[0], &"x".repeat(500));
+    assert!(fixture.logs[0].plan_journaled_flush().is_none());
+    fixture.logs[0].flush().unwrap();
+    assert!(fixture.commit());
+}
+
+#[test]
+fn drops_a_torn_last_commit() {
+    let fixture = Fixture::with_commits(3, JournalLimits::default());
+    fixture.damage(FIRST_FILE, 3 * BLOCK + 50);
+    assert_eq!(fixture.lose_power(), Ok(vec![3]));
+}
+
+#[test]
+fn rejects_corruption_before_the_last_commit() {
+    for (position, reason) in
+        [(0, "first block"), (2 * BLOCK, "byte 8192"), (2 * BLOCK + 50, "byte 8192")]
+    {
+        let fixture = Fixture::with_commits(3, JournalLimits::default());
+        fixture.damage(FIRST_FILE, position);
+        for _ in 0..2 {
+            let error = fixture.lose_power().unwrap_err();
+            assert!(error.contains(FIRST_FILE) && error.contains(reason), "{error}");
+        }
+    }
+}
+
+#[test]
+fn rejects_corruption_at_the_end_of_the_older_file() {
+    let two_commits = limits(|limits| limits.generation_bytes = 2 * BLOCK);
+    assert_eq!(Fixture::with_commits(3, two_commits).lose_power(), Ok(vec![4]));
+    let fixture = Fixture::with_commits(3, two_commits);
+    fixture.damage(FIRST_FILE, 2 * BLOCK + 50);
+    let error = fixture.lose_power().unwrap_err();
+    assert!(error.contains("the other file continues it"), "{error}");
+}
+
+#[test]
+fn rejects_a_missing_file_unless_it_is_recreated_empty() {
+    let fixture = Fixture::with_commits(1, JournalLimits::default());
+    let path = fixture.root.path().join(FIRST_FILE);
+    fs::remove_file(&path).unwrap();
+    assert!(fixture.lose_power().unwrap_err().contains("the file is missing"));
+    fs::write(path, "").unwrap();
+    assert_eq!(fixture.lose_power(), Ok(vec![1]));
+}
+
+#[test]
+fn directory_has_version_3_only_while_the_journal_has_entries() {
+    let version =
+        |meta: String| meta.lines().find(|line| line.starts_with("version")).map(String::from);
+    let mut fixture = Fixture::with_commits(0, JournalLimits::default());
+    assert_eq!(fixture.meta(), META);
+    assert!(fixture.commit());
+    assert_eq!(version(fixture.meta()).unwrap(), "version=3");
+    fixture.lose_power().unwrap();
+    assert_eq!(fixture.meta(), META);
+
+    let mut fixture = Fixture::with_commits(1, JournalLimits::default());
+    fixture.dir.close_journal().unwrap();
+    assert!(!fixture.commit());
+    assert_eq!(fixture.meta(), META);
+    assert_eq!(fs::metadata(fixture.root.path().join(FIRST_FILE)).unwrap().len(), 0);
+}
+
+#[test]
+fn full_journal_reuses_its_files_and_closes_its_segments() {
+    for min_segments_for_syncfs in [1, usize::MAX] {
+        let disk = BoundedDisk::new(Arc::new(OsDisk), 4);
+        let limits = limits(|limits| {
+            limits.generation_bytes = 2 * BLOCK;
+            limits.min_segments_for_syncfs = min_segments_for_syncfs;
+        });
+        let mut fixture = Fixture::new(Arc::new(disk.clone()), 12, limits);
+        (0..7).for_each(|_| assert!(fixture.commit()));
+        for name in FILE_NAMES {
+            assert_eq!(fs::metadata(fixture.root.path().join(name)).unwrap().len(), 3 * BLOCK);
+        }
+        fixture.dir.journal().unwrap().checkpoint().unwrap();
+        assert!(disk.open_count() <= 6, "{} files are open", disk.open_count());
+    }
+}
+
+/// Linux reports the error only once, so the checkpoint's own sync would succeed.
+#[test]
+fn keeps_entries_whose_segment_failed_to_sync() {
+    let fails = Arc::new(AtomicBool::new(false));
+    let armed = Arc::clone(&fails);
+    let disk = HookedDisk::new(move |call, path| {
+        let fails = call == Call::Sync && is_log(path) && armed.swap(false, Ordering::SeqCst);
+        if fails { Err(std::io::Error::from_raw_os_error(5)) } else { Ok(()) }
+    });
+    let mut fixture = Fixture::new(disk, 1, JournalLimits::default());
+    assert!(fixture.commit());
+    fails.store(true, Ordering::SeqCst);
+    fixture.logs[0].flush().unwrap_err();
+    fixture.dir.journal().unwrap().checkpoint().unwrap_err();
+    fixture.dir.remove_log("t", 0, "id").unwrap_err();
+    assert_eq!(fixture.lose_power(), Ok(vec![2]));
+}
