@@ -58,16 +58,16 @@ impl<'de> Visitor<'de> for ConfigVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut all = BTreeMap::new();
+        let mut entries = BTreeMap::new();
         while let Some((key, value)) = map.next_entry::<String, Option<ConfigValue>>()? {
             // Treat null as unset.
             let Some(value) = value else { continue };
-            if all.len() == MAX_KEYS {
+            if entries.len() == MAX_KEYS {
                 return Err(A::Error::custom(format!("more than {MAX_KEYS} configuration keys")));
             }
-            all.insert(key, value.0);
+            entries.insert(key, value.0);
         }
-        Ok(all)
+        Ok(entries)
     }
 }
 

@@ -30,7 +30,7 @@ pub fn file_name(crd: &CustomResourceDefinition) -> String {
 /// If serialization fails, which does not happen for this crate's CRDs.
 pub fn yaml(crd: &CustomResourceDefinition) -> Result<String, RenderError> {
     let mut value = serde_json::to_value(crd)?;
-    whole_numbers(&mut value);
+    convert_whole_floats(&mut value);
     let body = serde_saphyr::to_string(&value)?;
     Ok(format!("{HEADER}{body}"))
 }
@@ -44,7 +44,7 @@ pub fn files() -> Result<Vec<(String, String)>, RenderError> {
 }
 
 /// Converts whole float bounds to integers, since the API server returns `1.0` as `1`.
-fn whole_numbers(value: &mut Value) {
+fn convert_whole_floats(value: &mut Value) {
     match value {
         Value::Number(number) => {
             let whole =
@@ -53,8 +53,8 @@ fn whole_numbers(value: &mut Value) {
                 *value = Value::from(f as i64);
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(whole_numbers),
-        Value::Object(fields) => fields.values_mut().for_each(whole_numbers),
+        Value::Array(items) => items.iter_mut().for_each(convert_whole_floats),
+        Value::Object(fields) => fields.values_mut().for_each(convert_whole_floats),
         Value::Null | Value::Bool(_) | Value::String(_) => {}
     }
 }

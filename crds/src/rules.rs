@@ -7,22 +7,22 @@ use kube::core::Rule;
 /// The condition of [`workload_name`].
 pub(crate) const IS_WORKLOAD_NAME: &str = "self.metadata.name.find('^[a-z][a-z0-9-]*$') != ''";
 
-/// Makes a field immutable once the status has the field `made`, which shows that the underlying
+/// Makes a field immutable once the status has `status_field`, which shows that the underlying
 /// resource exists. `rule` compares the whole objects `self` and `oldSelf`.
-pub(crate) fn fixed(made: &str, path: &str, rule: &str, message: &str) -> Rule {
-    let text = format!("!has(oldSelf.status) || !has(oldSelf.status.{made}) || ({rule})");
+pub(crate) fn fixed(status_field: &str, path: &str, rule: &str, message: &str) -> Rule {
+    let text = format!("!has(oldSelf.status) || !has(oldSelf.status.{status_field}) || ({rule})");
     Rule::new(text).message(message).field_path(format!(".spec.{path}"))
 }
 
 /// [`fixed`] for a reference to another object.
-pub(crate) fn fixed_ref(made: &str, field: &str, message: &str) -> Rule {
+pub(crate) fn fixed_ref(status_field: &str, field: &str, message: &str) -> Rule {
     let rule = format!("self.spec.{field}.name == oldSelf.spec.{field}.name");
-    fixed(made, field, &rule, message)
+    fixed(status_field, field, &rule, message)
 }
 
 /// [`fixed`] for an optional string.
-pub(crate) fn fixed_text(made: &str, field: &str, message: &str) -> Rule {
-    fixed(made, field, &same_text(field), message)
+pub(crate) fn fixed_text(status_field: &str, field: &str, message: &str) -> Rule {
+    fixed(status_field, field, &same_text(field), message)
 }
 
 /// Returns a CEL expression that checks that an optional spec string is unchanged.

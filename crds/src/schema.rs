@@ -15,9 +15,9 @@ use serde_json::{Map, Value, json};
 const FORMATS: &[&str] = &["int32", "int64", "double", "float", "date-time", "byte"];
 
 /// Normalizes every version's schema and adds a default status condition with the message
-/// `waiting`.
+/// `message`.
 #[must_use]
-pub fn canonical(mut crd: CustomResourceDefinition, waiting: &str) -> CustomResourceDefinition {
+pub fn canonical(mut crd: CustomResourceDefinition, message: &str) -> CustomResourceDefinition {
     let names = &mut crd.spec.names;
     names.list_kind = Some(format!("{}List", names.kind));
     crd.spec.conversion =
@@ -27,18 +27,18 @@ pub fn canonical(mut crd: CustomResourceDefinition, waiting: &str) -> CustomReso
         else {
             continue;
         };
-        *schema = canonical_schema(schema, waiting);
+        *schema = canonical_schema(schema, message);
     }
     crd
 }
 
-fn canonical_schema(schema: &JSONSchemaProps, waiting: &str) -> JSONSchemaProps {
+fn canonical_schema(schema: &JSONSchemaProps, message: &str) -> JSONSchemaProps {
     let Ok(mut value) = serde_json::to_value(schema) else { return schema.clone() };
     clean(&mut value);
     if let Some(status) = value.pointer_mut("/properties/status").and_then(Value::as_object_mut) {
         status
             .insert("description".to_owned(), json!("Most recently observed state of the object."));
-        status.insert("default".to_owned(), first_status(waiting));
+        status.insert("default".to_owned(), initial_status(message));
     }
     if let Some(spec) = value.pointer_mut("/properties/spec").and_then(Value::as_object_mut) {
         spec.entry("description").or_insert_with(|| json!("Desired state of the object."));
@@ -47,12 +47,12 @@ fn canonical_schema(schema: &JSONSchemaProps, waiting: &str) -> JSONSchemaProps 
 }
 
 /// Defaults to `Ready=Unknown`, so that tools do not treat an unreconciled object as healthy.
-fn first_status(waiting: &str) -> Value {
+fn initial_status(message: &str) -> Value {
     json!({"conditions": [{
         "type": "Ready",
         "status": "Unknown",
         "reason": "NotReconciled",
-        "message": waiting,
+        "message": message,
         "lastTransitionTime": "1970-01-01T00:00:00Z",
     }]})
 }
@@ -100,9 +100,9 @@ fn unwrap_lines(text: &str) -> String {
 pub(crate) fn add_fields<T: JsonSchema>(status: &mut Schema) {
     let settings = SchemaSettings::openapi3().with(|settings| settings.inline_subschemas = true);
     let mut added = settings.into_generator().into_root_schema_for::<T>();
-    if let (Some(Value::Object(fields)), Some(Value::Object(more))) =
+    if let (Some(Value::Object(fields)), Some(Value::Object(added_fields))) =
         (status.get_mut("properties"), added.remove("properties"))
     {
-        fields.extend(more);
+        fields.extend(added_fields);
     }
 }

@@ -67,22 +67,22 @@ pub fn decode(mut content: Vec<u8>) -> Result<String, PropertiesError> {
 /// Joins continuation lines. Returns each with its first line number.
 fn logical_lines(text: &str) -> Vec<(usize, String)> {
     let mut lines = Vec::new();
-    let mut open: Option<(usize, String)> = None;
+    let mut pending: Option<(usize, String)> = None;
     for (number, line) in (1..).zip(text.replace("\r\n", "\n").split(['\n', '\r'])) {
         let line = line.trim_start_matches(WHITESPACE);
-        if open.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
+        if pending.is_none() && (line.is_empty() || line.starts_with(['#', '!'])) {
             continue;
         }
-        let (first, mut whole) = open.take().unwrap_or((number, String::new()));
+        let (first, mut joined) = pending.take().unwrap_or((number, String::new()));
         if is_continued(line) {
-            whole.push_str(&line[..line.len() - 1]);
-            open = Some((first, whole));
+            joined.push_str(&line[..line.len() - 1]);
+            pending = Some((first, joined));
         } else {
-            whole.push_str(line);
-            lines.push((first, whole));
+            joined.push_str(line);
+            lines.push((first, joined));
         }
     }
-    lines.extend(open);
+    lines.extend(pending);
     lines
 }
 
@@ -91,13 +91,13 @@ fn is_continued(line: &str) -> bool {
 }
 
 fn parse_entry(line: &str) -> Option<(String, String)> {
-    let mut escaped = false;
+    let mut is_escaped = false;
     let end = line
         .char_indices()
         .find(|(_, c)| {
-            let ends = !escaped && (matches!(c, '=' | ':') || WHITESPACE.contains(c));
-            escaped = !escaped && *c == '\\';
-            ends
+            let is_separator = !is_escaped && (matches!(c, '=' | ':') || WHITESPACE.contains(c));
+            is_escaped = !is_escaped && *c == '\\';
+            is_separator
         })
         .map_or(line.len(), |(index, _)| index);
     let rest = line[end..].trim_start_matches(WHITESPACE);

@@ -31,10 +31,10 @@ const SECRET_SUFFIXES: [&str; 21] = [
 
 /// Returns whether the key name indicates a secret.
 pub fn is_secret_key(name: &str) -> bool {
-    let words: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
-    let words = words.to_ascii_lowercase();
-    let singular = words.trim_end_matches('s');
-    SECRET_SUFFIXES.iter().any(|ending| singular.ends_with(ending))
+    let normalized: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
+    let normalized = normalized.to_ascii_lowercase();
+    let singular = normalized.trim_end_matches('s');
+    SECRET_SUFFIXES.iter().any(|suffix| singular.ends_with(suffix))
 }
 
 /// Returns the passwords in a URL or a list of HTTP headers: `https://me:PASSWORD@host`,
@@ -46,7 +46,7 @@ pub fn passwords_in(value: &str) -> Vec<&str> {
         user.split_once(':').map(|(_, password)| password)
     });
     let is_url = value.contains("://") || value.starts_with("jdbc:");
-    let parameters = value.split(['?', '&', ';']).filter_map(|one| one.split_once('='));
+    let parameters = value.split(['?', '&', ';']).filter_map(|parameter| parameter.split_once('='));
     let in_parameters = parameters.filter(|(name, _)| is_url && is_secret_key(name));
     let passwords = in_authority.chain(in_parameters.map(|(_, password)| password));
     let in_headers = value.split([',', '|', '\n']).filter_map(header_credentials);

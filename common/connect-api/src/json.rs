@@ -56,8 +56,8 @@ impl Encoder {
             Value::Int64(number) => json(out, number)?,
             Value::Float32(number) if number.is_finite() => json(out, number)?,
             Value::Float64(number) if number.is_finite() => json(out, number)?,
-            Value::Float32(number) => json(out, not_finite(f64::from(*number)))?,
-            Value::Float64(number) => json(out, not_finite(*number))?,
+            Value::Float32(number) => json(out, non_finite_name(f64::from(*number)))?,
+            Value::Float64(number) => json(out, non_finite_name(*number))?,
             Value::Boolean(value) => text(out, if *value { "true" } else { "false" }),
             Value::String(value) => string(out, value)?,
             Value::Bytes(bytes) => match as_text(schema, value) {
@@ -129,11 +129,11 @@ impl Encoder {
     ) -> Result<(), DataError> {
         let (keys, values) =
             (schema.and_then(Schema::key_schema), schema.and_then(Schema::value_schema));
-        let object = match keys {
+        let is_object = match keys {
             Some(keys) => keys.type_() == Type::String,
             None => pairs.iter().all(|(key, _)| matches!(key, Value::String(_))),
         };
-        if object {
+        if is_object {
             list(out, *b"{}", pairs, |out, (key, value)| {
                 let Value::String(key) = key else {
                     return Err(DataError::new("a map with string keys has a key of another type"));
@@ -180,7 +180,7 @@ fn json(out: &mut Vec<u8>, value: impl serde::Serialize) -> Result<(), DataError
     serde_json::to_writer(out, &value).map_err(|e| DataError::new(e.to_string()))
 }
 
-fn not_finite(number: f64) -> &'static str {
+fn non_finite_name(number: f64) -> &'static str {
     if number.is_nan() {
         "NaN"
     } else if number > 0.0 {
@@ -194,14 +194,14 @@ fn list<T>(
     out: &mut Vec<u8>,
     [open, close]: [u8; 2],
     items: impl IntoIterator<Item = T>,
-    each: impl Fn(&mut Vec<u8>, T) -> Result<(), DataError>,
+    write_item: impl Fn(&mut Vec<u8>, T) -> Result<(), DataError>,
 ) -> Result<(), DataError> {
     out.push(open);
     for (index, item) in items.into_iter().enumerate() {
         if index > 0 {
             out.push(b',');
         }
-        each(out, item)?;
+        write_item(out, item)?;
     }
     out.push(close);
     Ok(())

@@ -44,9 +44,9 @@ pub fn decimal_to_string(unscaled: &[u8], scale: i32) -> Option<String> {
     if unscaled.is_empty() || unscaled.len() > MAX_DECIMAL_BYTES || scale.abs() > MAX_SCALE {
         return None;
     }
-    let negative = unscaled[0] & 0x80 != 0;
+    let is_negative = unscaled[0] & 0x80 != 0;
     let mut magnitude = unscaled.to_vec();
-    if negative {
+    if is_negative {
         negate(&mut magnitude);
     }
     let mut digits = Vec::new();
@@ -67,12 +67,12 @@ pub fn decimal_to_string(unscaled: &[u8], scale: i32) -> Option<String> {
         digits.push(b'0');
     }
     let mut text = String::with_capacity(digits.len() + 2);
-    if negative {
+    if is_negative {
         text.push('-');
     }
-    for (left, digit) in digits.iter().enumerate().rev() {
+    for (position, digit) in digits.iter().enumerate().rev() {
         text.push(char::from(*digit));
-        if left == point && point > 0 {
+        if position == point && point > 0 {
             text.push('.');
         }
     }
@@ -88,7 +88,7 @@ pub fn decimal_from_str(text: &str, scale: i32) -> Option<Vec<u8>> {
         Some(at) => (&text[..at], text[at + 1..].parse::<i32>().ok()?),
         None => (text, 0),
     };
-    let (negative, mantissa) = match mantissa.strip_prefix('-') {
+    let (is_negative, mantissa) = match mantissa.strip_prefix('-') {
         Some(rest) => (true, rest),
         None => (false, mantissa.strip_prefix('+').unwrap_or(mantissa)),
     };
@@ -100,19 +100,19 @@ pub fn decimal_from_str(text: &str, scale: i32) -> Option<Vec<u8>> {
     if !digits.iter().all(u8::is_ascii_digit) {
         return None;
     }
-    let have = i32::try_from(fraction.len()).ok()?.checked_sub(exponent)?;
-    let missing = scale.checked_sub(have)?;
-    if missing.abs() > MAX_SCALE {
+    let input_scale = i32::try_from(fraction.len()).ok()?.checked_sub(exponent)?;
+    let scale_delta = scale.checked_sub(input_scale)?;
+    if scale_delta.abs() > MAX_SCALE {
         return None;
     }
-    digits.extend(std::iter::repeat_n(b'0', usize::try_from(missing).unwrap_or(0)));
-    for _ in 0..(-missing).max(0) {
+    digits.extend(std::iter::repeat_n(b'0', usize::try_from(scale_delta).unwrap_or(0)));
+    for _ in 0..(-scale_delta).max(0) {
         if digits.pop().is_some_and(|digit| digit != b'0') {
             return None;
         }
     }
     let mut bytes = to_big_endian(&digits);
-    if negative {
+    if is_negative {
         negate(&mut bytes);
     }
     Some(bytes)
@@ -120,23 +120,23 @@ pub fn decimal_from_str(text: &str, scale: i32) -> Option<Vec<u8>> {
 
 /// Converts ASCII digits to minimal non-negative two's complement bytes.
 fn to_big_endian(digits: &[u8]) -> Vec<u8> {
-    let mut little: Vec<u8> = Vec::new();
+    let mut little_endian: Vec<u8> = Vec::new();
     for digit in digits {
         let mut carry = u32::from(digit - b'0');
-        for byte in &mut little {
+        for byte in &mut little_endian {
             let value = u32::from(*byte) * 10 + carry;
             *byte = value as u8;
             carry = value >> 8;
         }
         if carry > 0 {
-            little.push(carry as u8);
+            little_endian.push(carry as u8);
         }
     }
-    if little.last().is_none_or(|top| top & 0x80 != 0) {
-        little.push(0);
+    if little_endian.last().is_none_or(|top| top & 0x80 != 0) {
+        little_endian.push(0);
     }
-    little.reverse();
-    little
+    little_endian.reverse();
+    little_endian
 }
 
 fn negate(bytes: &mut [u8]) {

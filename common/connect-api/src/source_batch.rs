@@ -92,10 +92,16 @@ impl SourceBatch {
         let (mut rest, mut batches) = (records.into_iter(), Vec::new());
         while let Some(first) = rest.as_slice().first() {
             let partition = Arc::clone(&first.source_partition);
-            let count =
-                rest.as_slice().iter().take_while(|it| it.source_partition == partition).count();
-            let (records, offsets): (_, Vec<_>) =
-                rest.by_ref().take(count).map(|it| (it.record, it.source_offset)).unzip();
+            let count = rest
+                .as_slice()
+                .iter()
+                .take_while(|record| record.source_partition == partition)
+                .count();
+            let (records, offsets): (_, Vec<_>) = rest
+                .by_ref()
+                .take(count)
+                .map(|record| (record.record, record.source_offset))
+                .unzip();
             let offsets = SourceOffsets::new(partition, move |index| offsets[index].clone());
             batches.push(SourceBatch::new(records, offsets));
         }
@@ -104,11 +110,12 @@ impl SourceBatch {
 
     /// Returns all records of `batches` with their offsets.
     pub fn flatten(batches: Vec<SourceBatch>) -> Vec<SourceRecord> {
-        let mut all = Vec::new();
+        let mut flattened = Vec::new();
         for (records, offsets) in batches.into_iter().map(SourceBatch::into_records) {
-            all.extend((0..).zip(records).map(|(index, record)| offsets.attach(index, record)));
+            flattened
+                .extend((0..).zip(records).map(|(index, record)| offsets.attach(index, record)));
         }
-        all
+        flattened
     }
 
     /// Returns the number of records.
@@ -165,7 +172,10 @@ fn decode(target: &TopicPartition, record: EncodedRecord<'_>) -> ConnectRecord {
         key: bytes(key),
         value: bytes(value),
         timestamp_ms: (timestamp >= 0).then_some(timestamp),
-        headers: headers.into_iter().map(|(key, it)| Header { key, value: bytes(it) }).collect(),
+        headers: headers
+            .into_iter()
+            .map(|(key, header_value)| Header { key, value: bytes(header_value) })
+            .collect(),
     }
 }
 

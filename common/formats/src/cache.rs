@@ -16,7 +16,7 @@ pub struct Cache<K, V> {
 struct Entry<K, V> {
     key: K,
     value: V,
-    used: u64,
+    last_used: u64,
 }
 
 impl<K, V> Cache<K, V> {
@@ -25,18 +25,18 @@ impl<K, V> Cache<K, V> {
     }
 
     /// Looks up an entry. The caller may replace the key with an equal one.
-    pub fn get(&mut self, group: &str, is: impl Fn(&K) -> bool) -> Option<(&mut K, &V)> {
+    pub fn get(&mut self, group: &str, is_match: impl Fn(&K) -> bool) -> Option<(&mut K, &V)> {
         let entries = self.groups.get_mut(group)?;
-        let at = entries.iter().position(|entry| is(&entry.key))?;
+        let at = entries.iter().position(|entry| is_match(&entry.key))?;
         entries[..=at].rotate_right(1);
         self.clock += 1;
         let entry = &mut entries[0];
-        entry.used = self.clock;
+        entry.last_used = self.clock;
         Some((&mut entry.key, &entry.value))
     }
 
-    pub fn remove(&mut self, group: &str, is: impl Fn(&K) -> bool) -> Option<V> {
-        let at = self.groups.get(group)?.iter().position(|entry| is(&entry.key))?;
+    pub fn remove(&mut self, group: &str, is_match: impl Fn(&K) -> bool) -> Option<V> {
+        let at = self.groups.get(group)?.iter().position(|entry| is_match(&entry.key))?;
         self.remove_at(group, at)
     }
 
@@ -44,19 +44,23 @@ impl<K, V> Cache<K, V> {
     where
         K: PartialEq,
     {
-        self.remove(group, |known| *known == key);
+        self.remove(group, |existing| *existing == key);
         if self.len >= self.capacity {
             self.evict();
         }
         self.clock += 1;
         self.len += 1;
-        let entry = Entry { key, value, used: self.clock };
+        let entry = Entry { key, value, last_used: self.clock };
         self.groups.entry(group.to_owned()).or_default().insert(0, entry);
     }
 
     fn evict(&mut self) {
-        let oldest = self.groups.iter().min_by_key(|(_, all)| all.last().map(|entry| entry.used));
-        if let Some((group, at)) = oldest.map(|(group, all)| (group.clone(), all.len() - 1)) {
+        let oldest = self
+            .groups
+            .iter()
+            .min_by_key(|(_, entries)| entries.last().map(|entry| entry.last_used));
+        if let Some((group, at)) = oldest.map(|(group, entries)| (group.clone(), entries.len() - 1))
+        {
             self.remove_at(&group, at);
         }
     }

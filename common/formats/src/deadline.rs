@@ -30,8 +30,7 @@ impl Drop for StateGuard {
 
 /// Runs `work` with a time limit. Returns `None` if a codec aborted because of the limit.
 pub fn within<T>(time: Duration, work: impl FnOnce() -> T) -> Option<T> {
-    let _former =
-        StateGuard(STATE.replace(State::Running { end: Instant::now() + time, steps: 0 }));
+    let _guard = StateGuard(STATE.replace(State::Running { end: Instant::now() + time, steps: 0 }));
     Some(work()).filter(|_| !matches!(STATE.get(), State::Expired))
 }
 

@@ -31,11 +31,14 @@ pub trait JsonCodec: Debug + Send + Sync {
 ///
 /// # Errors
 /// When the schema is not valid.
-pub fn codec(schema_type: &str, of: &Definition) -> Result<Box<dyn JsonCodec>, FormatError> {
+pub fn codec(
+    schema_type: &str,
+    definition: &Definition,
+) -> Result<Box<dyn JsonCodec>, FormatError> {
     Ok(match schema_type {
-        "AVRO" => Box::new(avro::JsonEncoding::new(of)?),
-        "JSON" => Box::new(json::Validator::new(of)?),
-        "PROTOBUF" => Box::new(protobuf::JsonMapping::new(of)?),
+        "AVRO" => Box::new(avro::JsonEncoding::new(definition)?),
+        "JSON" => Box::new(json::Validator::new(definition)?),
+        "PROTOBUF" => Box::new(protobuf::JsonMapping::new(definition)?),
         other => return Err(FormatError::schema(format!("schemas of type {other} are not known"))),
     })
 }
@@ -74,7 +77,9 @@ pub(crate) fn integer<N: TryFrom<i128>>(json: &Json) -> Option<N> {
     };
     // From 2^53 on, digits may have been lost.
     let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < 2_f64.powi(53);
-    let whole = exact.or_else(|| float(json, f64::from).filter(is_whole).map(|it| it as i128))?;
+    let whole = exact.or_else(|| {
+        float(json, f64::from).filter(is_whole).map(|float_value| float_value as i128)
+    })?;
     whole.try_into().ok()
 }
 
@@ -85,11 +90,11 @@ pub(crate) fn put_list<T>(
     mut item: impl FnMut(T, &mut Vec<u8>) -> Result<(), FormatError>,
 ) -> Result<(), FormatError> {
     out.push(open);
-    for (at, one) in items.into_iter().enumerate() {
+    for (at, element) in items.into_iter().enumerate() {
         if at > 0 {
             out.push(b',');
         }
-        item(one, out)?;
+        item(element, out)?;
     }
     out.push(close);
     Ok(())

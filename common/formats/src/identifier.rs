@@ -5,11 +5,11 @@ use std::fmt::Write;
 use crate::format::FormatError;
 
 /// The name of a field, or one part of the name of a type.
-pub(crate) fn simple(name: &str, scrubbing: bool) -> Result<String, FormatError> {
+pub(crate) fn simple(name: &str, should_scrub: bool) -> Result<String, FormatError> {
     let scrubbed = scrub(name);
     if name.is_empty() {
         Err(FormatError::schema("the format does not allow an empty name"))
-    } else if scrubbing || scrubbed == name {
+    } else if should_scrub || scrubbed == name {
         Ok(scrubbed)
     } else {
         Err(FormatError::schema(format!(

@@ -90,8 +90,8 @@ impl ValueBudget {
 
     /// A failure exhausts the budget, in case the caller continues.
     fn take_both(&self, dense: usize, all: usize) -> Result<(), FormatError> {
-        let left = self.dense.take().checked_sub(dense).zip(self.all.take().checked_sub(all));
-        let Some((dense, all)) = left else {
+        let remaining = self.dense.take().checked_sub(dense).zip(self.all.take().checked_sub(all));
+        let Some((dense, all)) = remaining else {
             return Err(FormatError::data(format!(
                 "the record has too many values for its length, or more than {MAX_VALUES}"
             )));

@@ -25,7 +25,10 @@ pub(crate) fn placeholder() -> SchemaBuilder {
 
 /// Returns whether a schema contains a placeholder.
 pub(crate) fn is_unrolled(schema: &Schema) -> bool {
-    schema.fields().iter().any(|it| it.name == PLACEHOLDER_FIELD || is_unrolled(&it.schema))
+    schema
+        .fields()
+        .iter()
+        .any(|field| field.name == PLACEHOLDER_FIELD || is_unrolled(&field.schema))
         || [schema.key_schema(), schema.value_schema()].into_iter().flatten().any(is_unrolled)
 }
 
@@ -48,7 +51,7 @@ pub(crate) struct RecursionLimit(usize);
 
 impl RecursionLimit {
     /// Returns whether the last type of `path` must become a placeholder.
-    pub(crate) fn ends<T>(self, path: &[T], same: impl Fn(&T, &T) -> bool) -> bool {
+    pub(crate) fn is_reached<T>(self, path: &[T], same: impl Fn(&T, &T) -> bool) -> bool {
         let is_repeat = |at: usize| path[..at].iter().any(|outer| same(outer, &path[at]));
         path.len().checked_sub(1).is_some_and(is_repeat)
             && (0..path.len()).filter(|at| is_repeat(*at)).count() > self.0
@@ -100,18 +103,18 @@ impl<P: AsRef<Schema>> Unrolled<P> {
             Unrolled::Fixed(plan) => return read(plan),
             Unrolled::Recursive { build, deepest } => (build, deepest),
         };
-        let (mut repeats, mut plan) = deepest.lock().clone();
+        let (mut recursion_limit, mut plan) = deepest.lock().clone();
         let value = loop {
             match read(&plan) {
-                Err(error) if is_too_shallow(&error) => repeats.0 += 1,
+                Err(error) if is_too_shallow(&error) => recursion_limit.0 += 1,
                 result => break result?,
             }
-            check_depth(repeats.0)?;
-            plan = Arc::new(build(repeats)?);
+            check_depth(recursion_limit.0)?;
+            plan = Arc::new(build(recursion_limit)?);
         };
-        let (known, kept) = &mut *deepest.lock();
-        if repeats.0 > known.0 {
-            (*known, *kept) = (repeats, plan);
+        let (cached_limit, cached_plan) = &mut *deepest.lock();
+        if recursion_limit.0 > cached_limit.0 {
+            (*cached_limit, *cached_plan) = (recursion_limit, plan);
         }
         Ok(value)
     }

@@ -52,14 +52,14 @@ pub(crate) async fn serve(
             .header_read_timeout(request_timeout)
             .serve_connection(TokioIo::new(stream), handle)
     );
-    let ended = tokio::select! {
-        ended = connection.as_mut() => ended,
+    let result = tokio::select! {
+        result = connection.as_mut() => result,
         () = shutdown.cancelled() => {
             connection.as_mut().graceful_shutdown();
             connection.await
         }
     };
-    if let Err(error) = ended {
+    if let Err(error) = result {
         tracing::debug!(%error, "an HTTP connection ended");
     }
 }

@@ -61,7 +61,7 @@ impl Connections {
         loop {
             while self.close_oldest() {}
             tokio::select! {
-                ended = self.tasks.join_next() => if ended.is_none() { return },
+                joined = self.tasks.join_next() => if joined.is_none() { return },
                 () = self.idle.notified() => {}
             }
         }

@@ -9,13 +9,13 @@ use std::net::{IpAddr, SocketAddr};
 use axum::http::{HeaderMap, HeaderValue, Method, header};
 
 /// Domain suffixes that cannot be publicly registered.
-const PRIVATE: [&str; 5] = ["localhost", "local", "internal", "svc", "test"];
+const PRIVATE_SUFFIXES: [&str; 5] = ["localhost", "local", "internal", "svc", "test"];
 
 /// Host and origin policy of an API.
 #[derive(Clone, Debug)]
 pub struct Guard {
     /// Only this machine can reach the server.
-    is_local: bool,
+    is_loopback_only: bool,
     advertised: Option<String>,
     /// Origins whose pages may use the API; `*` stands for all.
     origins: Vec<String>,
@@ -45,7 +45,7 @@ impl Guard {
         let authority = advertised.map(|url| url.split_once("://").map_or(url, |(_, rest)| rest));
         let authority = authority.and_then(|rest| rest.split('/').next());
         Guard {
-            is_local: listen.ip().is_loopback(),
+            is_loopback_only: listen.ip().is_loopback(),
             advertised: authority.map(|authority| host(authority).to_ascii_lowercase()),
             origins: Vec::new(),
             methods: Vec::new(),
@@ -66,20 +66,20 @@ impl Guard {
         };
         let (authority, origin) = (header_text(header::HOST), header_text(header::ORIGIN));
         let (authority, origin) = (authority.as_deref(), origin.as_deref());
-        let foreign = origin.filter(|origin| {
+        let cross_origin = origin.filter(|origin| {
             origin.split_once("://").is_none_or(|(_, rest)| Some(rest) != authority)
         });
-        if let Some(origin) = foreign.filter(|origin| self.allows(origin)) {
+        if let Some(origin) = cross_origin.filter(|origin| self.allows(origin)) {
             let is_allowed = self.methods.iter().any(|allowed| allowed == method.as_str());
             return if is_allowed { Ok(()) } else { Err(Forbidden::Method(origin.to_owned())) };
         }
         if let Some(authority) = authority
-            && (self.is_local || origin.is_some())
+            && (self.is_loopback_only || origin.is_some())
             && !self.is_trusted(host(authority))
         {
             return Err(Forbidden::Host(authority.to_owned()));
         }
-        match foreign {
+        match cross_origin {
             Some(origin) if !matches!(*method, Method::GET | Method::HEAD) => {
                 Err(Forbidden::Change(origin.to_owned()))
             }
@@ -98,7 +98,7 @@ impl Guard {
         let last = name.rsplit('.').next().unwrap_or_default();
         host.parse::<IpAddr>().is_ok()
             || last == name
-            || PRIVATE.contains(&last)
+            || PRIVATE_SUFFIXES.contains(&last)
             || self.advertised.as_ref() == Some(&name)
     }
 }

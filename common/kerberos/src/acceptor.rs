@@ -7,7 +7,7 @@ use crate::encoding::{Value, integer, message, time};
 use crate::key::{Key, Usage, random_number};
 use crate::messages::{
     AP_REP, AP_REQ, AUTHENTICATOR, ENC_AP_REP_PART, ENC_TICKET_PART, GSS_CHECKSUM, GSS_FLAGS_AT,
-    GSS_MUTUAL, MUTUAL_REQUIRED, TICKET, VERSION, exact_time, framed, unframed,
+    GSS_MUTUAL, MUTUAL_REQUIRED, TICKET, VERSION, decode_token, encode_token, exact_time,
 };
 use crate::negotiation::Negotiation;
 use crate::wrap::WrapContext;
@@ -34,7 +34,7 @@ pub struct Accepted {
     user: String,
     /// The encrypted authenticator, its time, and a lower bound of the times that any thread
     /// accepts.
-    seen: (Vec<u8>, i64, i64),
+    replay_entry: (Vec<u8>, i64, i64),
     /// The AP-REP, if the client has asked for it.
     reply: Option<Vec<u8>>,
     wrap_context: WrapContext,
@@ -43,12 +43,12 @@ pub struct Accepted {
 impl Service<'_> {
     /// Validates a client's initial token.
     pub fn accept(&self, token: &[u8], now: i64) -> Result<Accepted, Refusal> {
-        let anonymous = |error| rejection("", &error);
-        let request = unframed(AP_REQ, token).map_err(anonymous)?;
-        let secret = self.open_ticket(request).map_err(anonymous)?;
-        let ticket = Value::first(&secret).and_then(|value| value.message(ENC_TICKET_PART));
-        let ticket = ticket.map_err(anonymous)?;
-        let client = Name::read(ticket, 2).map_err(anonymous)?;
+        let reject_unnamed = |error| rejection("", &error);
+        let request = decode_token(AP_REQ, token).map_err(reject_unnamed)?;
+        let enc_part = self.decrypt_ticket(request).map_err(reject_unnamed)?;
+        let ticket = Value::first(&enc_part).and_then(|value| value.message(ENC_TICKET_PART));
+        let ticket = ticket.map_err(reject_unnamed)?;
+        let client = Name::read(ticket, 2).map_err(reject_unnamed)?;
         let name = client.to_string();
         let user = self.names.name_of(&client.components, &client.realm);
         let user = user.map_err(|reason| Refusal::new(&name, reason))?;
@@ -58,13 +58,13 @@ impl Service<'_> {
         accepted.map_err(|error| rejection(&name, &error))
     }
 
-    fn open_ticket(&self, request: Value<'_>) -> Result<Vec<u8>, KerberosError> {
+    fn decrypt_ticket(&self, request: Value<'_>) -> Result<Vec<u8>, KerberosError> {
         let ticket = request.field(3)?.message(TICKET)?;
         let service = Name::read(ticket, 1)?;
         if !service.eq_ignore_case(self.keytab.name()) {
             return Err(KerberosError::OtherService(service.to_string()));
         }
-        self.keytab.open(Usage::Ticket, ticket.field(3)?)
+        self.keytab.decrypt_data(Usage::Ticket, ticket.field(3)?)
     }
 
     fn check_lifetime(&self, ticket: Value<'_>, now: i64) -> Result<(), KerberosError> {
@@ -87,9 +87,9 @@ impl Service<'_> {
         (client, user): (Name, String),
         now: i64,
     ) -> Result<Accepted, KerberosError> {
-        let (session, sealed) = (Key::read(ticket.field(1)?)?, request.field(4)?);
-        let plain = session.open(Usage::Authenticator, sealed)?;
-        let authenticator = Value::first(&plain)?.message(AUTHENTICATOR)?;
+        let (session, encrypted) = (Key::read(ticket.field(1)?)?, request.field(4)?);
+        let plaintext = session.decrypt_data(Usage::Authenticator, encrypted)?;
+        let authenticator = Value::first(&plaintext)?.message(AUTHENTICATOR)?;
         if Name::read(authenticator, 1)? != client {
             return Err(KerberosError::Malformed("the authenticator names another client"));
         }
@@ -108,15 +108,16 @@ impl Service<'_> {
         let wrap_context =
             WrapContext { key, is_acceptor: true, has_acceptor_subkey: is_mutual, sequence };
         let reply = is_mutual.then(|| reply(&session, timestamp, &wrap_context)).transpose()?;
-        let seen = (sealed.field(2)?.octets()?.to_vec(), timestamp, now - self.skew - SECOND);
-        Ok(Accepted { client, user, seen, reply, wrap_context })
+        let replay_entry =
+            (encrypted.field(2)?.octets()?.to_vec(), timestamp, now - self.skew - SECOND);
+        Ok(Accepted { client, user, replay_entry, reply, wrap_context })
     }
 }
 
 impl Accepted {
     /// Records the token in `replays` and returns the response.
     pub fn answer(self, replays: &mut Replays) -> Result<Step, Refusal> {
-        let (authenticator, timestamp, oldest) = self.seen;
+        let (authenticator, timestamp, oldest) = self.replay_entry;
         let admitted = replays.admit(&self.client, &authenticator, timestamp, oldest);
         admitted.map_err(|error| rejection(&self.client.to_string(), &error))?;
         let negotiation = Box::new(Negotiation::new(Proved::user(&self.user), self.wrap_context));
@@ -137,15 +138,15 @@ fn gss_flags(authenticator: Value<'_>) -> Result<u8, KerberosError> {
 
 /// Builds the AP-REP, which proves that the broker decrypted the ticket.
 fn reply(session: &Key, timestamp: i64, context: &WrapContext) -> Result<Vec<u8>, KerberosError> {
-    let secret = [
+    let enc_part = [
         (0, time(timestamp)?),
         (1, integer(timestamp % SECOND)),
         (2, context.key.encode()),
         (3, integer(context.sequence.into())),
     ];
-    let sealed = session.seal(Usage::ApReply, &message(ENC_AP_REP_PART, &secret))?;
-    let reply = [(0, integer(VERSION)), (1, integer(AP_REP.into())), (2, sealed)];
-    Ok(framed(AP_REP, &message(AP_REP, &reply)))
+    let encrypted = session.encrypt_data(Usage::ApReply, &message(ENC_AP_REP_PART, &enc_part))?;
+    let reply = [(0, integer(VERSION)), (1, integer(AP_REP.into())), (2, encrypted)];
+    Ok(encode_token(AP_REP, &message(AP_REP, &reply)))
 }
 
 fn rejection(user: &str, error: &KerberosError) -> Refusal {

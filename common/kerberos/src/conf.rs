@@ -67,7 +67,11 @@ impl Conf {
 
     /// Returns the `host:port` of each KDC of `realm`.
     pub fn kdcs(&self, realm: &str) -> Vec<String> {
-        self.kdcs.iter().filter(|(name, _)| name == realm).map(|(_, at)| at.clone()).collect()
+        self.kdcs
+            .iter()
+            .filter(|(name, _)| name == realm)
+            .map(|(_, address)| address.clone())
+            .collect()
     }
 }
 

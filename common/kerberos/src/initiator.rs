@@ -4,7 +4,7 @@ use crate::encoding::{Value, integer};
 use crate::key::{Key, Usage, random_number};
 use crate::messages::{
     AP_REP, AP_REQ, ENC_AP_REP_PART, GSS_CHECKSUM, GSS_FLAGS_AT, GSS_MUTUAL, MUTUAL_REQUIRED,
-    exact_time, framed, request, unframed,
+    decode_token, encode_token, exact_time, request,
 };
 use crate::wrap::{NO_SECURITY_LAYER, WrapContext};
 use crate::{KerberosError, Ticket};
@@ -32,9 +32,12 @@ impl Initiator {
         // The length of the channel bindings, zeros in their place, and the flags.
         let mut checksum = [0; GSS_FLAGS_AT + 4];
         (checksum[0], checksum[GSS_FLAGS_AT]) = (16, GSS_MUTUAL | GSS_INTEGRITY);
-        let more = [(6, key.encode()), (7, integer(sequence.into()))];
+        let extra_fields = [(6, key.encode()), (7, integer(sequence.into()))];
         let kind = (Usage::Authenticator, MUTUAL_REQUIRED);
-        let token = framed(AP_REQ, &request(ticket, kind, (GSS_CHECKSUM, &checksum), &more, now)?);
+        let token = encode_token(
+            AP_REQ,
+            &request(ticket, kind, (GSS_CHECKSUM, &checksum), &extra_fields, now)?,
+        );
         let wrap_context =
             WrapContext { key, is_acceptor: false, has_acceptor_subkey: false, sequence };
         Ok((Self { session: ticket.key.clone(), timestamp: now, wrap_context }, token))
@@ -42,8 +45,9 @@ impl Initiator {
 
     /// Verifies the broker's response to the initial token.
     pub fn verify(mut self, token: &[u8]) -> Result<Established, KerberosError> {
-        let plain = self.session.open(Usage::ApReply, unframed(AP_REP, token)?.field(2)?)?;
-        let reply = Value::first(&plain)?.message(ENC_AP_REP_PART)?;
+        let plaintext =
+            self.session.decrypt_data(Usage::ApReply, decode_token(AP_REP, token)?.field(2)?)?;
+        let reply = Value::first(&plaintext)?.message(ENC_AP_REP_PART)?;
         if exact_time(reply.field(0)?, reply.field(1)?)? != self.timestamp {
             return Err(KerberosError::Malformed("the broker has answered another login"));
         }

@@ -33,7 +33,7 @@ pub struct Ticket {
 #[derive(Debug)]
 pub struct KdcRequest {
     bytes: Vec<u8>,
-    number: u8,
+    message_type: u8,
     /// Key that decrypts the reply.
     key: Key,
     nonce: i64,
@@ -48,20 +48,24 @@ impl KdcRequest {
         let service = Name { components, realm: client.realm.clone() };
         let body = body(Some(client), &service, &[key.kind], nonce, now)?;
         let timestamp = fields(&[(0, time(now)?), (1, integer(now % SECOND))]);
-        let bytes =
-            encode(AS_REQ, PA_ENC_TIMESTAMP, &key.seal(Usage::Timestamp, &timestamp)?, body);
-        Ok(Self { bytes, number: AS_REQ, key: key.clone(), nonce, service })
+        let bytes = encode(
+            AS_REQ,
+            PA_ENC_TIMESTAMP,
+            &key.encrypt_data(Usage::Timestamp, &timestamp)?,
+            body,
+        );
+        Ok(Self { bytes, message_type: AS_REQ, key: key.clone(), nonce, service })
     }
 
     /// Requests a service ticket using the ticket from [`Self::first`].
-    pub fn for_service(first: &Ticket, service: Name, now: i64) -> Result<Self, KerberosError> {
-        let (key, nonce) = (first.key.clone(), random_number()?.into());
+    pub fn for_service(tgt: &Ticket, service: Name, now: i64) -> Result<Self, KerberosError> {
+        let (key, nonce) = (tgt.key.clone(), random_number()?.into());
         let body = body(None, &service, &[AES256, AES128], nonce, now)?;
         let checksum = key.checksum(Usage::RequestChecksum, &body)?;
         let kind = (Usage::RequestAuthenticator, 0);
-        let padata = request(first, kind, (key.checksum_kind(), &checksum), &[], now)?;
+        let padata = request(tgt, kind, (key.checksum_kind(), &checksum), &[], now)?;
         let bytes = encode(TGS_REQ, PA_TGS_REQ, &padata, body);
-        Ok(Self { bytes, number: TGS_REQ, key, nonce, service })
+        Ok(Self { bytes, message_type: TGS_REQ, key, nonce, service })
     }
 
     /// Returns the encoded request.
@@ -74,25 +78,25 @@ impl KdcRequest {
         if let Some(code) = error_code(reply) {
             return Err(KerberosError::Kdc(code));
         }
-        let reply = Value::first(reply)?.message(self.number + 1)?;
-        let usage = if self.number == AS_REQ { Usage::AsReply } else { Usage::TgsReply };
-        let plain = self.key.open(usage, reply.field(6)?)?;
+        let reply = Value::first(reply)?.message(self.message_type + 1)?;
+        let usage = if self.message_type == AS_REQ { Usage::AsReply } else { Usage::TgsReply };
+        let plaintext = self.key.decrypt_data(usage, reply.field(6)?)?;
         // MIT's KDC uses the TGS-REP tag for the encrypted part of both replies.
-        let secret = Value::first(&plain)?;
-        let secret =
-            secret.message(ENC_AS_REP_PART).or_else(|_| secret.message(ENC_TGS_REP_PART))?;
-        if secret.field(2)?.integer()? != self.nonce {
+        let enc_part = Value::first(&plaintext)?;
+        let enc_part =
+            enc_part.message(ENC_AS_REP_PART).or_else(|_| enc_part.message(ENC_TGS_REP_PART))?;
+        if enc_part.field(2)?.integer()? != self.nonce {
             return Err(KerberosError::Malformed("the KDC has answered another request"));
         }
-        let service = Name::read(secret, 9)?;
+        let service = Name::read(enc_part, 9)?;
         if !service.eq_ignore_case(&self.service) {
             return Err(KerberosError::OtherService(service.to_string()));
         }
         Ok(Ticket {
             client: Name::read(reply, 3)?,
             encoded: reply.field(5)?.encoded.to_vec(),
-            key: Key::read(secret.field(0)?)?,
-            ends: secret.field(7)?.time()?,
+            key: Key::read(enc_part.field(0)?)?,
+            ends: enc_part.field(7)?.time()?,
         })
     }
 }
@@ -109,7 +113,7 @@ fn error_code(reply: &[u8]) -> Option<i64> {
 fn body(
     client: Option<&Name>,
     service: &Name,
-    kinds: &[i64],
+    encryption_types: &[i64],
     nonce: i64,
     now: i64,
 ) -> Result<Vec<u8>, KerberosError> {
@@ -120,15 +124,15 @@ fn body(
         (3, service.encode()),
         (5, time(now + LIFETIME)?),
         (7, integer(nonce)),
-        (8, sequence(kinds.iter().copied().map(integer))),
+        (8, sequence(encryption_types.iter().copied().map(integer))),
     ]);
     Ok(fields(&body))
 }
 
-fn encode(number: u8, padata_type: i64, padata: &[u8], body: Vec<u8>) -> Vec<u8> {
+fn encode(message_type: u8, padata_type: i64, padata: &[u8], body: Vec<u8>) -> Vec<u8> {
     let padata_list = sequence([fields(&[(1, integer(padata_type)), (2, octets(padata))])]);
     message(
-        number,
-        &[(1, integer(VERSION)), (2, integer(number.into())), (3, padata_list), (4, body)],
+        message_type,
+        &[(1, integer(VERSION)), (2, integer(message_type.into())), (3, padata_list), (4, body)],
     )
 }

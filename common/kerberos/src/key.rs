@@ -65,23 +65,31 @@ impl Key {
         fields(&[(0, integer(self.kind)), (1, octets(&self.bytes))])
     }
 
-    /// Encrypts `plain` as an `EncryptedData`.
-    pub(crate) fn seal(&self, usage: Usage, plain: &[u8]) -> Result<Vec<u8>, KerberosError> {
-        let sealed = self.cipher().encrypt(&self.bytes, usage as i32, plain);
-        let sealed = sealed.map_err(|_| KerberosError::Random)?;
-        Ok(fields(&[(0, integer(self.kind)), (2, octets(&sealed))]))
+    /// Encrypts `plaintext` as an `EncryptedData`.
+    pub(crate) fn encrypt_data(
+        &self,
+        usage: Usage,
+        plaintext: &[u8],
+    ) -> Result<Vec<u8>, KerberosError> {
+        let ciphertext = self.cipher().encrypt(&self.bytes, usage as i32, plaintext);
+        let ciphertext = ciphertext.map_err(|_| KerberosError::Random)?;
+        Ok(fields(&[(0, integer(self.kind)), (2, octets(&ciphertext))]))
     }
 
     /// Decrypts an `EncryptedData`.
-    pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
-        let (cipher, sealed) = (self.cipher(), data.field(2)?.octets()?);
+    pub(crate) fn decrypt_data(
+        &self,
+        usage: Usage,
+        data: Value<'_>,
+    ) -> Result<Vec<u8>, KerberosError> {
+        let (cipher, ciphertext) = (self.cipher(), data.field(2)?.octets()?);
         // The library's `decrypt` does not compare the checksum in constant time.
-        let opened = cipher.decrypt_no_checksum(&self.bytes, usage as i32, sealed);
-        let opened = opened.map_err(|_| KerberosError::Integrity)?;
-        let signed = [&opened.confounder[..], &opened.plaintext[..]].concat();
+        let decrypted = cipher.decrypt_no_checksum(&self.bytes, usage as i32, ciphertext);
+        let decrypted = decrypted.map_err(|_| KerberosError::Integrity)?;
+        let signed = [&decrypted.confounder[..], &decrypted.plaintext[..]].concat();
         let expected = cipher.encryption_checksum(&self.bytes, usage as i32, &signed);
-        verify_checksum(&expected.map_err(|_| KerberosError::Integrity)?, &opened.checksum)?;
-        Ok(opened.plaintext)
+        verify_checksum(&expected.map_err(|_| KerberosError::Integrity)?, &decrypted.checksum)?;
+        Ok(decrypted.plaintext)
     }
 
     pub(crate) fn checksum(&self, usage: Usage, bytes: &[u8]) -> Result<Vec<u8>, KerberosError> {
@@ -108,8 +116,8 @@ impl fmt::Debug for Key {
 }
 
 /// Compares two checksums in constant time.
-pub(crate) fn verify_checksum(one: &[u8], other: &[u8]) -> Result<(), KerberosError> {
-    if one.ct_eq(other).into() { Ok(()) } else { Err(KerberosError::Integrity) }
+pub(crate) fn verify_checksum(expected: &[u8], actual: &[u8]) -> Result<(), KerberosError> {
+    if expected.ct_eq(actual).into() { Ok(()) } else { Err(KerberosError::Integrity) }
 }
 
 /// Returns a nonce or sequence number. Uses 30 bits because some peers treat it as signed.

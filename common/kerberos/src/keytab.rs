@@ -26,9 +26,9 @@ struct Entry<'a> {
 impl Keytab {
     /// Parses the keys of `name` from a keytab. Fails if none is usable.
     pub fn parse(bytes: &[u8], name: Name) -> Result<Self, KerberosError> {
-        let other = KerberosError::Malformed("it is not a keytab");
-        let mut rest = Input(bytes.strip_prefix(&[5, 2]).ok_or(other)?);
-        let (mut keys, mut missing) = (Vec::new(), KerberosError::NoKeys(name.to_string()));
+        let not_a_keytab = KerberosError::Malformed("it is not a keytab");
+        let mut rest = Input(bytes.strip_prefix(&[5, 2]).ok_or(not_a_keytab)?);
+        let (mut keys, mut no_key_error) = (Vec::new(), KerberosError::NoKeys(name.to_string()));
         while let Some(length) = rest.array().map(i32::from_be_bytes).filter(|length| *length != 0)
         {
             let record = rest.take(length.unsigned_abs() as usize).ok_or(TRUNCATED)?;
@@ -37,11 +37,11 @@ impl Keytab {
             let Some(entry) = entry.transpose()?.filter(|entry| entry.is_match) else { continue };
             match Key::new(entry.kind, entry.key) {
                 Ok(key) => keys.push((entry.version, key)),
-                Err(error) => missing = error,
+                Err(error) => no_key_error = error,
             }
         }
         keys.sort_by_key(|(version, key)| Reverse((*version, key.kind)));
-        if keys.is_empty() { Err(missing) } else { Ok(Self { name, keys }) }
+        if keys.is_empty() { Err(no_key_error) } else { Ok(Self { name, keys }) }
     }
 
     /// Returns the principal.
@@ -56,13 +56,19 @@ impl Keytab {
 
     /// Decrypts an `EncryptedData` with any key of its type: keytabs that were made from a password
     /// often have wrong version numbers.
-    pub(crate) fn open(&self, usage: Usage, data: Value<'_>) -> Result<Vec<u8>, KerberosError> {
+    pub(crate) fn decrypt_data(
+        &self,
+        usage: Usage,
+        data: Value<'_>,
+    ) -> Result<Vec<u8>, KerberosError> {
         let kind = data.field(0)?.integer()?;
         Key::length(kind)?;
         let version = data.optional(1)?.map_or(Ok(0), Value::integer)?;
         let mut keys = self.keys.iter().filter(|(_, key)| key.kind == kind);
-        if let Some(plain) = keys.clone().find_map(|(_, key)| key.open(usage, data).ok()) {
-            return Ok(plain);
+        if let Some(plaintext) =
+            keys.clone().find_map(|(_, key)| key.decrypt_data(usage, data).ok())
+        {
+            return Ok(plaintext);
         }
         if keys.any(|(key_version, _)| i64::from(*key_version) == version) {
             return Err(KerberosError::Integrity);

@@ -27,34 +27,35 @@ pub(crate) const GSS_FLAGS_AT: usize = 20;
 const KERBEROS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
 const MAX_TOKEN_BYTES: usize = 64 * 1024;
 
-fn token_id(number: u8) -> [u8; 2] {
-    if number == AP_REQ { [1, 0] } else { [2, 0] }
+fn token_id(message_type: u8) -> [u8; 2] {
+    if message_type == AP_REQ { [1, 0] } else { [2, 0] }
 }
 
 /// Wraps an AP-REQ or AP-REP in a token.
-pub(crate) fn framed(number: u8, message: &[u8]) -> Vec<u8> {
-    tagged(APPLICATION, &[KERBEROS, &token_id(number), message].concat())
+pub(crate) fn encode_token(message_type: u8, message: &[u8]) -> Vec<u8> {
+    tagged(APPLICATION, &[KERBEROS, &token_id(message_type), message].concat())
 }
 
 /// Extracts the AP-REQ or AP-REP sequence from a token.
-pub(crate) fn unframed(number: u8, token: &[u8]) -> Result<Value<'_>, KerberosError> {
+pub(crate) fn decode_token(message_type: u8, token: &[u8]) -> Result<Value<'_>, KerberosError> {
     if token.len() > MAX_TOKEN_BYTES {
         return Err(KerberosError::Malformed("the token is longer than 64 KiB"));
     }
     let content = Value::first(token)?.content(APPLICATION)?;
-    let rest = content.strip_prefix(KERBEROS).and_then(|rest| rest.strip_prefix(&token_id(number)));
+    let rest =
+        content.strip_prefix(KERBEROS).and_then(|rest| rest.strip_prefix(&token_id(message_type)));
     let rest =
         rest.ok_or(KerberosError::Malformed("it is not the expected token of Kerberos 5"))?;
-    Value::first(rest)?.message(number)
+    Value::first(rest)?.message(message_type)
 }
 
-/// Builds an AP-REQ. `checksum` is a type and bytes, and `more` holds the authenticator fields
-/// after the time.
+/// Builds an AP-REQ. `checksum` is a type and bytes, and `extra_fields` holds the authenticator
+/// fields after the time.
 pub(crate) fn request(
     ticket: &Ticket,
     (usage, options): (Usage, u8),
     checksum: (i64, &[u8]),
-    more: &[(u8, Vec<u8>)],
+    extra_fields: &[(u8, Vec<u8>)],
     now: i64,
 ) -> Result<Vec<u8>, KerberosError> {
     let authenticator = [
@@ -65,13 +66,13 @@ pub(crate) fn request(
         (4, integer(now % SECOND)),
         (5, time(now)?),
     ];
-    let authenticator = message(AUTHENTICATOR, &[&authenticator, more].concat());
+    let authenticator = message(AUTHENTICATOR, &[&authenticator, extra_fields].concat());
     let request = [
         (0, integer(VERSION)),
         (1, integer(AP_REQ.into())),
         (2, flags(options)),
         (3, ticket.encoded.clone()),
-        (4, ticket.key.seal(usage, &authenticator)?),
+        (4, ticket.key.encrypt_data(usage, &authenticator)?),
     ];
     Ok(message(AP_REQ, &request))
 }

@@ -7,14 +7,14 @@ use crate::wrap::{NO_SECURITY_LAYER, WrapContext};
 
 #[derive(Debug)]
 pub(crate) struct Negotiation {
-    proved: Proved,
+    identity: Proved,
     wrap_context: WrapContext,
     has_offered: bool,
 }
 
 impl Negotiation {
-    pub(crate) fn new(proved: Proved, wrap_context: WrapContext) -> Self {
-        Self { proved, wrap_context, has_offered: false }
+    pub(crate) fn new(identity: Proved, wrap_context: WrapContext) -> Self {
+        Self { identity, wrap_context, has_offered: false }
     }
 
     fn offer(&self, message: &[u8]) -> Result<Vec<u8>, KerberosError> {
@@ -36,10 +36,10 @@ impl Negotiation {
 
 impl Continuation for Negotiation {
     fn step(mut self: Box<Self>, message: &[u8]) -> Result<Step, Refusal> {
-        let reject = |error| Refusal::new(self.proved.principal.name(), error);
+        let reject = |error| Refusal::new(self.identity.principal.name(), error);
         if self.has_offered {
             self.check_choice(message).map_err(reject)?;
-            return Ok(Step::Complete(self.proved, Vec::new()));
+            return Ok(Step::Complete(self.identity, Vec::new()));
         }
         let offer = self.offer(message).map_err(reject)?;
         self.has_offered = true;

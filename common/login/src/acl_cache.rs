@@ -29,17 +29,19 @@ pub(crate) enum AclState {
 pub(crate) struct AclCache {
     client: Client,
     /// Cached rules and their expiry. Locked during a fetch to coalesce concurrent requests.
-    last: Mutex<Option<(AclState, Instant)>>,
+    cached: Mutex<Option<(AclState, Instant)>>,
 }
 
 impl AclCache {
     pub(crate) fn new(client: Client) -> AclCache {
-        AclCache { client, last: Mutex::default() }
+        AclCache { client, cached: Mutex::default() }
     }
 
     pub(crate) async fn rules(&self) -> AclState {
-        let mut last = self.last.lock().await;
-        if let Some((rules, _)) = last.as_ref().filter(|(_, end)| Instant::now() < *end) {
+        let mut cached = self.cached.lock().await;
+        if let Some((rules, _)) =
+            cached.as_ref().filter(|(_, expires_at)| Instant::now() < *expires_at)
+        {
             return rules.clone();
         }
         let rules = self.read().await;
@@ -53,7 +55,7 @@ impl AclCache {
             }
             _ => LIFETIME,
         };
-        *last = Some((rules.clone(), Instant::now() + lifetime));
+        *cached = Some((rules.clone(), Instant::now() + lifetime));
         rules
     }
 

@@ -45,7 +45,7 @@ impl From<reqwest::Error> for PeerError {
 #[derive(Clone, Debug)]
 pub struct PeerClient {
     http: reqwest::Client,
-    authenticates: bool,
+    requires_authentication: bool,
 }
 
 impl PeerClient {
@@ -55,8 +55,8 @@ impl PeerClient {
         properties: &Properties,
         configure: impl FnOnce(ClientBuilder) -> ClientBuilder,
     ) -> Result<PeerClient, SettingsError> {
-        let authenticates = settings::mode(properties)? == Mode::Cluster;
-        Ok(PeerClient { http: peer_client(properties, configure)?, authenticates })
+        let requires_authentication = settings::mode(properties)? == Mode::Cluster;
+        Ok(PeerClient { http: peer_client(properties, configure)?, requires_authentication })
     }
 
     /// Starts a request for `path` on the instance at `url`.
@@ -72,7 +72,7 @@ impl PeerClient {
         url: &str,
         path: &str,
     ) -> Result<RequestBuilder, PeerError> {
-        if !self.authenticates {
+        if !self.requires_authentication {
             return Ok(self.http.request(method, format!("{}{path}", url.trim_end_matches('/'))));
         }
         let url = Url::parse(url).map_err(|_| PeerError::InvalidUrl)?;
@@ -92,17 +92,17 @@ impl PeerClient {
         member_id: &str,
         timeout: Duration,
     ) -> Result<(), PeerError> {
-        if !self.authenticates {
+        if !self.requires_authentication {
             return Ok(());
         }
-        let mut last = PeerError::Unauthenticated(format!("no response within {timeout:?}"));
+        let mut last_error = PeerError::Unauthenticated(format!("no response within {timeout:?}"));
         let attempts = async {
             while let Err(error) = self.check_member_id(url, member_id).await {
-                last = error;
+                last_error = error;
                 tokio::time::sleep(RETRY_DELAY).await;
             }
         };
-        tokio::time::timeout(timeout, attempts).await.map_err(|_| last)
+        tokio::time::timeout(timeout, attempts).await.map_err(|_| last_error)
     }
 
     async fn check_member_id(&self, url: &str, member_id: &str) -> Result<(), PeerError> {

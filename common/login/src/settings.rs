@@ -104,7 +104,9 @@ pub(crate) fn tls(properties: &Properties) -> Properties {
         let keys = keys.filter(|(key, _)| key.starts_with("ssl."));
         keys.map(|(key, value)| (key.to_owned(), value.clone())).collect()
     };
-    Some(with_prefix(HTTPS_PREFIX)).filter(|own| !own.is_empty()).unwrap_or_else(|| with_prefix(""))
+    Some(with_prefix(HTTPS_PREFIX))
+        .filter(|https_keys| !https_keys.is_empty())
+        .unwrap_or_else(|| with_prefix(""))
 }
 
 fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {

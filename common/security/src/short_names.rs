@@ -97,12 +97,12 @@ impl Rule {
         if parts.len() - 1 != self.components {
             return Ok(None);
         }
-        let mut name = fill(&self.format, parts).ok_or(NoShortName::Reference)?;
+        let mut name = expand_format(&self.format, parts).ok_or(NoShortName::Reference)?;
         if self.anchored.as_ref().is_some_and(|anchored| !anchored.is_match(&name)) {
             return Ok(None);
         }
-        if let Some((from, to, repeats)) = &self.substitution {
-            name = substitute(&name, from, to, *repeats).ok_or(NoShortName::Reference)?;
+        if let Some((from, to, is_global)) = &self.substitution {
+            name = substitute(&name, from, to, *is_global).ok_or(NoShortName::Reference)?;
         }
         Ok(Some(match self.case {
             Some('L') => name.to_lowercase(),
@@ -117,7 +117,7 @@ fn is_simple(name: &str) -> bool {
 }
 
 /// Substitutes `parts` for the `$n` references in `format`.
-fn fill(format: &str, parts: &[&str]) -> Option<String> {
+fn expand_format(format: &str, parts: &[&str]) -> Option<String> {
     let mut pieces = format.split('$');
     let mut filled = pieces.next()?.to_owned();
     for piece in pieces {
@@ -128,7 +128,7 @@ fn fill(format: &str, parts: &[&str]) -> Option<String> {
 }
 
 /// Unlike `Regex::replace_all`, Java also replaces an empty match right after another match.
-fn substitute(text: &str, from: &Regex, to: &str, repeats: bool) -> Option<String> {
+fn substitute(text: &str, from: &Regex, to: &str, is_global: bool) -> Option<String> {
     let (mut result, mut copied, mut next) = (String::new(), 0, Some(0));
     while let Some(groups) = next.and_then(|at| from.captures_at(text, at)) {
         let (Some(found), (replacement, true)) = (groups.get(0), expand(to, &groups)) else {
@@ -141,7 +141,7 @@ fn substitute(text: &str, from: &Regex, to: &str, repeats: bool) -> Option<Strin
         } else {
             Some(0)
         };
-        next = step.filter(|_| repeats).map(|step| copied + step);
+        next = step.filter(|_| is_global).map(|step| copied + step);
     }
     Some(result + &text[copied..])
 }

@@ -7,7 +7,7 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpStream, ToSocketAddrs};
 
 /// Detects a dead broker host during long requests such as JoinGroup: after 25 seconds, or on Linux
-/// after [`unacknowledged`].
+/// after [`unacknowledged_timeout`].
 const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
     .with_time(Duration::from_secs(10))
     .with_interval(Duration::from_secs(5))
@@ -23,7 +23,7 @@ pub async fn connect(
     let socket = SockRef::from(&stream);
     socket.set_tcp_keepalive(&KEEPALIVE)?;
     #[cfg(target_os = "linux")]
-    socket.set_tcp_user_timeout(Some(unacknowledged(request_timeout)))?;
+    socket.set_tcp_user_timeout(Some(unacknowledged_timeout(request_timeout)))?;
     #[cfg(not(target_os = "linux"))]
     let _ = request_timeout;
     Ok(stream)
@@ -33,7 +33,7 @@ pub async fn connect(
 /// retransmit for 15 minutes. It overrides the probe count. It also fires if the broker stops
 /// reading, which a slow one may do for a whole request timeout.
 #[cfg(target_os = "linux")]
-fn unacknowledged(request_timeout: Duration) -> Duration {
+fn unacknowledged_timeout(request_timeout: Duration) -> Duration {
     request_timeout.clamp(Duration::from_secs(25), Duration::from_mins(15))
 }
 

@@ -49,8 +49,9 @@ impl StreamsAppSpec {
         let sources = self.sources.iter().map(|s| s.topic.as_str());
         let tables = self.tables.iter().map(|t| t.topic.as_str());
         let sinks = self.pipelines.iter().filter_map(|p| p.to.as_ref()).map(|s| s.topic.as_str());
-        let letters = self.processing.iter().filter_map(|p| p.dead_letter_topic.as_deref());
-        sources.chain(tables).chain(sinks).chain(letters)
+        let dead_letter_topics =
+            self.processing.iter().filter_map(|p| p.dead_letter_topic.as_deref());
+        sources.chain(tables).chain(sinks).chain(dead_letter_topics)
     }
 }
 

@@ -111,7 +111,7 @@ impl StreamsAppSpec {
         let sources = self.sources.iter().map(|source| &*source.topic);
         let tables = self.tables.iter().map(|table| &*table.topic);
         let sinks = self.pipelines.iter().flat_map(|p| &p.to).flat_map(|to| to.topics());
-        let letters = self.processing.iter().flat_map(|p| p.side_topics());
-        sources.chain(tables).chain(sinks.map(|(_, topic)| topic)).chain(letters)
+        let side_topics = self.processing.iter().flat_map(|p| p.side_topics());
+        sources.chain(tables).chain(sinks.map(|(_, topic)| topic)).chain(side_topics)
     }
 }

@@ -68,7 +68,7 @@ pub(crate) fn translate(
     let mut config = topics(spec, &mut original);
     let removed_providers = remove_java_providers(&mut original, &mut config, catalog);
     report_missing_classes(&original, catalog);
-    config.extend(config::translate(original, |key, value| problem(key, value, catalog)));
+    config.extend(config::translate(original, |key, value| config_problem(key, value, catalog)));
 
     let output = Output::default()
         .with("clusterRef", reference(&cluster))
@@ -100,7 +100,7 @@ fn cluster(spec: &mut Fields<'_>, connect: &Id, clusters: &[Cluster]) -> String 
         return name;
     };
     let namespace = namespace.or(connect.namespace.as_deref());
-    match clusters.iter().find(|it| it.id.name == name && it.id.may_be_in(namespace)) {
+    match clusters.iter().find(|kafka| kafka.id.name == name && kafka.id.may_be_in(namespace)) {
         Some(cluster) if cluster.mode == SecurityMode::Disabled => {
             spec.reject("tls", "the Cluster's security is disabled, so the workers use plaintext");
         }
@@ -186,12 +186,12 @@ fn remove_java_providers(
     removed
 }
 
-fn problem(key: &str, value: &str, catalog: &dyn Catalog) -> Option<String> {
-    let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
+fn config_problem(key: &str, value: &str, catalog: &dyn Catalog) -> Option<String> {
+    let client_key = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
     let is_security = |key: &str| has_prefix(key, &SECURITY_PREFIXES) && !TLS_TUNING.contains(&key);
     if OPERATOR_KEYS.contains(&key) {
         Some(config::MANAGED.to_owned())
-    } else if of_client.is_some_and(is_security) {
+    } else if client_key.is_some_and(is_security) {
         Some("the operator configures TLS and authentication for the workers' clients".to_owned())
     } else if has_prefix(key, &IGNORED_PREFIXES) && !TLS_TUNING.contains(&key) {
         Some(config::IGNORED_BY_STRIMZI.to_owned())

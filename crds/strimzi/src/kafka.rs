@@ -65,7 +65,8 @@ pub(crate) fn translate<'r>(
     let defaults = Defaults::read(&mut kafka, &mut template);
     let (nodes, shared_pod) = node_pool::layout(&pools, &defaults, &kafka.location);
 
-    let config = config::translate(kafka.map("config"), |key, value| problem(key, value, catalog));
+    let config =
+        config::translate(kafka.map("config"), |key, value| config_problem(key, value, catalog));
     let brokers: i64 = pools.iter().filter(|pool| pool.is_broker).map(|pool| pool.replicas).sum();
     if brokers >= REPLICATED_SIZE && !config.contains_key(REPLICATION_FACTOR) {
         kafka.at("config").key(REPLICATION_FACTOR).note(
@@ -85,7 +86,7 @@ pub(crate) fn translate<'r>(
     (spec, Cluster { id: object.id.clone(), mode, had_authorization, default_partitions })
 }
 
-fn problem(key: &str, value: &str, catalog: &dyn Catalog) -> Option<String> {
+fn config_problem(key: &str, value: &str, catalog: &dyn Catalog) -> Option<String> {
     if OPERATOR_KEYS.contains(&key) {
         Some(config::MANAGED.to_owned())
     } else if has_prefix(key, &SECURITY_PREFIXES) && !SECURITY_EXCEPTIONS.contains(&key) {

@@ -77,21 +77,21 @@ fn translate(objects: Vec<Value>, catalog: &dyn Catalog, report: &Report) -> Vec
     let mut seen = BTreeSet::new();
     let read = |(index, value)| Object::read(report.object(index), value, &mut seen);
     let mut objects: Vec<_> = objects.into_iter().enumerate().filter_map(read).collect();
-    let mut of_kind =
+    let mut take_kind =
         |kind| objects.extract_if(.., |object| object.kind == kind).collect::<Vec<_>>();
-    let (mut pools, users) = (of_kind(Kind::NodePool), of_kind(Kind::User));
+    let (mut pools, users) = (take_kind(Kind::NodePool), take_kind(Kind::User));
     let (mut converted, mut clusters, mut connects) = (Vec::new(), Vec::new(), Vec::new());
 
-    for mut object in of_kind(Kind::Kafka) {
-        let own = pools.extract_if(.., |pool| pool.belongs_to(&object.id)).collect();
-        let (spec, cluster) = kafka::translate(&mut object, own, &users, catalog);
+    for mut object in take_kind(Kind::Kafka) {
+        let cluster_pools = pools.extract_if(.., |pool| pool.belongs_to(&object.id)).collect();
+        let (spec, cluster) = kafka::translate(&mut object, cluster_pools, &users, catalog);
         clusters.push(cluster);
         converted.push(object.into_resource(spec));
     }
     for pool in pools {
         pool.skip("its Kafka is not in the input; convert both together");
     }
-    for mut object in of_kind(Kind::Connect) {
+    for mut object in take_kind(Kind::Connect) {
         let (spec, connect) = connect::translate(&mut object, &clusters, catalog);
         connects.push(connect);
         converted.push(object.into_resource(spec));
@@ -100,7 +100,7 @@ fn translate(objects: Vec<Value>, catalog: &dyn Catalog, report: &Report) -> Vec
         let spec = user::translate(&mut object, &clusters, &connects);
         converted.push(object.into_resource(spec));
     }
-    for mut object in of_kind(Kind::Topic) {
+    for mut object in take_kind(Kind::Topic) {
         if let Some(reason) = topic::reason_to_skip(&object) {
             object.skip(reason);
         } else {
@@ -108,7 +108,7 @@ fn translate(objects: Vec<Value>, catalog: &dyn Catalog, report: &Report) -> Vec
             converted.push(object.into_resource(spec));
         }
     }
-    for mut object in of_kind(Kind::Connector) {
+    for mut object in take_kind(Kind::Connector) {
         let spec = connector::translate(&mut object, &connects, catalog);
         converted.push(object.into_resource(spec));
     }

@@ -34,7 +34,7 @@ pub(crate) struct Pool<'r> {
     pub(crate) is_broker: bool,
     is_controller: bool,
     volumes: Vec<Output>,
-    own: Defaults,
+    overrides: Defaults,
     location: Location<'r>,
 }
 
@@ -56,7 +56,7 @@ impl<'r> Pool<'r> {
             name: object.id.name.replace('.', "-"),
             is_broker: has_role("broker"),
             is_controller: has_role("controller"),
-            own: Defaults::read(spec, &mut template),
+            overrides: Defaults::read(spec, &mut template),
             ..Self::inline(spec)
         };
         if !pool.is_broker && pool.volumes.len() > 1 {
@@ -80,19 +80,19 @@ impl<'r> Pool<'r> {
             is_broker: true,
             is_controller: true,
             volumes: spec.optional_map("storage").map(volumes).unwrap_or_default(),
-            own: Defaults { pod: None, container: None, resources: None },
+            overrides: Defaults { pod: None, container: None, resources: None },
             location: spec.location.clone(),
         }
     }
 
     fn pod(&self, defaults: &Defaults) -> Output {
-        let pod = self.own.pod.as_ref().or(defaults.pod.as_ref());
-        let container = self.own.container.as_ref().or(defaults.container.as_ref());
+        let pod = self.overrides.pod.as_ref().or(defaults.pod.as_ref());
+        let container = self.overrides.container.as_ref().or(defaults.container.as_ref());
         pod.cloned().unwrap_or_default().merged(container.cloned().unwrap_or_default())
     }
 
     fn resources(&self, defaults: &Defaults) -> Option<Output> {
-        self.own.resources.as_ref().or(defaults.resources.as_ref()).cloned()
+        self.overrides.resources.as_ref().or(defaults.resources.as_ref()).cloned()
     }
 }
 
@@ -115,7 +115,7 @@ pub(crate) fn layout(
     // A pool without resources would inherit those of `brokers`.
     let all_have_resources = pools.iter().all(|pool| pool.resources(defaults).is_some());
     let broker_pools: Vec<_> = pools.iter().filter(|pool| pool.is_broker).collect();
-    let plain = match broker_pools[..] {
+    let default_pool = match broker_pools[..] {
         [only] if only.volumes.len() <= 1 && shared_pod.is_some() => {
             (all_have_resources || only.resources(defaults).is_none()).then_some(only)
         }
@@ -129,14 +129,15 @@ pub(crate) fn layout(
             .with("extraVolumes", pool.volumes.iter().skip(1).cloned().collect::<Vec<_>>())
             .with("resources", pool.resources(defaults))
     };
-    let listed = pools.iter().filter(|pool| plain.is_none() || !pool.is_broker).map(|pool| {
-        Output::default()
-            .with("name", pool.name.as_str())
-            .with("role", if pool.is_broker { "broker" } else { "controller" })
-            .merged(nodes(pool))
-            .with("pod", shared_pod.is_none().then(|| pool.pod(defaults)))
-    });
-    let brokers = plain.map_or_else(|| json!({"replicas": 0}), |pool| nodes(pool).into());
+    let listed =
+        pools.iter().filter(|pool| default_pool.is_none() || !pool.is_broker).map(|pool| {
+            Output::default()
+                .with("name", pool.name.as_str())
+                .with("role", if pool.is_broker { "broker" } else { "controller" })
+                .merged(nodes(pool))
+                .with("pod", shared_pod.is_none().then(|| pool.pod(defaults)))
+        });
+    let brokers = default_pool.map_or_else(|| json!({"replicas": 0}), |pool| nodes(pool).into());
     let output = Output::default().with("brokers", brokers).with("pools", Vec::from_iter(listed));
     (output, shared_pod.unwrap_or_default())
 }
@@ -159,7 +160,7 @@ fn note_changed_voters(pools: &[Pool<'_>]) {
 
 fn note_unused_defaults(pools: &[Pool<'_>], defaults: &Defaults, kafka: &Location<'_>) {
     let note = |location: Location<'_>, is_set: fn(&Defaults) -> bool| {
-        if is_set(defaults) && pools.iter().all(|pool| is_set(&pool.own)) {
+        if is_set(defaults) && pools.iter().all(|pool| is_set(&pool.overrides)) {
             location.note("not used, because every pool overrides it");
         }
     };

@@ -68,7 +68,7 @@ impl Id {
     /// Returns whether the object may be in `namespace`. An absent namespace matches any, because
     /// it is chosen on apply.
     pub(crate) fn may_be_in(&self, namespace: Option<&str>) -> bool {
-        self.namespace.as_deref().zip(namespace).is_none_or(|(own, other)| own == other)
+        self.namespace.as_deref().zip(namespace).is_none_or(|(actual, other)| actual == other)
     }
 }
 

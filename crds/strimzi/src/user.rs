@@ -111,7 +111,10 @@ fn acl(mut acl: Fields<'_>) -> Output {
     if type_.is_some_and(|type_| type_ != "cluster") {
         resource.require(&["name"]);
         pattern.set("name", resource.string("name"));
-        pattern.set("patternType", resource.string("patternType").filter(|it| it != "literal"));
+        pattern.set(
+            "patternType",
+            resource.string("patternType").filter(|pattern_type| pattern_type != "literal"),
+        );
     } else {
         resource.take_if("patternType", "literal");
         resource.omit("name", "the cluster resource has no name");

@@ -31,7 +31,7 @@ use super::Admin;
 use crate::cluster::Lane;
 use crate::{ApiError, ClientError};
 
-fn describe(filter: &AclFilter) -> DescribeAclsRequest {
+fn describe_request(filter: &AclFilter) -> DescribeAclsRequest {
     let filter = encode_filter(filter);
     DescribeAclsRequest {
         resource_type_filter: filter.resource_type_filter,
@@ -92,7 +92,7 @@ fn decode(resource: &DescribeAclsResource, acl: &AclDescription) -> Option<Acl> 
 impl Admin {
     /// Returns the ACLs that match `filter` from any broker. The result may be stale.
     pub async fn describe_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>, ClientError> {
-        decode_all(&self.call(&describe(filter)).await?)
+        decode_all(&self.call(&describe_request(filter)).await?)
     }
 
     /// Returns the matching ACLs from a specific broker, without retrying.
@@ -104,7 +104,12 @@ impl Admin {
         if self.client.snapshot().node_address(broker).is_none() {
             self.client.fetch_metadata(Some(&[]), false).await?;
         }
-        decode_all(&self.client.call_node(broker, Lane::SHARED, &describe(filter), i16::MAX).await?)
+        decode_all(
+            &self
+                .client
+                .call_node(broker, Lane::SHARED, &describe_request(filter), i16::MAX)
+                .await?,
+        )
     }
 
     /// Creates ACLs, ignoring existing ones. If one is rejected, others may still be created.
@@ -152,10 +157,10 @@ impl Admin {
                 continue;
             }
             ApiError::check_with(result.error_code, result.error_message.as_ref())?;
-            let known = result.credential_infos.iter().filter_map(|info| {
+            let credentials = result.credential_infos.iter().filter_map(|info| {
                 Some((Hash::of(info.mechanism)?, u32::try_from(info.iterations).ok()?))
             });
-            described.insert(result.user.to_string(), known.collect());
+            described.insert(result.user.to_string(), credentials.collect());
         }
         Ok(described)
     }
@@ -252,8 +257,8 @@ impl Admin {
     /// Returns the user-level quotas, which apply to any client id.
     pub async fn user_quotas(&self, user: &str) -> Result<BTreeMap<String, f64>, ClientError> {
         let entity = Entity::user(user);
-        let mut found = self.describe_quotas(&Filter::exactly(&entity)).await?;
-        Ok(found.remove(&entity).unwrap_or_default())
+        let mut quotas = self.describe_quotas(&Filter::exactly(&entity)).await?;
+        Ok(quotas.remove(&entity).unwrap_or_default())
     }
 
     /// Changes quotas of a user, as [`Admin::alter_quotas`] does.

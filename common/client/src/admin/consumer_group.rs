@@ -43,10 +43,10 @@ pub(super) async fn describe(
     let group = response.groups.into_iter().next().ok_or(ClientError::Incomplete("the group"))?;
     coordinator.observe_error(group.error_code);
     ApiError::check_with(group.error_code, group.error_message.as_ref())?;
-    described(group).map(Some)
+    decode_group(group).map(Some)
 }
 
-fn described(group: DescribedGroup) -> Result<GroupDescription, ClientError> {
+fn decode_group(group: DescribedGroup) -> Result<GroupDescription, ClientError> {
     Ok(GroupDescription {
         group_id: group.group_id.to_string(),
         state: group.group_state.to_string(),

@@ -65,12 +65,15 @@ impl Admin {
         &self,
         partitions: &[(TopicPartition, OffsetSpec)],
     ) -> Vec<(TopicPartition, Result<ListedOffset, ClientError>)> {
-        let without_epoch = |found: OffsetWithEpoch| ListedOffset {
-            offset: found.offset,
-            timestamp_ms: found.timestamp_ms,
+        let without_epoch = |listed_offset: OffsetWithEpoch| ListedOffset {
+            offset: listed_offset.offset,
+            timestamp_ms: listed_offset.timestamp_ms,
         };
         let listed = self.list_offsets_with_epochs(partitions).await;
-        listed.into_iter().map(|(partition, found)| (partition, found.map(without_epoch))).collect()
+        listed
+            .into_iter()
+            .map(|(partition, listed_offset)| (partition, listed_offset.map(without_epoch)))
+            .collect()
     }
 
     /// As [`Admin::list_offsets`], with the leader epoch of each offset.
@@ -115,7 +118,10 @@ impl Admin {
         let latest = OffsetSpec::Latest.code();
         let specs: Vec<_> = partitions.iter().map(|p| (p.clone(), latest)).collect();
         let listed = self.client.offsets_at(&specs, Isolation::ReadCommitted.code()).await;
-        listed.into_iter().map(|(partition, found)| (partition, found.map(|f| f.offset))).collect()
+        listed
+            .into_iter()
+            .map(|(partition, listed_offset)| (partition, listed_offset.map(|f| f.offset)))
+            .collect()
     }
 
     /// Returns the end offset of `leader_epoch`, or of the latest earlier epoch, or -1 if the log
@@ -135,7 +141,7 @@ impl Admin {
     ) -> Result<BTreeMap<TopicPartition, i64>, ClientError> {
         let coordinator = Coordinator::new(&self.client, group);
         let committed = offsets::fetch(&coordinator, None, false).await?;
-        Ok(committed.into_iter().map(|(partition, found)| (partition, found.offset)).collect())
+        Ok(committed.into_iter().map(|(partition, entry)| (partition, entry.offset)).collect())
     }
 
     /// Like [`Admin::committed_offsets`], with each offset's leader epoch and metadata. With

@@ -26,7 +26,7 @@ use crate::cluster::Retry;
 use crate::{ApiError, ClientError};
 
 /// From this version on topics are deleted by name or id.
-const FIRST_DELETE_BY_STATE: i16 = 6;
+const FIRST_DELETE_VERSION_WITH_IDS: i16 = 6;
 
 /// A topic to be created.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -243,8 +243,8 @@ fn deletion_result(
     ids: &[Uuid],
 ) -> (String, Result<(), ApiError>) {
     let by_id = || {
-        let at = ids.iter().position(|id| !id.is_zero() && *id == result.topic_id)?;
-        names.get(at).cloned()
+        let index = ids.iter().position(|id| !id.is_zero() && *id == result.topic_id)?;
+        names.get(index).cloned()
     };
     let name = result.name.as_ref().map(ToString::to_string).or_else(by_id).unwrap_or_default();
     let outcome = match ErrorCode(result.error_code) {
@@ -417,11 +417,12 @@ impl Admin {
         ids: &[Uuid],
     ) -> Result<PerTopic, ClientError> {
         let connection = self.client.any_connection().await?;
-        let by_state =
-            connection.version(ApiKey::DeleteTopics).is_some_and(|v| v >= FIRST_DELETE_BY_STATE);
+        let supports_topic_ids = connection
+            .version(ApiKey::DeleteTopics)
+            .is_some_and(|v| v >= FIRST_DELETE_VERSION_WITH_IDS);
         let mut request =
             DeleteTopicsRequest { timeout_ms: self.timeout_ms(), ..Default::default() };
-        if by_state {
+        if supports_topic_ids {
             let state = |(name, id): (&String, &Uuid)| DeleteTopicState {
                 name: id.is_zero().then(|| name.into()),
                 topic_id: *id,

@@ -10,9 +10,9 @@ pub(super) fn by_preference(
     outdated: Option<i32>,
     is_open: impl Fn(&str) -> bool,
 ) -> Vec<String> {
-    let named = snapshot.node_addresses();
+    let advertised = snapshot.node_addresses();
     let outdated = outdated.and_then(|node| snapshot.node_address(node));
-    let mut addresses = named.clone();
+    let mut addresses = advertised.clone();
     fastrand::shuffle(&mut addresses);
     for address in bootstrap {
         if !addresses.contains(address) {
@@ -21,7 +21,7 @@ pub(super) fn by_preference(
     }
     let penalty = |address: &String| match &outdated {
         Some(outdated) if address == outdated => 2,
-        Some(_) if !named.contains(address) => 1,
+        Some(_) if !advertised.contains(address) => 1,
         _ => 0,
     };
     addresses.sort_by_cached_key(|address| (penalty(address), !is_open(address)));

@@ -50,15 +50,16 @@ impl Client {
             CoordinatorType::Group => ErrorCode::GROUP_AUTHORIZATION_FAILED,
             CoordinatorType::Transactions => ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
         };
-        let named = |error: ApiError| error.with_resource(forbidden, id);
+        let with_resource = |error: ApiError| error.with_resource(forbidden, id);
         let node = if version >= 4 {
-            let found = response.coordinators.first();
-            let found = found.ok_or(ClientError::Incomplete("the coordinator"))?;
-            ApiError::check_with(found.error_code, found.error_message.as_ref()).map_err(named)?;
-            found.node_id
+            let coordinator = response.coordinators.first();
+            let coordinator = coordinator.ok_or(ClientError::Incomplete("the coordinator"))?;
+            ApiError::check_with(coordinator.error_code, coordinator.error_message.as_ref())
+                .map_err(with_resource)?;
+            coordinator.node_id
         } else {
             ApiError::check_with(response.error_code, response.error_message.as_ref())
-                .map_err(named)?;
+                .map_err(with_resource)?;
             response.node_id
         };
         // The broker may have restarted with a new address.

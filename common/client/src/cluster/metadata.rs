@@ -130,11 +130,11 @@ impl Snapshot {
 
     /// Returns the partition's leader and topic id, or `None` if it is unknown.
     pub(crate) fn leadership(&self, partition: &TopicPartition) -> Option<Leadership> {
-        let found = self.partition(partition)?;
+        let metadata = self.partition(partition)?;
         Some(Leadership {
             topic_id: self.topics.get(&partition.topic)?.id,
-            leader: Some(found.leader).filter(|leader| *leader >= 0),
-            epoch: found.leader_epoch,
+            leader: Some(metadata.leader).filter(|leader| *leader >= 0),
+            epoch: metadata.leader_epoch,
             fetched: *self.fetched.get(&partition.topic)?,
         })
     }
@@ -179,8 +179,8 @@ impl Snapshot {
             })
             .collect();
         partitions.sort_by_key(|p| p.id);
-        if let Some(known) = self.topics.get(&name).filter(|known| known.id == topic.topic_id) {
-            keep_newer(&mut partitions, &known.partitions);
+        if let Some(cached) = self.topics.get(&name).filter(|cached| cached.id == topic.topic_id) {
+            keep_newer(&mut partitions, &cached.partitions);
         }
         let metadata = TopicMetadata {
             name: name.clone(),
@@ -195,10 +195,11 @@ impl Snapshot {
 }
 
 /// Keeps cached entries with a newer leader epoch, since a lagging broker reports old leaders.
-fn keep_newer(reported: &mut [PartitionMetadata], known: &[PartitionMetadata]) {
+fn keep_newer(reported: &mut [PartitionMetadata], cached: &[PartitionMetadata]) {
     for partition in reported {
-        let newer = known.iter().find(|k| k.id == partition.id);
-        if let Some(newer) = newer.filter(|k| k.leader_epoch > partition.leader_epoch)
+        let newer = cached.iter().find(|candidate| candidate.id == partition.id);
+        if let Some(newer) =
+            newer.filter(|candidate| candidate.leader_epoch > partition.leader_epoch)
             && partition.leader_epoch >= 0
         {
             *partition = newer.clone();
@@ -218,27 +219,27 @@ impl Client {
     pub(crate) async fn fetch_metadata(
         &self,
         topics: Option<&[Str]>,
-        create: bool,
+        allow_auto_creation: bool,
     ) -> Result<TopicResults, ClientError> {
         let connection = self.any_connection().await?;
-        self.fetch_metadata_from(&connection, topics, create).await
+        self.fetch_metadata_from(&connection, topics, allow_auto_creation).await
     }
 
     async fn fetch_metadata_from(
         &self,
         connection: &Connection,
         topics: Option<&[Str]>,
-        create: bool,
+        allow_auto_creation: bool,
     ) -> Result<TopicResults, ClientError> {
         let request = MetadataRequest {
             topics: topics.map(|topics| {
-                let named = |name: &Str| MetadataRequestTopic {
+                let request_topic = |name: &Str| MetadataRequestTopic {
                     name: Some(name.clone()),
                     ..Default::default()
                 };
-                topics.iter().map(named).collect()
+                topics.iter().map(request_topic).collect()
             }),
-            allow_auto_topic_creation: create,
+            allow_auto_topic_creation: allow_auto_creation,
             ..Default::default()
         };
         let response = connection.call(&request).await?;
@@ -271,28 +272,29 @@ impl Client {
         name: &Str,
         limit: Duration,
     ) -> Result<Arc<TopicMetadata>, ClientError> {
-        if let Some(topic) = self.known_topic(name) {
+        if let Some(topic) = self.cached_topic(name) {
             return Ok(topic);
         }
         let mut retry = Retry::within(self, limit.max(self.config().retry_timeout()));
-        let mut missing = Retry::new(self);
+        let mut unknown_topic_retry = Retry::new(self);
         loop {
             let error = match self.refresh_topic(name, true).await {
                 Ok(topic) => return Ok(topic),
                 Err(e) => e,
             };
             if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
-                missing.backoff(error).await?;
+                unknown_topic_retry.backoff(error).await?;
             } else {
                 retry.backoff(error).await?;
-                let left = retry.time_left();
-                missing = Retry::within(self, left.min(self.config().retry_timeout()));
+                let remaining = retry.time_left();
+                unknown_topic_retry =
+                    Retry::within(self, remaining.min(self.config().retry_timeout()));
             }
         }
     }
 
     /// Returns a cached topic and refreshes it in the background if stale.
-    pub(crate) fn known_topic(&self, name: &Str) -> Option<Arc<TopicMetadata>> {
+    pub(crate) fn cached_topic(&self, name: &Str) -> Option<Arc<TopicMetadata>> {
         let snapshot = self.snapshot();
         let topic = snapshot.topics.get(name).map(Arc::clone)?;
         let age = snapshot.fetched.get(name)?.elapsed();
@@ -311,16 +313,17 @@ impl Client {
     async fn refresh_topic(
         &self,
         name: &Str,
-        create: bool,
+        allow_auto_creation: bool,
     ) -> Result<Arc<TopicMetadata>, ClientError> {
         let (client, name) = (self.clone(), name.clone());
-        spawn::run(async move { client.refresh_topic_coalesced(&name, create).await }).await
+        spawn::run(async move { client.refresh_topic_coalesced(&name, allow_auto_creation).await })
+            .await
     }
 
     async fn refresh_topic_coalesced(
         &self,
         name: &Str,
-        create: bool,
+        allow_auto_creation: bool,
     ) -> Result<Arc<TopicMetadata>, ClientError> {
         let requested_at = Instant::now();
         let _guard = self.shared.refreshing.lock().await;
@@ -330,7 +333,8 @@ impl Client {
         {
             return Ok(Arc::clone(topic));
         }
-        let results = self.fetch_metadata(Some(std::slice::from_ref(name)), create).await?;
+        let results =
+            self.fetch_metadata(Some(std::slice::from_ref(name)), allow_auto_creation).await?;
         match results.into_iter().find(|(n, _)| n == name) {
             Some((_, result)) => Ok(result?),
             None => Err(ClientError::Incomplete("the topic")),

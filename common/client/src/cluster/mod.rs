@@ -214,9 +214,9 @@ impl Client {
             }],
         };
         let response = self.call_node(leader, Lane::SHARED, &request, i16::MAX).await?;
-        let mut found = response.topics.into_iter().flat_map(|topic| topic.partitions);
-        let found = found.next().ok_or(ClientError::Incomplete("the partition"))?;
-        ApiError::check(found.error_code)?;
-        Ok(found.end_offset)
+        let mut result = response.topics.into_iter().flat_map(|topic| topic.partitions);
+        let result = result.next().ok_or(ClientError::Incomplete("the partition"))?;
+        ApiError::check(result.error_code)?;
+        Ok(result.end_offset)
     }
 }

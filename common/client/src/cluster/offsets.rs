@@ -117,13 +117,13 @@ fn find(
     partition: &TopicPartition,
 ) -> Result<OffsetWithEpoch, ClientError> {
     let topic = response.topics.iter().find(|t| t.name == partition.topic);
-    let found = topic
+    let result = topic
         .and_then(|t| t.partitions.iter().find(|p| p.partition_index == partition.partition))
         .ok_or(ClientError::Incomplete("the partition"))?;
-    if ErrorCode(found.error_code) == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
+    if ErrorCode(result.error_code) == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION {
         tracing::debug!(%partition, "unknown to its leader");
     }
-    ApiError::check_topic(found.error_code, &partition.topic)?;
-    let (offset, timestamp_ms) = (found.offset, found.timestamp);
-    Ok(OffsetWithEpoch { offset, timestamp_ms, leader_epoch: found.leader_epoch })
+    ApiError::check_topic(result.error_code, &partition.topic)?;
+    let (offset, timestamp_ms) = (result.offset, result.timestamp);
+    Ok(OffsetWithEpoch { offset, timestamp_ms, leader_epoch: result.leader_epoch })
 }

@@ -19,8 +19,8 @@ impl<'a> Retry<'a> {
     }
 
     /// Starts an operation with a custom timeout.
-    pub(crate) fn within(client: &'a Client, limit: Duration) -> Self {
-        Self { client, deadline: Instant::now() + limit, attempt: 0 }
+    pub(crate) fn within(client: &'a Client, timeout: Duration) -> Self {
+        Self { client, deadline: Instant::now() + timeout, attempt: 0 }
     }
 
     pub(crate) fn time_left(&self) -> Duration {

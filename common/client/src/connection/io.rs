@@ -46,8 +46,8 @@ pub(super) async fn run(
     let reason = tokio::select! {
         () = closed.cancelled() => "closed".to_owned(),
         error = read_responses(read, &shared) => error,
-        ended = write_requests(write, session, &shared, requests) => {
-            ended.map_or_else(auth_error::reason, |()| "closed".to_owned())
+        result = write_requests(write, session, &shared, requests) => {
+            result.map_or_else(auth_error::reason, |()| "closed".to_owned())
         }
     };
     shared.close(&reason);
@@ -97,8 +97,8 @@ async fn write_segment(
         }
         Segment::Bytes(bytes) => {
             let length = bytes.len();
-            let mut both = Buf::chain(gathered.split(), bytes);
-            socket.write_all_buf(&mut both).await.map(|()| length)
+            let mut chained = Buf::chain(gathered.split(), bytes);
+            socket.write_all_buf(&mut chained).await.map(|()| length)
         }
         Segment::File(_) => Err(io::Error::other("a request cannot hold a file")),
     }
@@ -144,8 +144,8 @@ fn dispatch(frame: Bytes, shared: &Shared) -> Result<(), FrameError> {
     let id = protocol::frame::response_correlation_id(&frame)?;
     match shared.waiting.lock().responders.remove(&id) {
         // The caller may have cancelled, which is not an error.
-        Some(waiting) => {
-            let _ = waiting.send(frame);
+        Some(responder) => {
+            let _ = responder.send(frame);
             Ok(())
         }
         None => Err(FrameError::UnknownCorrelationId(id)),

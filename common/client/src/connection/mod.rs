@@ -188,7 +188,7 @@ impl Connection {
 
     /// Writes queued requests only while `lease` is valid. When it ends, they fail and the
     /// connection closes.
-    pub(crate) fn write_under(&self, lease: &Lease) {
+    pub(crate) fn set_lease(&self, lease: &Lease) {
         self.shared.lease.get_or_init(|| lease.clone());
     }
 

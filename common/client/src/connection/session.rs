@@ -23,8 +23,9 @@ pub(super) struct Session {
 impl Session {
     /// Creates a session that starts now.
     pub(super) fn new(security: ClientSecurity, host: &str, lifetime: Option<Duration>) -> Self {
-        let reauthenticate_at = lifetime
-            .and_then(|all| Instant::now().checked_add(all.mul_f64(REAUTHENTICATION_FRACTION)));
+        let reauthenticate_at = lifetime.and_then(|duration| {
+            Instant::now().checked_add(duration.mul_f64(REAUTHENTICATION_FRACTION))
+        });
         Self { security, host: host.to_owned(), reauthenticate_at }
     }
 

@@ -41,11 +41,11 @@ impl Throttle {
         work: impl Future<Output = T>,
     ) -> Option<T> {
         let mut work = std::pin::pin!(work);
-        let mut left = limit;
+        let mut remaining = limit;
         loop {
-            match tokio::time::timeout(left, &mut work).await {
+            match tokio::time::timeout(remaining, &mut work).await {
                 Ok(outcome) => return Some(outcome),
-                Err(_) => left = self.end_after(limit)? - Instant::now(),
+                Err(_) => remaining = self.end_after(limit)? - Instant::now(),
             }
         }
     }
@@ -58,14 +58,14 @@ impl Throttle {
 
 /// Returns the throttle time of producer, consumer and topic mutation responses.
 fn throttle_time_ms(response: &dyn Any) -> i32 {
-    macro_rules! among {
+    macro_rules! return_throttle_time_of {
         ($($name:ident)*) => {$(
             if let Some(response) = response.downcast_ref::<messages::$name>() {
                 return response.throttle_time_ms;
             }
         )*};
     }
-    among! {
+    return_throttle_time_of! {
         ProduceResponse FetchResponse MetadataResponse ListOffsetsResponse OffsetForLeaderEpochResponse
         FindCoordinatorResponse JoinGroupResponse SyncGroupResponse HeartbeatResponse
         ConsumerGroupHeartbeatResponse StreamsGroupHeartbeatResponse OffsetCommitResponse OffsetFetchResponse

@@ -65,11 +65,11 @@ pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, CallE
     let frame = connection.exchange(&request, newest, timeout).await?;
     let mut peek = Decoder::new(frame.clone());
     let code = peek.i32().and_then(|_| peek.i16()).map_err(malformed)?;
-    let unsupported = ErrorCode(code) == ErrorCode::UNSUPPORTED_VERSION;
-    let version = if unsupported { 0 } else { newest };
+    let is_unsupported = ErrorCode(code) == ErrorCode::UNSUPPORTED_VERSION;
+    let version = if is_unsupported { 0 } else { newest };
     let (_, mut response) =
         frame::decode_response::<ApiVersionsRequest>(frame, version).map_err(malformed)?;
-    if unsupported {
+    if is_unsupported {
         let range = response.api_keys.iter().find(|a| a.api_key == i16::from(ApiKey::ApiVersions));
         let remote = range.map_or(0, |a| a.max_version).clamp(0, newest);
         response = connection.call_version(&request, remote, timeout).await?;

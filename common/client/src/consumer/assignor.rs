@@ -96,10 +96,10 @@ fn range(
         let (quota, extra) = (count / len, count % len);
         let mut next = 0;
         for (i, member) in subscribers.into_iter().enumerate() {
-            let take = quota + i32::from((i as i32) < extra);
-            let partitions = next..next + take;
+            let share = quota + i32::from((i as i32) < extra);
+            let partitions = next..next + share;
             assigned[member].extend(partitions.map(|p| TopicPartition::new(topic.clone(), p)));
-            next += take;
+            next += share;
         }
     }
 }

@@ -20,7 +20,7 @@ pub(super) struct Fetched {
     aborted: VecDeque<AbortedTransaction>,
     /// Producers inside an aborted transaction. Kept per response, since the marker may be
     /// compacted before the next.
-    aborting: HashSet<i64>,
+    aborted_producer_ids: HashSet<i64>,
     bytes: usize,
 }
 
@@ -99,7 +99,7 @@ impl Buffer {
     }
 
     /// Returns whether the next batch has a different leader epoch.
-    fn is_epoch_over(&self) -> bool {
+    fn is_at_epoch_boundary(&self) -> bool {
         let next = self.fetched.front().and_then(|fetched| fetched.batches.front());
         next.is_some_and(|batch| batch.header().partition_leader_epoch != self.current_epoch)
     }
@@ -116,8 +116,8 @@ impl Buffer {
                 return Err(error.clone());
             }
             let Some(records) = &mut self.current else {
-                let is_over = poll_state.remaining < remaining && self.is_epoch_over();
-                if is_over || !self.next_batch(position, poll_state.config) {
+                let should_stop = poll_state.remaining < remaining && self.is_at_epoch_boundary();
+                if should_stop || !self.next_batch(position, poll_state.config) {
                     break;
                 }
                 continue;
@@ -147,19 +147,20 @@ impl Buffer {
             return true;
         }
         if config.isolation == Isolation::ReadCommitted {
-            let begun = |a: &AbortedTransaction| a.first_offset <= header.last_offset();
-            while let Some(transaction) = fetched.aborted.pop_front_if(|a| begun(a)) {
-                fetched.aborting.insert(transaction.producer_id);
+            let has_begun = |a: &AbortedTransaction| a.first_offset <= header.last_offset();
+            while let Some(transaction) = fetched.aborted.pop_front_if(|a| has_begun(a)) {
+                fetched.aborted_producer_ids.insert(transaction.producer_id);
             }
         }
-        let hidden = header.is_control()
-            || (header.is_transactional() && fetched.aborting.contains(&header.producer_id));
+        let is_skipped = header.is_control()
+            || (header.is_transactional()
+                && fetched.aborted_producer_ids.contains(&header.producer_id));
         if header.is_control() {
             // A commit or abort marker.
-            fetched.aborting.remove(&header.producer_id);
+            fetched.aborted_producer_ids.remove(&header.producer_id);
         }
         self.current_epoch = header.partition_leader_epoch;
-        if hidden {
+        if is_skipped {
             *position = header.next_offset();
             return true;
         }

@@ -94,16 +94,16 @@ impl std::str::FromStr for AssignmentStrategy {
         let unknown = || UnknownStrategy(value.to_owned());
         let mut chosen = None;
         for name in value.split(',').map(str::trim) {
-            let found = match name.strip_prefix(KAFKA_ASSIGNOR_PACKAGE).unwrap_or(name) {
+            let strategy = match name.strip_prefix(KAFKA_ASSIGNOR_PACKAGE).unwrap_or(name) {
                 "range" | "RangeAssignor" => Self::Range,
                 "roundrobin" | "RoundRobinAssignor" => Self::RoundRobin,
                 "cooperative-sticky" | "CooperativeStickyAssignor" => Self::CooperativeSticky,
                 _ => return Err(unknown()),
             };
             chosen = match chosen {
-                None | Some(Self::CooperativeSticky) => Some(found),
-                Some(_) if found == Self::CooperativeSticky => chosen,
-                Some(other) if found == other => chosen,
+                None | Some(Self::CooperativeSticky) => Some(strategy),
+                Some(_) if strategy == Self::CooperativeSticky => chosen,
+                Some(other) if strategy == other => chosen,
                 Some(_) => return Err(unknown()),
             };
         }

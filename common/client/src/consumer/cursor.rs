@@ -128,29 +128,32 @@ impl Cursor {
     /// Returns the start position if the metadata shows that the topic was recreated. A lagging
     /// broker may report an older topic, so a known position is dropped only if its id is in doubt
     /// and the metadata is newer than the doubt.
-    pub(super) fn start_if_recreated(&self, named: &Leadership) -> Option<Start> {
-        if named.topic_id.is_zero() || self.topic_id.is_zero() || named.topic_id == self.topic_id {
+    pub(super) fn start_if_recreated(&self, leadership: &Leadership) -> Option<Start> {
+        if leadership.topic_id.is_zero()
+            || self.topic_id.is_zero()
+            || leadership.topic_id == self.topic_id
+        {
             return None;
         }
         if self.start == Start::Committed {
             return Some(Start::Committed);
         }
-        self.unconfirmed_since.is_some_and(|at| named.fetched > at).then_some(Start::NewTopic)
+        self.unconfirmed_since.is_some_and(|at| leadership.fetched > at).then_some(Start::NewTopic)
     }
 
     /// Updates the leader, unless the metadata is stale or for another topic id.
-    pub(super) fn update_leader(&mut self, named: &Leadership) {
+    pub(super) fn update_leader(&mut self, leadership: &Leadership) {
         if self.topic_id.is_zero() {
-            self.topic_id = named.topic_id;
+            self.topic_id = leadership.topic_id;
         }
-        let other = !named.topic_id.is_zero() && named.topic_id != self.topic_id;
-        if other || (0..self.leader_epoch).contains(&named.epoch) {
+        let is_other_topic = !leadership.topic_id.is_zero() && leadership.topic_id != self.topic_id;
+        if is_other_topic || (0..self.leader_epoch).contains(&leadership.epoch) {
             return;
         }
-        self.leader = named.leader;
-        if named.epoch > self.leader_epoch {
-            self.needs_validation = self.read_epoch >= 0 && named.epoch > self.read_epoch;
-            self.leader_epoch = named.epoch;
+        self.leader = leadership.leader;
+        if leadership.epoch > self.leader_epoch {
+            self.needs_validation = self.read_epoch >= 0 && leadership.epoch > self.read_epoch;
+            self.leader_epoch = leadership.epoch;
         }
     }
 
@@ -186,7 +189,7 @@ impl Cursor {
     /// Completes validation with the epoch's `end` offset. Records beyond it were truncated and may
     /// have been replaced.
     pub(super) fn complete_validation(&mut self, context: &FetchContext, end: i64, version: u64) {
-        self.succeeded();
+        self.on_success();
         // Validate again if the leader has changed since.
         self.needs_validation = self.leader_epoch > context.leader_epoch;
         // If the leader does not know the epoch, the fetch will report it.
@@ -207,8 +210,8 @@ impl Cursor {
         id: &TopicPartition,
         now: Instant,
     ) -> Option<(FetchContext, Start)> {
-        let known = matches!(self.start, Start::At(_));
-        if known || !self.is_idle(now) || !self.buffer.is_empty() {
+        let has_position = matches!(self.start, Start::At(_));
+        if has_position || !self.is_idle(now) || !self.buffer.is_empty() {
             return None;
         }
         self.in_flight = true;
@@ -234,7 +237,7 @@ impl Cursor {
     }
 
     pub(super) fn on_fetched(&mut self, fetched: Fetched) {
-        self.succeeded();
+        self.on_success();
         if let Some(next) = fetched.next_offset() {
             self.start = Start::At(next);
             self.read_epoch = fetched.leader_epoch();
@@ -245,24 +248,24 @@ impl Cursor {
     /// Schedules an offset reset for when the buffer is drained. Returns `false` if the response
     /// came from a leader older than the last record's epoch (KIP-320). Without topic ids, that
     /// record may belong to another topic.
-    pub(super) fn out_of_range(&mut self, ticket: &FetchContext) -> bool {
+    pub(super) fn on_out_of_range(&mut self, context: &FetchContext) -> bool {
         self.in_flight = false;
-        if !ticket.topic_id.is_zero() && (0..self.read_epoch).contains(&ticket.leader_epoch) {
+        if !context.topic_id.is_zero() && (0..self.read_epoch).contains(&context.leader_epoch) {
             return false;
         }
-        self.succeeded();
+        self.on_success();
         self.start = Start::OutOfRange;
         true
     }
 
-    fn succeeded(&mut self) {
+    fn on_success(&mut self) {
         self.in_flight = false;
         self.not_before = None;
         self.unconfirmed_since = None;
     }
 
     /// Backs off until `until` after a failed request.
-    pub(super) fn failed(&mut self, now: Instant, until: Instant) {
+    pub(super) fn on_failure(&mut self, now: Instant, until: Instant) {
         self.in_flight = false;
         self.not_before = Some(until);
         self.unconfirmed_since = Some(now);

@@ -49,15 +49,15 @@ struct Fetcher {
     lane: Lane,
     events: FuturesUnordered<BoxFuture<'static, Event>>,
     /// Brokers with a fetch in flight.
-    fetching: HashSet<i32>,
-    stale: HashSet<Str>,
+    nodes_in_flight: HashSet<i32>,
+    stale_topics: HashSet<Str>,
     /// Topics that were looked up because they were not known.
-    tried: HashSet<Str>,
-    refreshing: bool,
+    looked_up_topics: HashSet<Str>,
+    is_refreshing: bool,
     /// A broker with stale leader metadata, avoided in the next refresh.
-    outdated: Option<i32>,
+    outdated_node: Option<i32>,
     /// Time of the last full metadata refresh.
-    refreshed: Instant,
+    last_refresh: Instant,
     failures: u32,
 }
 
@@ -68,12 +68,12 @@ pub(super) async fn run(shared: Arc<Shared>) {
         shared: Arc::clone(&shared),
         lane,
         events: FuturesUnordered::new(),
-        fetching: HashSet::new(),
-        stale: HashSet::new(),
-        tried: HashSet::new(),
-        refreshing: false,
-        outdated: None,
-        refreshed: Instant::now(),
+        nodes_in_flight: HashSet::new(),
+        stale_topics: HashSet::new(),
+        looked_up_topics: HashSet::new(),
+        is_refreshing: false,
+        outdated_node: None,
+        last_refresh: Instant::now(),
         failures: 0,
     };
     fetcher.watch_topics();
@@ -98,17 +98,17 @@ impl Fetcher {
     fn start_work(&mut self) -> Option<Instant> {
         let now = Instant::now();
         let snapshot = self.shared.client.snapshot();
-        let (unpositioned, contexts, full, allowance, next) = {
+        let (unpositioned, contexts, full_leaders, allowance, next) = {
             let mut state = self.shared.state.lock();
             state.partitions.update_leaders(|partition| snapshot.leadership(partition));
             self.validate_positions(state.partitions.begin_validations(now));
             let unpositioned = state.partitions.begin_offset_lookups(now);
-            let room = self.buffer_capacity();
-            let (contexts, full) = state.partitions.fetchable(room, now);
+            let capacity = self.buffer_capacity();
+            let (contexts, full_leaders) = state.partitions.fetchable(capacity, now);
             (
                 unpositioned,
                 contexts,
-                full,
+                full_leaders,
                 state.fetch_allowance(),
                 state.partitions.next_delay(now),
             )
@@ -123,11 +123,11 @@ impl Fetcher {
         let mut leaderless = Vec::new();
         for context in contexts {
             match context.leader {
-                Some(leader) if self.fetching.contains(&leader) => {}
+                Some(leader) if self.nodes_in_flight.contains(&leader) => {}
                 Some(leader) => by_leader.entry(leader).or_default().push(context),
                 // Unknown topic: retry after the metadata lookup.
-                None if self.tried.insert(context.partition.topic.clone()) => {
-                    self.stale.insert(context.partition.topic);
+                None if self.looked_up_topics.insert(context.partition.topic.clone()) => {
+                    self.stale_topics.insert(context.partition.topic);
                 }
                 None => leaderless.push(context),
             }
@@ -135,7 +135,7 @@ impl Fetcher {
         self.delay(&leaderless, NO_LEADER_BACKOFF);
         if let Some(max_bytes) = allowance {
             for (node, contexts) in by_leader {
-                self.fetch(node, contexts, full.contains(&node), max_bytes);
+                self.fetch(node, contexts, full_leaders.contains(&node), max_bytes);
             }
         }
         self.refresh_if_stale(now);
@@ -144,8 +144,8 @@ impl Fetcher {
     }
 
     /// Validates positions against new leaders.
-    fn validate_positions(&self, unchecked: Vec<(FetchContext, i32)>) {
-        for (context, epoch) in unchecked {
+    fn validate_positions(&self, validations: Vec<(FetchContext, i32)>) {
+        for (context, epoch) in validations {
             let client = self.shared.client.clone();
             self.events.push(Box::pin(async move {
                 let end = match context.leader {
@@ -169,8 +169,8 @@ impl Fetcher {
         let now = Instant::now();
         let mut state = self.shared.state.lock();
         for context in contexts {
-            state.partitions.failed(context, now, now + backoff);
-            self.stale.insert(context.partition.topic.clone());
+            state.partitions.on_failure(context, now, now + backoff);
+            self.stale_topics.insert(context.partition.topic.clone());
         }
     }
 
@@ -182,7 +182,7 @@ impl Fetcher {
         max_bytes: usize,
     ) {
         self.shared.state.lock().partitions.set_in_flight(&contexts);
-        self.fetching.insert(node);
+        self.nodes_in_flight.insert(node);
         let config = &self.shared.config;
         let max_wait_ms = match has_full_partition {
             true => config.fetch_max_wait_ms.min(MAX_WAIT_WHEN_FULL_MS),
@@ -198,26 +198,26 @@ impl Fetcher {
     }
 
     fn refresh(&mut self) {
-        if self.refreshing || self.stale.is_empty() {
+        if self.is_refreshing || self.stale_topics.is_empty() {
             return;
         }
-        self.refreshing = true;
-        let topics: Vec<Str> = self.stale.drain().collect();
-        let (client, outdated) = (self.shared.client.clone(), self.outdated.take());
+        self.is_refreshing = true;
+        let topics: Vec<Str> = self.stale_topics.drain().collect();
+        let (client, outdated_node) = (self.shared.client.clone(), self.outdated_node.take());
         self.events.push(Box::pin(async move {
-            client.refresh_topics_avoiding(outdated, &topics).await;
+            client.refresh_topics_avoiding(outdated_node, &topics).await;
             Event::MetadataRefreshed
         }));
     }
 
     /// Refreshes stale metadata, because leaders can change without an error.
     fn refresh_if_stale(&mut self, now: Instant) {
-        if now.saturating_duration_since(self.refreshed)
+        if now.saturating_duration_since(self.last_refresh)
             > self.shared.client.config().metadata_max_age()
         {
-            self.refreshed = now;
+            self.last_refresh = now;
             let ids = self.shared.state.lock().partitions.ids();
-            self.stale.extend(ids.into_iter().map(|id| id.topic));
+            self.stale_topics.extend(ids.into_iter().map(|id| id.topic));
         }
     }
 
@@ -236,9 +236,9 @@ impl Fetcher {
 
     fn handle_event(&mut self, event: Event) {
         match event {
-            Event::MetadataRefreshed => self.refreshing = false,
+            Event::MetadataRefreshed => self.is_refreshing = false,
             Event::TopicsWatched => self.watch_topics(),
-            Event::Positions(found) => self.handle_positions(found),
+            Event::Positions(positions) => self.handle_positions(positions),
             Event::Validated(context, Ok(end)) => {
                 self.shared.state.lock().partitions.complete_validation(&context, end);
             }
@@ -253,15 +253,15 @@ impl Fetcher {
                 self.delay(&[context], self.shared.client.config().backoff(1));
             }
             Event::Fetched { node, contexts, result } => {
-                self.fetching.remove(&node);
+                self.nodes_in_flight.remove(&node);
                 self.handle_response(&contexts, *result);
                 self.shared.poll_wakeup.notify_one();
             }
         }
     }
 
-    fn handle_positions(&mut self, found: Vec<ResolvedPosition>) {
-        for (context, result) in found {
+    fn handle_positions(&mut self, positions: Vec<ResolvedPosition>) {
+        for (context, result) in positions {
             match result {
                 Ok(position) => {
                     self.shared.state.lock().partitions.set_position(&context, position);
@@ -302,7 +302,7 @@ impl Fetcher {
         };
         self.failures = 0;
         // Old brokers identify topics by name only.
-        let by_name = response.responses.iter().any(|topic| !topic.topic.is_empty());
+        let uses_topic_names = response.responses.iter().any(|topic| !topic.topic.is_empty());
         let mut parts = index(response, contexts);
         for context in contexts {
             let key = (context.partition.topic.clone(), context.partition.partition);
@@ -310,7 +310,7 @@ impl Fetcher {
                 Some(data) => self.handle_partition(context, data),
                 None => self.delay(std::slice::from_ref(context), NO_LEADER_BACKOFF),
             }
-            if by_name {
+            if uses_topic_names {
                 self.shared.state.lock().partitions.mark_topic_unconfirmed(context, Instant::now());
             }
         }
@@ -332,13 +332,13 @@ impl Fetcher {
                 state.partitions.set_end(context, end);
             }
             ErrorCode::OFFSET_OUT_OF_RANGE => {
-                let unpositioned = self.shared.state.lock().partitions.out_of_range(context);
-                if unpositioned {
+                let needs_reset = self.shared.state.lock().partitions.on_out_of_range(context);
+                if needs_reset {
                     tracing::info!(partition = %context.partition, context.offset, "out of range");
                 } else {
                     tracing::info!(partition = %context.partition, context.offset, leader = context.leader,
                         "the broker led the partition before the position was written; looking for a later leader");
-                    self.outdated = context.leader;
+                    self.outdated_node = context.leader;
                     let backoff = self.shared.client.config().backoff(u32::MAX);
                     self.delay(std::slice::from_ref(context), backoff);
                 }
@@ -369,14 +369,14 @@ fn request(
     max_wait_ms: u32,
     max_bytes: usize,
 ) -> (FetchRequest, i16) {
-    let bound = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
+    let saturating_i32 = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
     let config = &shared.config;
     let parts = contexts.iter().map(|t| {
         let data = FetchPartition {
             partition: t.partition.partition,
             current_leader_epoch: t.leader_epoch,
             fetch_offset: t.offset,
-            partition_max_bytes: bound(config.max_partition_fetch_bytes),
+            partition_max_bytes: saturating_i32(config.max_partition_fetch_bytes),
             ..Default::default()
         };
         ((t.partition.topic.clone(), t.topic_id), data)
@@ -387,9 +387,11 @@ fn request(
         .collect();
     let has_all_ids = topics.iter().all(|t| !t.topic_id.is_zero());
     let request = FetchRequest {
-        max_wait_ms: bound(max_wait_ms),
-        min_bytes: bound(config.fetch_min_bytes),
-        max_bytes: bound(config.fetch_max_bytes.min(u32::try_from(max_bytes).unwrap_or(u32::MAX))),
+        max_wait_ms: saturating_i32(max_wait_ms),
+        min_bytes: saturating_i32(config.fetch_min_bytes),
+        max_bytes: saturating_i32(
+            config.fetch_max_bytes.min(u32::try_from(max_bytes).unwrap_or(u32::MAX)),
+        ),
         isolation_level: config.isolation.code(),
         topics,
         ..Default::default()

@@ -226,8 +226,8 @@ impl Shared {
     /// Returns whether the caller can keep partitions across a rebalance.
     fn keeps_partitions(&self) -> bool {
         let listener = self.state.lock().listener.clone();
-        let is_chosen = self.strategy() == AssignmentStrategy::CooperativeSticky;
-        listener.map_or(is_chosen, |listener| listener.keeps_partitions())
+        let is_sticky = self.strategy() == AssignmentStrategy::CooperativeSticky;
+        listener.map_or(is_sticky, |listener| listener.keeps_partitions())
     }
 
     /// Returns whether classic rebalances are cooperative, which requires offering no eager

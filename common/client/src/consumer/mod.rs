@@ -409,8 +409,11 @@ impl Consumer {
         &self,
         partitions: &[TopicPartition],
     ) -> Result<Vec<(TopicPartition, i64)>, CommitError> {
-        let found = self.committed_with_metadata(partitions).await?;
-        Ok(found.into_iter().map(|(partition, found)| (partition, found.offset)).collect())
+        let committed = self.committed_with_metadata(partitions).await?;
+        Ok(committed
+            .into_iter()
+            .map(|(partition, committed)| (partition, committed.offset))
+            .collect())
     }
 
     /// Like [`Consumer::committed`], with each offset's leader epoch and metadata.
@@ -419,8 +422,8 @@ impl Consumer {
         partitions: &[TopicPartition],
     ) -> Result<Vec<(TopicPartition, CommittedOffset)>, CommitError> {
         let coordinator = self.shared.coordinator.as_ref().ok_or(CommitError::NoGroup)?;
-        let found = offsets::fetch(coordinator, Some(partitions), true).await?;
-        Ok(partitions.iter().filter_map(|p| Some((p.clone(), found.get(p)?.clone()))).collect())
+        let committed = offsets::fetch(coordinator, Some(partitions), true).await?;
+        Ok(partitions.iter().filter_map(|p| Some((p.clone(), committed.get(p)?.clone()))).collect())
     }
 
     /// Returns whether the consumer still owns its assignment, as far as it can tell. This is false
@@ -454,7 +457,7 @@ impl Consumer {
         // Stay in the group during revocation, or commits would be rejected.
         let member = self.shared.state.lock().member.clone();
         if self.shared.has_lost() {
-            self.shared.lose().await;
+            self.shared.handle_lost_partitions().await;
         } else if member.is_some() {
             self.shared.revoke(&[]).await;
         } else if self.shared.config.auto_commit_interval_ms.is_some() {

@@ -47,15 +47,15 @@ pub(super) struct Partitions {
 }
 
 impl Partitions {
-    /// Replaces the partitions; those that stay keep their positions when `keep`.
-    pub(super) fn set(&mut self, ids: &[TopicPartition], keep: bool) {
+    /// Replaces the partitions; those that stay keep their positions when `keep_positions`.
+    pub(super) fn set(&mut self, ids: &[TopicPartition], keep_positions: bool) {
         let mut old = std::mem::take(&mut self.all);
         for id in ids {
             if self.all.iter().any(|p| p.id == *id) {
                 continue;
             }
-            let known = old.iter().position(|p| p.id == *id).filter(|_| keep);
-            let partition = match known {
+            let existing = old.iter().position(|p| p.id == *id).filter(|_| keep_positions);
+            let partition = match existing {
                 Some(at) => old.swap_remove(at),
                 None => Partition {
                     id: id.clone(),
@@ -85,9 +85,9 @@ impl Partitions {
 
     /// Returns the ticket's partition, unless its cursor has been reset.
     fn partition_for(&mut self, context: &FetchContext) -> Option<&mut Partition> {
-        let sent =
+        let is_current =
             |p: &&mut Partition| p.id == context.partition && p.cursor.version() == context.version;
-        self.all.iter_mut().find(sent)
+        self.all.iter_mut().find(is_current)
     }
 
     /// Returns the ticket's cursor, unless it has been reset.
@@ -181,20 +181,23 @@ impl Partitions {
     }
 
     /// Applies leader changes from the metadata. A recreated topic is read from the beginning.
-    pub(super) fn update_leaders(&mut self, named: impl Fn(&TopicPartition) -> Option<Leadership>) {
+    pub(super) fn update_leaders(
+        &mut self,
+        leadership: impl Fn(&TopicPartition) -> Option<Leadership>,
+    ) {
         for partition in &mut self.all {
-            let Some(named) = named(&partition.id) else { continue };
-            if let Some(start) = partition.cursor.start_if_recreated(&named) {
+            let Some(leadership) = leadership(&partition.id) else { continue };
+            if let Some(start) = partition.cursor.start_if_recreated(&leadership) {
                 if start == Start::NewTopic {
                     tracing::warn!(partition = %partition.id, position = partition.cursor.last_position(),
                         "the topic was deleted and created again: it is read from its beginning");
                 } else {
-                    partition.polled_topic_id = named.topic_id;
+                    partition.polled_topic_id = leadership.topic_id;
                 }
                 self.versions += 1;
-                partition.cursor = Cursor::new(named.topic_id, start, self.versions);
+                partition.cursor = Cursor::new(leadership.topic_id, start, self.versions);
             }
-            partition.cursor.update_leader(&named);
+            partition.cursor.update_leader(&leadership);
             if partition.polled_topic_id.is_zero() {
                 partition.polled_topic_id = partition.cursor.topic_id();
             }
@@ -275,14 +278,14 @@ impl Partitions {
     }
 
     /// Schedules an offset reset. Returns `false` if a newer leader must be asked instead.
-    pub(super) fn out_of_range(&mut self, context: &FetchContext) -> bool {
-        self.cursor_for(context).is_none_or(|cursor| cursor.out_of_range(context))
+    pub(super) fn on_out_of_range(&mut self, context: &FetchContext) -> bool {
+        self.cursor_for(context).is_none_or(|cursor| cursor.on_out_of_range(context))
     }
 
     /// Backs off the partition until `until` after a failed request.
-    pub(super) fn failed(&mut self, context: &FetchContext, now: Instant, until: Instant) {
+    pub(super) fn on_failure(&mut self, context: &FetchContext, now: Instant, until: Instant) {
         if let Some(cursor) = self.cursor_for(context) {
-            cursor.failed(now, until);
+            cursor.on_failure(now, until);
         }
     }
 

@@ -125,7 +125,7 @@ fn drains_buffer_before_offset_reset() {
     let contexts = fetch(&mut p);
     p.on_fetched(&contexts[0], fetched(0, 2));
     let contexts = fetch(&mut p);
-    p.out_of_range(&contexts[0]);
+    p.on_out_of_range(&contexts[0]);
     assert!(p.begin_offset_lookups(Instant::now()).is_empty());
     assert_eq!(offsets(&mut p, 10).len(), 2);
     assert_eq!(p.begin_offset_lookups(Instant::now())[0].1, Start::OutOfRange);
@@ -137,7 +137,7 @@ fn failed_fetch_backs_off() {
     let now = Instant::now();
     let later = now + Duration::from_secs(5);
     let contexts = fetch(&mut p);
-    p.failed(&contexts[0], now, later);
+    p.on_failure(&contexts[0], now, later);
     assert!(p.fetchable(SPACE, now).0.is_empty());
     assert_eq!(p.next_delay(now), Some(later));
     assert_eq!(p.fetchable(SPACE, later).0.len(), 1);
@@ -157,7 +157,7 @@ fn fail_fetch(p: &mut Partitions) {
     let now = Instant::now();
     let contexts = fetch(p);
     assert_eq!(contexts.len(), 1);
-    p.failed(&contexts[0], now, now);
+    p.on_failure(&contexts[0], now, now);
 }
 
 #[test]
@@ -283,7 +283,7 @@ fn does_not_validate_epoch_from_before_position_jump() {
     p.on_fetched(&contexts[0], fetched_of(3, 0, 5));
     assert_eq!(offsets(&mut p, 9).len(), 5);
     let contexts = fetch(&mut p);
-    p.out_of_range(&contexts[0]);
+    p.on_out_of_range(&contexts[0]);
     let (context, start) = p.begin_offset_lookups(now).remove(0);
     assert_eq!(start, Start::OutOfRange);
     p.set_position(&context, (900, -1));
@@ -356,14 +356,14 @@ fn stale_leader_does_not_reset_position() {
     p.set_position(&context, (100, 6));
     let contexts = fetch(&mut p);
     assert_eq!((contexts[0].leader, contexts[0].offset), (Some(1), 100));
-    assert!(!p.out_of_range(&contexts[0]));
+    assert!(!p.on_out_of_range(&contexts[0]));
     assert!(p.begin_offset_lookups(now).is_empty());
     assert_eq!(p.position(&id(0)), Some(100));
     p.update_leaders(led(2, 6));
     let contexts = fetch(&mut p);
     assert_eq!((contexts[0].leader, contexts[0].offset), (Some(2), 100));
     // This leader is current.
-    assert!(p.out_of_range(&contexts[0]));
+    assert!(p.on_out_of_range(&contexts[0]));
     assert_eq!(p.begin_offset_lookups(now)[0].1, Start::OutOfRange);
 }
 

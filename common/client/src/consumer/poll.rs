@@ -119,15 +119,15 @@ impl Shared {
         if self.coordinator.is_none() {
             return;
         }
-        let due = {
+        let is_due = {
             let mut state = self.state.lock();
-            let due = state.last_auto_commit.elapsed() >= Duration::from_millis(interval.into());
-            if due {
+            let is_due = state.last_auto_commit.elapsed() >= Duration::from_millis(interval.into());
+            if is_due {
                 state.last_auto_commit = Instant::now();
             }
-            due
+            is_due
         };
-        if due {
+        if is_due {
             // Do not block on a rebalance. The next commit covers these offsets.
             self.commit_positions(Duration::ZERO).await;
         }
@@ -146,13 +146,13 @@ impl Shared {
                 }
                 (state.rebalance.step(), state.listener.clone())
             };
-            let mut reported = false;
+            let mut has_event = false;
             match &step {
                 Step::None => return false,
                 Step::Revoke(retained) => self.revoke(retained).await,
-                Step::Lose => reported = self.lose().await,
+                Step::Lose => has_event = self.handle_lost_partitions().await,
                 Step::Take(ids) => {
-                    let mut new = ids.clone();
+                    let mut added = ids.clone();
                     {
                         let mut state = self.state.lock();
                         if state.rebalance.step() != step {
@@ -160,10 +160,10 @@ impl Shared {
                             continue;
                         }
                         state.partitions.set(ids, true);
-                        new.retain(|id| !state.announced.contains(id));
+                        added.retain(|id| !state.announced.contains(id));
                     }
                     if let Some(listener) = listener {
-                        listener.assigned(&new).await;
+                        listener.assigned(&added).await;
                         // Record this even if a newer assignment arrived, so that only its
                         // additions are announced.
                         self.state.lock().announced.clone_from(ids);
@@ -179,7 +179,7 @@ impl Shared {
                     member.rejoin();
                 }
             }
-            if reported {
+            if has_event {
                 return true;
             }
         }
@@ -205,7 +205,7 @@ impl Shared {
 
     /// Drops lost partitions without committing. Returns `true` if it queued an event for the
     /// caller.
-    pub(super) async fn lose(&self) -> bool {
+    pub(super) async fn handle_lost_partitions(&self) -> bool {
         let (ids, listener) = {
             let mut state = self.state.lock();
             let ids = state.partitions.ids();

@@ -27,21 +27,23 @@ impl Shared {
                 return unpositioned.into_iter().map(fail).collect();
             }
         };
-        let mut found = Vec::with_capacity(unpositioned.len());
+        let mut resolved = Vec::with_capacity(unpositioned.len());
         let mut reset = Vec::new();
         for (context, start) in unpositioned {
             if committed.unknown.contains(&context.partition) {
                 let error = ClientError::from(ErrorCode::UNKNOWN_TOPIC_ID);
-                found.push((context, Err(ConsumeError::Client(error))));
+                resolved.push((context, Err(ConsumeError::Client(error))));
                 continue;
             }
             match committed.offsets.get(&context.partition) {
-                Some(position) if start == Start::Committed => found.push((context, Ok(*position))),
+                Some(position) if start == Start::Committed => {
+                    resolved.push((context, Ok(*position)))
+                }
                 _ => reset.push((context, start)),
             }
         }
-        found.extend(self.reset(reset).await);
-        found
+        resolved.extend(self.reset(reset).await);
+        resolved
     }
 
     async fn find_committed(
@@ -68,10 +70,10 @@ impl Shared {
         let unknown: Vec<Str> = unknown.into_iter().map(|(topic, _)| topic).collect();
         self.client.refresh_topics(&unknown).await;
         let snapshot = self.client.snapshot();
-        let with_ids =
+        let cached_topic_id =
             |topic: &Str| snapshot.topics.get(topic).map_or(Uuid::ZERO, |topic| topic.id);
         let id = |context: &FetchContext| match context.topic_id {
-            Uuid::ZERO => with_ids(&context.partition.topic),
+            Uuid::ZERO => cached_topic_id(&context.partition.topic),
             id => id,
         };
         contexts.iter().map(|context| (context.partition.clone(), id(context))).collect()

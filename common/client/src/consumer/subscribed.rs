@@ -17,17 +17,17 @@ pub(super) struct SubscribedTopics {
     /// Topic ids at subscription time. Zero if the topic did not exist, absent until looked up.
     ids: BTreeMap<Str, Uuid>,
     /// Last time that all topics were found. `None` forces a lookup.
-    found: Option<Instant>,
+    all_found_at: Option<Instant>,
 }
 
 impl SubscribedTopics {
     pub(super) fn set(&mut self, topics: &[Str]) {
         self.ids.retain(|topic, _| topics.contains(topic));
-        self.found = None;
+        self.all_found_at = None;
     }
 
     fn is_due(&self, max_age: Duration) -> bool {
-        self.found.is_none_or(|at| at.elapsed() > max_age)
+        self.all_found_at.is_none_or(|at| at.elapsed() > max_age)
     }
 
     /// Applies a metadata response and returns the missing topics.
@@ -45,7 +45,7 @@ impl SubscribedTopics {
             };
             self.ids.entry(topic.clone()).or_insert(id);
         }
-        self.found = missing.is_empty().then(Instant::now);
+        self.all_found_at = missing.is_empty().then(Instant::now);
         missing
     }
 
@@ -73,13 +73,13 @@ impl Shared {
 
     async fn find_or_create(&self, topics: &[Str]) -> Result<(), ClientError> {
         // Only a request without auto-creation reveals the missing topics.
-        let found = self.client.fetch_metadata(Some(topics), false).await?;
+        let results = self.client.fetch_metadata(Some(topics), false).await?;
         let missing = {
             let mut state = self.state.lock();
             if state.subscription != topics {
                 return Ok(());
             }
-            state.subscribed.update(&found)
+            state.subscribed.update(&results)
         };
         if !missing.is_empty() {
             self.client.fetch_metadata(Some(&missing), true).await?;

@@ -48,8 +48,10 @@ impl Shared {
                 }
             },
             Watch::Assigned { counts, checked_at } => {
-                let missing = counts.values().any(|count| *count == 0);
-                if !missing && checked_at.elapsed() < self.client.config().metadata_max_age() {
+                let has_missing_topic = counts.values().any(|count| *count == 0);
+                if !has_missing_topic
+                    && checked_at.elapsed() < self.client.config().metadata_max_age()
+                {
                     return;
                 }
                 counts
@@ -57,7 +59,7 @@ impl Shared {
         };
         match self.count_partitions(counts.keys().cloned().collect()).await {
             Ok(current) => {
-                let changed = current != counts;
+                let has_changed = current != counts;
                 {
                     let mut state = self.state.lock();
                     if matches!(state.watch, Watch::Inactive) {
@@ -65,7 +67,7 @@ impl Shared {
                     }
                     state.watch = Watch::assigned(current);
                 }
-                if changed {
+                if has_changed {
                     tracing::info!("subscribed topics have changed: rebalancing");
                     member.rejoin();
                 }

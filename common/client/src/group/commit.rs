@@ -52,10 +52,10 @@ pub(crate) async fn commit(
             Ok(()) => return Ok(()),
             Err(error) => error,
         };
-        let unknown_id = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_ID);
+        let is_unknown_id = error.code() == Some(ErrorCode::UNKNOWN_TOPIC_ID);
         retry.backoff(error).await?;
-        rejections += u32::from(unknown_id);
-        if unknown_id && rejections >= MAX_UNKNOWN_TOPIC_ID_ERRORS {
+        rejections += u32::from(is_unknown_id);
+        if is_unknown_id && rejections >= MAX_UNKNOWN_TOPIC_ID_ERRORS {
             remove_deleted(&coordinator.client, &mut positions).await;
         }
     }
@@ -90,9 +90,9 @@ async fn commit_once(
     let timeout = coordinator.client.config().request_timeout();
     let response = connection.call_up_to(&request, max_version, timeout).await?;
     for topic in &response.topics {
-        let of_id =
+        let position_by_id =
             positions.iter().find(|p| topic.name.is_empty() && p.topic_id == topic.topic_id);
-        let name = of_id.map_or(&topic.name, |p| &p.partition.topic);
+        let name = position_by_id.map_or(&topic.name, |p| &p.partition.topic);
         for partition in &topic.partitions {
             coordinator.observe_error(partition.error_code);
             ApiError::check_topic(partition.error_code, name).map_err(|e| {
@@ -104,7 +104,7 @@ async fn commit_once(
 }
 
 fn topics(positions: &[Position]) -> Vec<OffsetCommitRequestTopic> {
-    let named = positions.iter().map(|p| {
+    let entries = positions.iter().map(|p| {
         let partition = OffsetCommitRequestPartition {
             partition_index: p.partition.partition,
             committed_offset: p.offset,
@@ -115,7 +115,7 @@ fn topics(positions: &[Position]) -> Vec<OffsetCommitRequestTopic> {
     });
     let topic =
         |((name, topic_id), partitions)| OffsetCommitRequestTopic { name, topic_id, partitions };
-    by_topic(named).into_iter().map(topic).collect()
+    by_topic(entries).into_iter().map(topic).collect()
 }
 
 /// Current id of each topic. Zero if not reported, `None` if the topic does not exist.

@@ -20,7 +20,7 @@ impl Shared {
     /// Returns the connection for joins. A pending join blocks its connection, which must not delay
     /// a cooperative member's commits and heartbeats.
     pub(super) fn join_coordinator(&self) -> &Coordinator {
-        if self.retained_generation().is_some() { &self.joins } else { &self.coordinator }
+        if self.retained_generation().is_some() { &self.join_connection } else { &self.coordinator }
     }
 
     /// Reports the retained assignment as lost if the session expired between join attempts. The
@@ -32,7 +32,7 @@ impl Shared {
     }
 
     /// Reports the retained assignment as lost if a join error means that it may be reassigned.
-    pub(super) fn lose_retained(&self, error: &ClientError) {
+    pub(super) fn lose_retained_on_error(&self, error: &ClientError) {
         let code = error.code().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR);
         let is_expelled = match code {
             // The generation ended before the sync, so the member keeps its previous assignment.

@@ -37,8 +37,8 @@ impl Coordinator {
 
     /// Returns a connection, discovering the coordinator if necessary.
     pub(crate) async fn connection(&self) -> Result<Connection, ClientError> {
-        let known = *self.node.lock();
-        let node = match known {
+        let cached = *self.node.lock();
+        let node = match cached {
             Some(node) => node,
             None => {
                 let node = self.client.coordinator(self.kind, &self.group).await?;
@@ -89,10 +89,10 @@ impl Coordinator {
         max_version: i16,
         timeout: Duration,
     ) -> Result<R::Response, ClientError> {
-        let until = Instant::now() + timeout;
+        let deadline = Instant::now() + timeout;
         let connection = self.connection_within(timeout).await?;
-        let left = until.saturating_duration_since(Instant::now());
-        let result = connection.call_up_to(request, max_version, left).await;
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        let result = connection.call_up_to(request, max_version, remaining).await;
         if result.as_ref().is_err_and(crate::CallError::is_retriable) {
             self.invalidate();
         }

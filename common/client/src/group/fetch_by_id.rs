@@ -44,7 +44,12 @@ pub(crate) async fn fetch_by_id(
     }
     let names: Vec<TopicPartition> = partitions.iter().map(|(p, _)| p.clone()).collect();
     let offsets = offsets::fetch(coordinator, Some(&names), true).await?;
-    let offsets = offsets.into_iter().map(|(id, at)| (id, (at.offset, at.leader_epoch))).collect();
+    let offsets = offsets
+        .into_iter()
+        .map(|(id, committed_offset)| {
+            (id, (committed_offset.offset, committed_offset.leader_epoch))
+        })
+        .collect();
     Ok(Committed { offsets, unknown: HashSet::new() })
 }
 

@@ -28,10 +28,13 @@ impl Shared {
     pub(super) async fn join_once(&self) -> Result<Assigned, ClientError> {
         self.protocol.before_join().await;
         let joined = self.join_group().await?;
-        let leads = joined.leader == joined.member_id;
-        let assignments =
-            if leads && !joined.skip_assignment { self.assign(&joined).await? } else { Vec::new() };
-        if leads && joined.skip_assignment {
+        let is_leader = joined.leader == joined.member_id;
+        let assignments = if is_leader && !joined.skip_assignment {
+            self.assign(&joined).await?
+        } else {
+            Vec::new()
+        };
+        if is_leader && joined.skip_assignment {
             self.protocol.leads_again(&members(&joined));
         }
         // The process may be paused for longer than its session while awaiting the response.

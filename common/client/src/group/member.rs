@@ -47,7 +47,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
         shared.protocol.assigned(assigned);
         let mut end = heartbeat_until_rebalance(&shared).await;
         if matches!(end, End::Rebalance) {
-            end = revoke_except(&shared).await;
+            end = revoke_with_heartbeats(&shared).await;
         }
         match end {
             End::Rebalance => {}
@@ -62,8 +62,8 @@ pub(super) async fn run(shared: Arc<Shared>) {
         }
     }
     // A pending join may block either existing connection.
-    let unused = Coordinator::new(&shared.coordinator.client, &shared.config.group_id);
-    leave(&shared, if is_joining { &unused } else { &shared.coordinator }).await;
+    let leave_coordinator = Coordinator::new(&shared.coordinator.client, &shared.config.group_id);
+    leave(&shared, if is_joining { &leave_coordinator } else { &shared.coordinator }).await;
     shared.ended.cancel();
 }
 
@@ -73,8 +73,8 @@ async fn join(shared: &Shared) -> Option<Assigned> {
     let member_id = shared.identity.lock().member_id.clone();
     let mut attempt = 0;
     loop {
-        let keeps = shared.retained_generation().is_some();
-        if keeps {
+        let has_retained_assignment = shared.retained_generation().is_some();
+        if has_retained_assignment {
             // This join carries the latest metadata and satisfies earlier rejoin requests.
             let _ = shared.rejoin.notified().now_or_never();
         }
@@ -82,8 +82,8 @@ async fn join(shared: &Shared) -> Option<Assigned> {
             Ok(assigned) => return Some(assigned),
             Err(e) => e,
         };
-        if keeps {
-            shared.lose_retained(&error);
+        if has_retained_assignment {
+            shared.lose_retained_on_error(&error);
         }
         match error.code() {
             // The coordinator returned the member id to use.
@@ -153,7 +153,7 @@ impl<'a> HeartbeatTimer<'a> {
             Ok(code) => code,
             Err(error) => {
                 tracing::debug!(group = self.shared.config.group_id, %error, "no heartbeat");
-                return self.timed_out();
+                return self.end_if_expired();
             }
         };
         self.shared.coordinator.observe_error(code.0);
@@ -169,11 +169,11 @@ impl<'a> HeartbeatTimer<'a> {
             ErrorCode::UNKNOWN_MEMBER_ID
             | ErrorCode::ILLEGAL_GENERATION
             | ErrorCode::FENCED_INSTANCE_ID => Some(End::Lost(LostReason::Expelled(code))),
-            _ => self.timed_out(),
+            _ => self.end_if_expired(),
         }
     }
 
-    fn timed_out(&self) -> Option<End> {
+    fn end_if_expired(&self) -> Option<End> {
         self.shared.is_expired().then_some(End::Lost(LostReason::SessionTimeout))
     }
 }
@@ -213,7 +213,7 @@ async fn heartbeat_until_rebalance(shared: &Shared) -> End {
 }
 
 /// Runs the protocol's revocation while heartbeats continue.
-async fn revoke_except(shared: &Shared) -> End {
+async fn revoke_with_heartbeats(shared: &Shared) -> End {
     let mut timer = HeartbeatTimer::new(shared);
     let mut revoked = shared.protocol.revoke();
     loop {
@@ -232,7 +232,8 @@ async fn revoke_except(shared: &Shared) -> End {
 pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     let identity = std::mem::replace(&mut *shared.identity.lock(), MemberGeneration::NON_MEMBER);
     let instance_id = shared.config.group_instance_id.as_deref().map(Str::copy);
-    let is_returning = instance_id.is_some() && !shared.permanently.load(Ordering::Relaxed);
+    let is_returning =
+        instance_id.is_some() && !shared.is_leaving_permanently.load(Ordering::Relaxed);
     if identity.member_id.is_empty() || is_returning {
         return;
     }

@@ -216,7 +216,7 @@ struct Shared {
     config: GroupConfig,
     coordinator: Arc<Coordinator>,
     /// Second connection, for a cooperative member's joins and an eager member's LeaveGroup.
-    joins: Coordinator,
+    join_connection: Coordinator,
     protocol: Arc<dyn GroupProtocol>,
     identity: Mutex<MemberGeneration>,
     /// Send time of the last accepted request, from which the session is measured.
@@ -227,7 +227,7 @@ struct Shared {
     rejoin: Notify,
     stop: CancellationToken,
     /// Whether a static member is leaving permanently.
-    permanently: AtomicBool,
+    is_leaving_permanently: AtomicBool,
     /// Whether a streams member skips leaving because it will return with the same id.
     skips_leave: AtomicBool,
     ended: CancellationToken,
@@ -235,8 +235,8 @@ struct Shared {
 
 impl Shared {
     fn renew_session(&self, sent: Instant) {
-        let mut from = self.session_start.lock();
-        *from = sent.max(*from);
+        let mut session_start = self.session_start.lock();
+        *session_start = sent.max(*session_start);
     }
 
     fn heartbeat_timeout(&self) -> Duration {
@@ -296,11 +296,11 @@ impl GroupMember {
     ) -> (Self, Arc<Shared>) {
         let stop = CancellationToken::new();
         let session = Duration::from_millis(config.session_timeout_ms.into());
-        let joins = Coordinator::new(&coordinator.client, &coordinator.group);
+        let join_connection = Coordinator::new(&coordinator.client, &coordinator.group);
         let shared = Arc::new(Shared {
             config,
             coordinator,
-            joins,
+            join_connection,
             protocol,
             identity: Mutex::new(MemberGeneration::NON_MEMBER),
             session_start: Mutex::new(Instant::now()),
@@ -308,7 +308,7 @@ impl GroupMember {
             standby_tasks: Mutex::default(),
             rejoin: Notify::new(),
             stop: stop.clone(),
-            permanently: AtomicBool::new(false),
+            is_leaving_permanently: AtomicBool::new(false),
             skips_leave: AtomicBool::new(false),
             ended: CancellationToken::new(),
         });
@@ -357,7 +357,7 @@ impl GroupMember {
 
     /// Like [`GroupMember::leave`], but also removes a static member immediately.
     pub async fn leave_for_good(&self) {
-        self.shared.permanently.store(true, Ordering::Relaxed);
+        self.shared.is_leaving_permanently.store(true, Ordering::Relaxed);
         self.leave().await;
     }
 

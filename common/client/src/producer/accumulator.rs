@@ -21,7 +21,7 @@ const REQUEST_OVERHEAD: usize = 512;
 /// request holds one batch per partition, and costs more than compressing this much.
 const MIN_FORWARDED_BYTES: usize = 8 * 1024;
 /// Last Produce version that does not implicitly add partitions to the transaction.
-const LAST_VERSION_WITHOUT_ADDING: i16 = 11;
+const LAST_TRANSACTION_V1_VERSION: i16 = 11;
 
 #[derive(Debug)]
 pub(super) struct Accumulator {
@@ -94,8 +94,8 @@ impl Accumulator {
     }
 
     /// Disables lingering while a sender waits for buffer space.
-    pub(super) fn set_buffer_exhausted(&mut self, short: bool) {
-        if short {
+    pub(super) fn set_buffer_exhausted(&mut self, is_exhausted: bool) {
+        if is_exhausted {
             self.blocked_senders += 1;
         } else {
             self.blocked_senders = self.blocked_senders.saturating_sub(1);
@@ -113,21 +113,21 @@ impl Accumulator {
     ) -> Result<Appended, ProduceError> {
         self.join_transaction()?;
         let batch_size = self.batch_size.min(self.queues[queue].max_batch_bytes);
-        let filled = self.queues[queue].open_batch().map(|batch| batch.len());
-        let is_new_batch = filled.is_none_or(|filled| filled + size > batch_size);
+        let open_bytes = self.queues[queue].open_batch().map(|batch| batch.len());
+        let is_new_batch = open_bytes.is_none_or(|open_bytes| open_bytes + size > batch_size);
         if is_new_batch {
             // A partition that has filled one batch will probably fill the next.
-            self.start_batch(queue).reserve(filled.map_or(0, |_| batch_size));
+            self.start_batch(queue).reserve(open_bytes.map_or(0, |_| batch_size));
         }
         let queue = &mut self.queues[queue];
         queue.topic_id = topic_id;
         let Some(batch) = queue.open_batch() else { return Err(ProduceError::Closed) };
         let location = batch.append(record, size)?;
-        let full = batch.len() >= batch_size;
-        if full {
+        let is_full = batch.len() >= batch_size;
+        if is_full {
             queue.close_open();
         }
-        Ok(Appended { location, wake: is_new_batch || full })
+        Ok(Appended { location, wake: is_new_batch || is_full })
     }
 
     /// Enqueues the compressed batch that holds `records` and returns its number. Returns `None` if
@@ -205,12 +205,12 @@ impl Accumulator {
         self.queues.iter_mut().flat_map(|queue| queue.fail_without_producer_id(error)).collect()
     }
 
-    /// Takes all ready batches. `is_free` tells whether a broker can accept another request.
+    /// Takes all ready batches. `has_capacity` tells whether a broker can accept another request.
     pub(super) fn drain(
         &mut self,
         snapshot: &Snapshot,
         now: Instant,
-        is_free: impl Fn(i32) -> bool,
+        has_capacity: impl Fn(i32) -> bool,
     ) -> Drained {
         let mut drained = Drained::default();
         let linger = if self.blocked_senders > 0 { Duration::ZERO } else { self.linger };
@@ -241,7 +241,7 @@ impl Accumulator {
                 continue;
             }
             if let Some(identity) = identity {
-                if !queue.follow_transaction(identity) {
+                if !queue.adopt_transaction_identity(identity) {
                     drained.finished.extend(queue.fail_invalidated());
                     continue;
                 }
@@ -256,8 +256,8 @@ impl Accumulator {
                 drained.finished.extend(queue.set_producer_id(identity));
                 drained.finished.extend(queue.fail_after_gap());
             }
-            let missing = snapshot.missing_in_recreated_topic(&queue.partition, queue.topic_id);
-            if queue.is_partition_deleted(missing) {
+            let missing_at = snapshot.missing_in_recreated_topic(&queue.partition, queue.topic_id);
+            if queue.is_partition_deleted(missing_at) {
                 drained.finished.extend(queue.fail_unknown());
                 continue;
             }
@@ -266,8 +266,9 @@ impl Accumulator {
                 continue;
             };
             let size = sizes.entry(leader).or_insert(REQUEST_OVERHEAD);
-            let fits = *size == REQUEST_OVERHEAD || *size + queue.next_len() <= self.max_request;
-            if !is_free(leader) || !fits {
+            let fits_in_request =
+                *size == REQUEST_OVERHEAD || *size + queue.next_len() <= self.max_request;
+            if !has_capacity(leader) || !fits_in_request {
                 continue;
             }
             *size += queue.next_len();
@@ -284,7 +285,7 @@ impl Accumulator {
     /// transactions.
     pub(super) fn max_version(&self) -> i16 {
         match self.transaction.as_ref().map(Transaction::protocol) {
-            Some(Protocol::V1) => LAST_VERSION_WITHOUT_ADDING,
+            Some(Protocol::V1) => LAST_TRANSACTION_V1_VERSION,
             _ => i16::MAX,
         }
     }

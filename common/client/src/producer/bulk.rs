@@ -103,10 +103,10 @@ impl Shared {
         targets: &'t mut Vec<Target>,
         partitioner: &mut Partitioner,
     ) -> Option<&'t mut Target> {
-        if let Some(known) = targets.iter().position(|target| target.topic.name == record.topic) {
-            return targets.get_mut(known);
+        if let Some(index) = targets.iter().position(|target| target.topic.name == record.topic) {
+            return targets.get_mut(index);
         }
-        let topic = self.client.known_topic(&record.topic)?;
+        let topic = self.client.cached_topic(&record.topic)?;
         let sticky = partitioner.prepare(&topic);
         targets.push(Target { sticky, queues: vec![None; topic.partitions.len()], topic });
         targets.last_mut()
@@ -119,7 +119,8 @@ impl Target {
         let queue = self.queues.get_mut(usize::try_from(partition).ok()?)?;
         if queue.is_none() {
             let id = TopicPartition { topic: self.topic.name.clone(), partition };
-            if accumulator.transaction.as_ref().is_some_and(|open| open.must_add(&id)) {
+            if accumulator.transaction.as_ref().is_some_and(|transaction| transaction.must_add(&id))
+            {
                 return None;
             }
             *queue = Some(Queue { index: accumulator.queue_of(id), batch: None });

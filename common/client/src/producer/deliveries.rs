@@ -89,16 +89,16 @@ impl Deliveries {
         self.records.reserve(records);
     }
 
-    /// Adds a record. `known` caches the number of a batch that was already added, to avoid a
+    /// Adds a record. `last_batch` caches the number of a batch that was already added, to avoid a
     /// lookup. `done` is called for the first record of a batch.
     #[inline]
     pub(super) fn push(
         &mut self,
         location: RecordLocation,
-        known: &mut Option<u64>,
+        last_batch: &mut Option<u64>,
         done: impl FnOnce() -> Result<BatchDone, ProduceError>,
     ) -> Result<(), ProduceError> {
-        if known.replace(location.batch) != Some(location.batch)
+        if last_batch.replace(location.batch) != Some(location.batch)
             && let Entry::Vacant(entry) = self.batches.entry(location.batch)
         {
             entry.insert(done()?);

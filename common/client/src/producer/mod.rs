@@ -148,18 +148,18 @@ impl Shared {
         partition: Option<i32>,
     ) -> Result<Arc<TopicMetadata>, ProduceError> {
         let limit = Duration::from_millis(self.config.max_block_ms.into());
-        let topic = match self.client.known_topic(name) {
+        let topic = match self.client.cached_topic(name) {
             Some(topic) => topic,
             // Requests are boxed to keep the future of every send small.
             None => Box::pin(self.client.topic_within(name, limit))
                 .await
                 .map_err(ProduceError::Metadata)?,
         };
-        if partition.is_none_or(|it| i64::from(it) < topic.partitions.len() as i64) {
+        if partition.is_none_or(|index| i64::from(index) < topic.partitions.len() as i64) {
             return Ok(topic);
         }
         Box::pin(self.client.refresh_topics(std::slice::from_ref(name))).await;
-        Ok(self.client.known_topic(name).unwrap_or(topic))
+        Ok(self.client.cached_topic(name).unwrap_or(topic))
     }
 
     /// Returns the state of the lease.
@@ -284,14 +284,14 @@ impl Producer {
     pub async fn flush(&self) -> Result<(), ProduceError> {
         let waiting = self.shared.accumulator.lock().start_flush();
         self.shared.wake.notify_one();
-        let mut first = Ok(());
+        let mut result = Ok(());
         for batch in waiting {
             let done = delivery::outcomes(batch).await;
-            if first.is_ok() {
-                first = done.check();
+            if result.is_ok() {
+                result = done.check();
             }
         }
-        first
+        result
     }
 
     /// Stops accepting records and flushes.

@@ -90,7 +90,7 @@ pub(super) struct PartitionQueue {
     /// The highest sort key of a written batch. Responses can arrive out of order.
     newest_written: (u64, i32),
     /// Whether to send one batch at a time, after a failure or before an identity's first write.
-    recovering: bool,
+    is_recovering: bool,
     not_before: Option<Instant>,
     identity: Option<ProducerIdAndEpoch>,
     next_sequence: i32,
@@ -112,7 +112,7 @@ impl PartitionQueue {
             waiting: VecDeque::new(),
             in_flight: Vec::new(),
             newest_written: (0, 0),
-            recovering: false,
+            is_recovering: false,
             not_before: None,
             identity: None,
             next_sequence: 0,
@@ -146,14 +146,14 @@ impl PartitionQueue {
 
     /// Returns when the next batch is ready, or `None` if that needs a response or a new record.
     pub(super) fn ready_at(&self, linger: Duration, now: Instant) -> Option<Instant> {
-        if !self.in_flight.is_empty() && (self.recovering || self.invalidated.is_some()) {
+        if !self.in_flight.is_empty() && (self.is_recovering || self.invalidated.is_some()) {
             return None;
         }
         if self.in_flight.len() >= MAX_IN_FLIGHT {
             return None;
         }
-        let full = (!self.waiting.is_empty()).then_some(now);
-        let at = full.or_else(|| Some(self.open.as_ref()?.created + linger))?;
+        let full_at = (!self.waiting.is_empty()).then_some(now);
+        let at = full_at.or_else(|| Some(self.open.as_ref()?.created + linger))?;
         Some(self.not_before.map_or(at, |not_before| at.max(not_before)))
     }
 
@@ -172,7 +172,7 @@ impl PartitionQueue {
         let earlier = self.invalidated.take().unwrap_or_default();
         self.identity = Some(identity);
         self.next_sequence = 0;
-        self.recovering = true;
+        self.is_recovering = true;
         let mut failed = Vec::new();
         for mut batch in std::mem::take(&mut self.waiting) {
             if batch.maybe_written {
@@ -187,7 +187,10 @@ impl PartitionQueue {
 
     /// Adopts the transaction's identity, which changes only while the queue is empty. Returns
     /// `false` if its sequences are rejected, so the transaction must abort.
-    pub(super) fn follow_transaction(&mut self, identity: Option<ProducerIdAndEpoch>) -> bool {
+    pub(super) fn adopt_transaction_identity(
+        &mut self,
+        identity: Option<ProducerIdAndEpoch>,
+    ) -> bool {
         if let Some(identity) = identity.filter(|_| identity != self.identity) {
             self.set_producer_id(identity);
         }
@@ -334,17 +337,17 @@ impl PartitionQueue {
     fn on_written(&mut self, batch: &Batch) {
         self.newest_written = self.newest_written.max(batch.sort_key());
         let is_older = |key: (u64, i32)| key < self.newest_written;
-        self.recovering = self.in_flight.iter().any(|key| is_older(*key))
+        self.is_recovering = self.in_flight.iter().any(|key| is_older(*key))
             || self.waiting.front().is_some_and(|first| is_older(first.sort_key()));
     }
 
     /// Handles an out-of-order sequence, which is expected while older batches are outstanding.
     fn reject_sequence(&mut self, batch: &Batch, error: &ApiError) {
-        let older = |key: (u64, i32)| key < batch.sort_key();
-        let explained = error.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
-            && (self.in_flight.iter().any(|n| older(*n))
-                || self.waiting.iter().any(|b| older(b.sort_key()) && b.stamp.is_some()));
-        if !explained && self.invalidated.is_none() {
+        let is_older = |key: (u64, i32)| key < batch.sort_key();
+        let is_expected = error.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+            && (self.in_flight.iter().any(|n| is_older(*n))
+                || self.waiting.iter().any(|b| is_older(b.sort_key()) && b.stamp.is_some()));
+        if !is_expected && self.invalidated.is_none() {
             tracing::warn!(partition = %self.partition, %error, "taking a new producer id");
             self.invalidated = Some(error.to_string());
         }
@@ -352,7 +355,7 @@ impl PartitionQueue {
 
     fn retry(&mut self, mut batch: Batch, error: String, retry_at: Instant) {
         batch.last_error = Some(error);
-        self.recovering = true;
+        self.is_recovering = true;
         self.not_before = Some(retry_at);
         self.requeue(batch);
     }
@@ -373,7 +376,7 @@ impl PartitionQueue {
                     let larger_half = parts[0].len().max(parts[1].len());
                     self.max_batch_bytes = self.max_batch_bytes.min(larger_half);
                 }
-                self.recovering = true;
+                self.is_recovering = true;
                 parts.into_iter().for_each(|part| self.requeue(part));
                 None
             }
@@ -387,8 +390,8 @@ impl PartitionQueue {
     fn fail(&mut self, batch: Batch, error: ProduceError) -> Finished {
         self.stop(&error, error.to_string());
         if let Some((_, sequence)) = batch.stamp {
-            let last = sequence_after(sequence, batch.count) == self.next_sequence;
-            if last && !batch.maybe_written && self.invalidated.is_none() {
+            let is_last = sequence_after(sequence, batch.count) == self.next_sequence;
+            if is_last && !batch.maybe_written && self.invalidated.is_none() {
                 // No later batch has a sequence yet, so these numbers can be reused.
                 self.next_sequence = sequence;
             } else {
@@ -401,11 +404,11 @@ impl PartitionQueue {
     /// Fails batches that exceeded the delivery timeout.
     pub(super) fn expire(&mut self, timeout: Duration, now: Instant) -> Vec<Finished> {
         let mut expired = Vec::new();
-        let is_old = |b: &Batch| now.saturating_duration_since(b.created) >= timeout;
-        if self.open.as_ref().is_some_and(is_old) {
+        let is_expired = |b: &Batch| now.saturating_duration_since(b.created) >= timeout;
+        if self.open.as_ref().is_some_and(is_expired) {
             self.close_open();
         }
-        while self.waiting.front().is_some_and(is_old) {
+        while self.waiting.front().is_some_and(is_expired) {
             let Some(batch) = self.waiting.pop_front() else { break };
             let last = batch.last_error.clone();
             let error = ProduceError::TimedOut {

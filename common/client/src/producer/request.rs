@@ -95,7 +95,7 @@ async fn exchange(
 ) -> Result<Option<ProduceResponse>, ClientError> {
     // The connection is dedicated to this producer and may delay the request for minutes.
     if let Some(lease) = lease {
-        connection.write_under(lease);
+        connection.set_lease(lease);
     }
     if config.acks == Acks::None {
         connection.send_only(request, max_version).await?;

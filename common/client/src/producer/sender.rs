@@ -31,8 +31,8 @@ struct Sender {
     /// In-flight requests by broker.
     in_flight: HashMap<i32, usize>,
     /// Topics that need a metadata refresh.
-    stale: HashSet<Str>,
-    refreshing: bool,
+    stale_topics: HashSet<Str>,
+    is_refreshing: bool,
     failed_refreshes: u32,
     is_requesting_producer_id: bool,
     producer_id_failures: u32,
@@ -46,8 +46,8 @@ pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
         lane,
         events: FuturesUnordered::new(),
         in_flight: HashMap::new(),
-        stale: HashSet::new(),
-        refreshing: false,
+        stale_topics: HashSet::new(),
+        is_refreshing: false,
         failed_refreshes: 0,
         is_requesting_producer_id: false,
         producer_id_failures: 0,
@@ -76,7 +76,7 @@ impl Sender {
         let max_in_flight = self.shared.config.max_in_flight;
         let in_flight = &self.in_flight;
         let lease_state = self.shared.lease_state();
-        let is_free = |node| {
+        let has_capacity = |node| {
             lease_state == LeaseState::Valid
                 && in_flight.get(&node).is_none_or(|n| *n < max_in_flight)
         };
@@ -87,7 +87,7 @@ impl Sender {
                     self.shared.closed.cancel();
                     self.shared.accumulator.lock().close()
                 }
-                _ => self.shared.accumulator.lock().drain(&snapshot, now, is_free),
+                _ => self.shared.accumulator.lock().drain(&snapshot, now, has_capacity),
             };
         self.finish(finished);
         if lease_state == LeaseState::Uncertain {
@@ -111,7 +111,7 @@ impl Sender {
         if needs_producer_id {
             self.request_producer_id();
         }
-        self.stale.extend(leaderless);
+        self.stale_topics.extend(leaderless);
         self.refresh();
         next
     }
@@ -148,11 +148,11 @@ impl Sender {
 
     /// Looks up topics whose leaders are not known or were wrong, one request at a time.
     fn refresh(&mut self) {
-        if self.refreshing || self.stale.is_empty() {
+        if self.is_refreshing || self.stale_topics.is_empty() {
             return;
         }
-        self.refreshing = true;
-        let topics: Vec<Str> = self.stale.drain().collect();
+        self.is_refreshing = true;
+        let topics: Vec<Str> = self.stale_topics.drain().collect();
         let shared = Arc::clone(&self.shared);
         let backoff = match self.failed_refreshes {
             0 => Duration::ZERO,
@@ -168,7 +168,7 @@ impl Sender {
 
     fn handle_event(&mut self, event: Event) {
         match event {
-            Event::MetadataRefreshed => self.refreshing = false,
+            Event::MetadataRefreshed => self.is_refreshing = false,
             Event::ProducerId(Ok(identity)) => {
                 self.is_requesting_producer_id = false;
                 self.producer_id_failures = 0;
@@ -202,11 +202,11 @@ impl Sender {
             match &result {
                 SendResult::Written { .. } => self.failed_refreshes = 0,
                 SendResult::Rejected(e) if is_leadership_error(e.code) => {
-                    self.stale.insert(partition.topic.clone());
+                    self.stale_topics.insert(partition.topic.clone());
                 }
                 SendResult::Failed { error, .. } => {
                     tracing::debug!(%partition, error, "batch will be sent again");
-                    self.stale.insert(partition.topic.clone());
+                    self.stale_topics.insert(partition.topic.clone());
                 }
                 SendResult::Rejected(_) => {}
             }

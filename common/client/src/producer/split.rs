@@ -21,7 +21,7 @@ pub(super) struct Part {
 pub(super) struct SplitBatch {
     sender: oneshot::Sender<Outcomes>,
     /// Records without an outcome.
-    left: i32,
+    remaining: i32,
     parts: Vec<Part>,
 }
 
@@ -40,7 +40,7 @@ impl Recipient {
         let whole = match self {
             Self::Part(whole) => whole,
             Self::Records(sender) => {
-                let whole = SplitBatch { sender, left: count, parts: Vec::new() };
+                let whole = SplitBatch { sender, remaining: count, parts: Vec::new() };
                 Arc::new(Mutex::new(Some(whole)))
             }
         };
@@ -55,8 +55,8 @@ impl Recipient {
                 let mut unfinished = whole.lock();
                 let Some(mut whole) = unfinished.take() else { return false };
                 whole.parts.push(Part { first, outcome });
-                whole.left -= count;
-                if whole.left > 0 {
+                whole.remaining -= count;
+                if whole.remaining > 0 {
                     *unfinished = Some(whole);
                     return false;
                 }
@@ -75,19 +75,17 @@ pub(super) fn split_records(batch: &bytes::Bytes) -> Result<[BatchBuilder; 2], R
     let batch = Encoded::parse(batch)?;
     let codec = batch.header().compression()?;
     let half = batch.header().record_count / 2;
-    let mut split_records = [BatchBuilder::new(codec), BatchBuilder::new(codec)];
-    split_records
-        .iter_mut()
-        .for_each(|half| half.set_transactional(batch.header().is_transactional()));
+    let mut builders = [BatchBuilder::new(codec), BatchBuilder::new(codec)];
+    builders.iter_mut().for_each(|half| half.set_transactional(batch.header().is_transactional()));
     for (index, record) in (0..).zip(batch.records()?) {
         let record = record?;
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
-        split_records[usize::from(index >= half)].append(
+        builders[usize::from(index >= half)].append(
             record.timestamp,
             key,
             value,
             &record.headers,
         )?;
     }
-    Ok(split_records)
+    Ok(builders)
 }

@@ -67,7 +67,7 @@ impl Values {
 /// Looks up `given` in `words`, ignoring case.
 pub fn choose<T: Copy>(key: &str, given: &str, words: &[(&str, T)]) -> Result<T, ConfigProblem> {
     let found = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(given));
-    found.map(|(_, meaning)| *meaning).ok_or_else(|| {
+    found.map(|(_, value)| *value).ok_or_else(|| {
         let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
         ConfigProblem::invalid(key, format!("\"{given}\" is not one of: {}", words.join(", ")))
     })

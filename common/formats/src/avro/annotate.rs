@@ -51,13 +51,13 @@ impl Interpreter<'_> {
             return Ok(ReadPlan { schema: builder.build(), step });
         };
         // Ignore a default that does not match its type, as Avro readers do.
-        let mut reading = ReadPlan { schema: builder.clone().build(), step };
+        let mut plan = ReadPlan { schema: builder.clone().build(), step };
         let bytes = defaults::to_bytes(self.types, id, default, &mut self.visited).map(Bytes::from);
-        let value = bytes.and_then(|bytes| reading.read(&mut Input::new(&bytes)));
+        let value = bytes.and_then(|bytes| plan.read(&mut Input::new(&bytes)));
         if let Some(value) = value.ok().filter(|value| !value.is_null()) {
-            reading.schema = builder.default_value(value).build();
+            plan.schema = builder.default_value(value).build();
         }
-        Ok(reading)
+        Ok(plan)
     }
 }
 
@@ -69,9 +69,11 @@ fn logical_name(node: &Node) -> Option<&'static str> {
         _ => return None,
     };
     let declared = node.text("logicalType")?;
-    let mut known = names::LOGICAL_TYPES.into_iter();
+    let mut logical_types = names::LOGICAL_TYPES.into_iter();
     Some(
-        known.find(|(_, type_, avro)| *type_ == physical && avro.eq_ignore_ascii_case(declared))?.0,
+        logical_types
+            .find(|(_, type_, avro)| *type_ == physical && avro.eq_ignore_ascii_case(declared))?
+            .0,
     )
 }
 
@@ -99,8 +101,9 @@ fn meta_data(node: &Node, site: UseSite<'_>, mut builder: SchemaBuilder) -> Sche
     for (name, text) in texts.into_iter().filter_map(|(name, text)| Some((name, text?))) {
         builder = builder.parameter(name, text);
     }
-    let holders = [&node.attributes].into_iter().chain(site.field.map(|field| &field.attributes));
-    for (name, value) in holders.flat_map(model::declared_parameters) {
+    let attribute_maps =
+        [&node.attributes].into_iter().chain(site.field.map(|field| &field.attributes));
+    for (name, value) in attribute_maps.flat_map(model::declared_parameters) {
         builder = builder.parameter(name, value);
     }
     match node.text("connect.doc") {
@@ -129,6 +132,7 @@ fn parameters(node: &Node, logical: Option<&str>, mut builder: SchemaBuilder) ->
         }
         _ => {}
     }
-    let own = node.attributes.iter().filter(|(name, _)| name.starts_with("avro"));
-    own.fold(builder, |builder, (name, value)| builder.parameter(name, model::text_of(value)))
+    let avro_attributes = node.attributes.iter().filter(|(name, _)| name.starts_with("avro"));
+    avro_attributes
+        .fold(builder, |builder, (name, value)| builder.parameter(name, model::text_of(value)))
 }

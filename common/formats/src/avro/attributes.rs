@@ -14,41 +14,44 @@ pub(super) const MAX_FIXED_BYTES: usize = 1 << 20;
 
 pub(super) fn attributes(avro: &Avro, schema: &Schema) -> Result<Map<String, Json>, FormatError> {
     let logical = names::logical_type(schema);
-    let mut all = Vec::new();
+    let mut entries = Vec::new();
     if logical == Some("decimal") {
         let no_scale = || FormatError::schema("a decimal needs the parameter \"scale\"");
         let scale = number::<i32>(schema, logical::SCALE)?.ok_or_else(no_scale)?;
         let precision = number(schema, model::PRECISION)?.unwrap_or(names::DEFAULT_PRECISION);
-        all.extend([("scale", json!(scale)), ("precision", json!(precision))]);
+        entries.extend([("scale", json!(scale)), ("precision", json!(precision))]);
     }
     if avro.meta_data {
-        let of_field = schema.parameters().contains_key(names::FIELD_DEFAULT);
-        let narrow = matches!(schema.type_(), Type::Int8 | Type::Int16);
-        all.extend([
+        let is_field_default = schema.parameters().contains_key(names::FIELD_DEFAULT);
+        let is_narrow_int = matches!(schema.type_(), Type::Int8 | Type::Int16);
+        entries.extend([
             ("connect.doc", json!(schema.doc())),
             ("connect.version", json!(schema.version())),
             ("connect.parameters", parameters(schema)),
-            ("connect.default", json!(defaults::to_json(avro, schema).filter(|_| !of_field))),
+            (
+                "connect.default",
+                json!(defaults::to_json(avro, schema).filter(|_| !is_field_default)),
+            ),
             ("connect.name", json!(schema.name())),
-            ("connect.type", json!(narrow.then(|| schema.type_().name()))),
+            ("connect.type", json!(is_narrow_int.then(|| schema.type_().name()))),
         ]);
     }
-    all.push(("logicalType", json!(logical)));
-    let own = schema.parameters().iter().filter(|(name, _)| name.starts_with("avro"));
-    all.extend(own.map(|(name, value)| (name.as_str(), json!(value))));
-    Ok(object(all))
+    entries.push(("logicalType", json!(logical)));
+    let avro_parameters = schema.parameters().iter().filter(|(name, _)| name.starts_with("avro"));
+    entries.extend(avro_parameters.map(|(name, value)| (name.as_str(), json!(value))));
+    Ok(object(entries))
 }
 
 /// The value of `connect.parameters`; null if there are none.
 pub(super) fn parameters(schema: &Schema) -> Json {
-    let mut all: Vec<_> = schema.parameters().iter().collect();
-    all.retain(|(name, _)| *name != names::FIELD_DEFAULT);
+    let mut entries: Vec<_> = schema.parameters().iter().collect();
+    entries.retain(|(name, _)| *name != names::FIELD_DEFAULT);
     // Java keeps the order in which they were added, and a decimal begins with its scale.
-    all.sort_by_key(|(name, _)| *name != logical::SCALE);
-    if all.is_empty() {
+    entries.sort_by_key(|(name, _)| *name != logical::SCALE);
+    if entries.is_empty() {
         return Json::Null;
     }
-    all.into_iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
+    entries.into_iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
 }
 
 pub(super) fn fixed_size(schema: &Schema) -> Result<Option<usize>, FormatError> {

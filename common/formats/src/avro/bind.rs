@@ -19,13 +19,13 @@ pub(super) fn bind(
     types: &Types,
     fit: Fit,
 ) -> Result<WritePlan, FormatError> {
-    let mut walk = Binder { avro, types, fit, visited: TypeCounter::default() };
+    let mut binder = Binder { avro, types, fit, visited: TypeCounter::default() };
     // A null key or value has no payload, so the schema need not allow it.
-    let mut writing = walk.present(schema, None, types.root, 0)?;
-    if types[types.root].kind == Kind::Bytes && matches!(writing.step, Step::Sized) {
-        writing.step = Step::Rest;
+    let mut plan = binder.bind_non_null(schema, None, types.root, 0)?;
+    if types[types.root].kind == Kind::Bytes && matches!(plan.step, Step::Sized) {
+        plan.step = Step::Rest;
     }
-    Ok(writing)
+    Ok(plan)
 }
 
 pub(super) struct Binder<'a> {
@@ -46,25 +46,25 @@ impl Binder<'_> {
         in_field: bool,
         depth: usize,
     ) -> BindResult {
-        let mut writing = self.present(schema, None, id, depth)?;
-        let replaced = !schema.is_optional() || (in_field && !self.avro.keep_nulls);
-        if let Some(default) = schema.default_value().filter(|_| replaced) {
+        let mut plan = self.bind_non_null(schema, None, id, depth)?;
+        let uses_default = !schema.is_optional() || (in_field && !self.avro.keep_nulls);
+        if let Some(default) = schema.default_value().filter(|_| uses_default) {
             let mut bytes = Vec::new();
-            if writing.encode(default, &mut bytes).is_ok() {
-                writing.null = Some(bytes);
+            if plan.encode(default, &mut bytes).is_ok() {
+                plan.null = Some(bytes);
             }
         }
-        if self.fit == Fit::Strict && schema.is_optional() && writing.null.is_none() {
+        if self.fit == Fit::Strict && schema.is_optional() && plan.null.is_none() {
             return Err(FormatError::schema(
                 "it is optional, and the registered schema does not allow null; \
                  change either, or set latest.compatibility.strict or id.compatibility.strict to false",
             ));
         }
-        Ok(writing)
+        Ok(plan)
     }
 
     /// `member` is the schema's index and name within a union.
-    fn present(
+    fn bind_non_null(
         &mut self,
         schema: &Schema,
         member: Option<(usize, &str)>,
@@ -86,18 +86,18 @@ impl Binder<'_> {
         if names::is_union(schema) {
             return Ok(WritePlan { null, branch: None, step: self.union(schema, id, depth + 1)? });
         }
-        let mut others = branches.iter().copied().enumerate().filter(|(_, id)| !is_null(id));
+        let mut non_null = branches.iter().copied().enumerate().filter(|(_, id)| !is_null(id));
         let chosen = if self.fit == Fit::Own {
-            others.nth(member.map_or(0, |(site, _)| site))
+            non_null.nth(member.map_or(0, |(position, _)| position))
         } else {
             let name = member.map(|(_, name)| name);
-            let found =
-                others.filter_map(|(at, id)| Some((matching(schema, name, types, id)?, at, id)));
-            found.min().map(|(_, at, id)| (at, id))
+            let candidates =
+                non_null.filter_map(|(at, id)| Some((matching(schema, name, types, id)?, at, id)));
+            candidates.min().map(|(_, at, id)| (at, id))
         };
         let (branch, id) = chosen.ok_or_else(|| {
-            let theirs = types[id].text("logicalType").unwrap_or(types[id].label());
-            FormatError::schema(format!("{} cannot be written as its {theirs}", label(schema)))
+            let target_type = types[id].text("logicalType").unwrap_or(types[id].label());
+            FormatError::schema(format!("{} cannot be written as its {target_type}", label(schema)))
         })?;
         let step = self.step(schema, id, depth + 1)?;
         Ok(WritePlan { null, branch: in_union.then_some(branch), step })
@@ -105,8 +105,8 @@ impl Binder<'_> {
 
     fn union(&mut self, schema: &Schema, id: Id, depth: usize) -> BindResult<Step> {
         let mut members = Vec::new();
-        for (site, field) in schema.fields().iter().enumerate() {
-            let bound = self.present(&field.schema, Some((site, &field.name)), id, depth);
+        for (position, field) in schema.fields().iter().enumerate() {
+            let bound = self.bind_non_null(&field.schema, Some((position, &field.name)), id, depth);
             members.push(match bound.map_err(|error| error.in_field(&field.name)) {
                 Err(error) if self.fit == Fit::Lenient => Step::Rejected(error).into(),
                 bound => bound?,
@@ -153,16 +153,19 @@ impl Binder<'_> {
         depth: usize,
     ) -> BindResult<Step> {
         let name =
-            |own: &str| if self.avro.scrub_names { identifier::scrub(own) } else { own.to_owned() };
-        let ours: HashMap<_, _> = schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();
+            |raw: &str| if self.avro.scrub_names { identifier::scrub(raw) } else { raw.to_owned() };
+        let source_indexes: HashMap<_, _> =
+            schema.fields().iter().map(|f| name(&f.name)).zip(0..).collect();
         let sources = fields.iter().map(|field| {
             let aliases = field.attributes.get("aliases").and_then(|aliases| aliases.as_array());
             let aliases = aliases.into_iter().flatten().filter_map(|alias| alias.as_str());
-            let index = [&*field.name].into_iter().chain(aliases).find_map(|name| ours.get(name));
+            let index =
+                [&*field.name].into_iter().chain(aliases).find_map(|name| source_indexes.get(name));
             let source = match (index.copied(), field.attributes.get("default")) {
                 (Some(index), _) => {
-                    let own: &connect_api::Field = &schema.fields()[index];
-                    self.any(&own.schema, field.type_, true, depth).map(|w| Source::Field(index, w))
+                    let source_field: &connect_api::Field = &schema.fields()[index];
+                    self.any(&source_field.schema, field.type_, true, depth)
+                        .map(|w| Source::Field(index, w))
                 }
                 (None, Some(json)) => {
                     let bytes =

@@ -67,19 +67,19 @@ impl ReadPlan {
             Step::Record(fields) => {
                 input.budget.take(fields.len())?;
                 let mut values = Vec::with_capacity(fields.len());
-                for (reading, field) in fields.iter().zip(self.schema.fields()) {
-                    values.push(reading.read(input).map_err(|e| e.in_field(&field.name))?);
+                for (plan, field) in fields.iter().zip(self.schema.fields()) {
+                    values.push(plan.read(input).map_err(|e| e.in_field(&field.name))?);
                 }
                 model::structure(&self.schema, values)?
             }
             Step::Optional(branches) => match input.one_of(branches)? {
-                Some(reading) => reading.read(input)?,
+                Some(plan) => plan.read(input)?,
                 None => Value::Null,
             },
             Step::Union(branches) => match input.one_of(branches)? {
-                Some((member, reading)) => {
+                Some((member, plan)) => {
                     input.budget.take_sparse(branches.len())?;
-                    model::union_of(&self.schema, *member, reading.read(input)?)?
+                    model::union_of(&self.schema, *member, plan.read(input)?)?
                 }
                 None => Value::Null,
             },

@@ -84,21 +84,25 @@ impl Writer<'_> {
         deadline::step()?;
         self.visited.add_text(json.as_str().map_or(0, str::len))?;
         let (node, depth) = (&self.types[id], depth + 1);
-        let wrong = || FormatError::schema(format!("the default is not a valid {}", node.label()));
-        let float = || json.as_f64().ok_or_else(wrong);
+        let invalid =
+            || FormatError::schema(format!("the default is not a valid {}", node.label()));
+        let float = || json.as_f64().ok_or_else(invalid);
         match (&node.kind, json) {
             (Kind::Null, Json::Null) => {}
             (Kind::Boolean, Json::Bool(flag)) => out.push((*flag).into()),
-            (Kind::Int | Kind::Long, _) => put_long(out, json.as_i64().ok_or_else(wrong)?),
+            (Kind::Int | Kind::Long, _) => put_long(out, json.as_i64().ok_or_else(invalid)?),
             (Kind::Float, _) => out.extend((float()? as f32).to_le_bytes()),
             (Kind::Double, _) => out.extend(float()?.to_le_bytes()),
             (Kind::String, Json::String(text)) => put_bytes(out, text.as_bytes()),
-            (Kind::Bytes, Json::String(text)) => put_bytes(out, &latin1(text).ok_or_else(wrong)?),
+            (Kind::Bytes, Json::String(text)) => put_bytes(out, &latin1(text).ok_or_else(invalid)?),
             (Kind::Fixed(size), Json::String(text)) => {
-                encode::put_fixed(out, &latin1(text).ok_or_else(wrong)?, *size, false)?;
+                encode::put_fixed(out, &latin1(text).ok_or_else(invalid)?, *size, false)?;
             }
             (Kind::Enum(symbols), Json::String(text)) => {
-                put_size(out, symbols.iter().position(|known| known == text).ok_or_else(wrong)?);
+                put_size(
+                    out,
+                    symbols.iter().position(|symbol| symbol == text).ok_or_else(invalid)?,
+                );
             }
             (Kind::Array(item), Json::Array(items)) => {
                 put_items(out, items, |json, out| self.put(*item, json, depth, out))?;
@@ -108,22 +112,22 @@ impl Writer<'_> {
                 put_bytes(out, key.as_bytes());
                 self.put(*item, json, depth, out)
             })?,
-            (Kind::Record(fields), Json::Object(given)) => {
+            (Kind::Record(fields), Json::Object(object)) => {
                 for field in fields {
-                    let json = given.get(&field.name).or(field.attributes.get("default"));
-                    self.put(field.type_, json.ok_or_else(wrong)?, depth, out)?;
+                    let json = object.get(&field.name).or(field.attributes.get("default"));
+                    self.put(field.type_, json.ok_or_else(invalid)?, depth, out)?;
                 }
             }
             (Kind::Union(branches), _) => {
                 let start = out.len();
-                let fits = branches.iter().enumerate().any(|(index, branch)| {
+                let has_match = branches.iter().enumerate().any(|(index, branch)| {
                     out.truncate(start);
                     put_size(out, index);
                     self.put(*branch, json, depth, out).is_ok()
                 });
-                fits.then_some(()).ok_or_else(wrong)?;
+                has_match.then_some(()).ok_or_else(invalid)?;
             }
-            _ => return Err(wrong()),
+            _ => return Err(invalid()),
         }
         Ok(())
     }

@@ -13,9 +13,9 @@ use crate::limits::TypeCounter;
 use crate::{identifier, model};
 
 pub(super) fn describe(avro: &Avro, schema: &Schema) -> Result<Json, FormatError> {
-    let mut walk =
+    let mut describer =
         Describer { avro, defined: DefinedTypes::default(), visited: TypeCounter::default() };
-    walk.any(schema, "", 0)
+    describer.any(schema, "", 0)
 }
 
 pub(super) struct Describer<'a> {
@@ -24,18 +24,18 @@ pub(super) struct Describer<'a> {
     pub(super) visited: TypeCounter,
 }
 
-pub(super) type Described = Result<Json, FormatError>;
+pub(super) type DescribeResult = Result<Json, FormatError>;
 
 impl Describer<'_> {
-    /// `space` is the namespace of the enclosing record.
-    pub(super) fn any(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+    /// `enclosing` is the namespace of the enclosing record.
+    pub(super) fn any(&mut self, schema: &Schema, enclosing: &str, depth: usize) -> DescribeResult {
         if names::is_union(schema) {
             let null = schema.is_optional().then(|| Ok(json!("null")));
             let members =
-                schema.fields().iter().map(|f| self.required(&f.schema, space, depth + 1));
+                schema.fields().iter().map(|f| self.required(&f.schema, enclosing, depth + 1));
             return null.into_iter().chain(members).collect();
         }
-        let type_ = self.required(schema, space, depth)?;
+        let type_ = self.required(schema, enclosing, depth)?;
         Ok(match schema.is_optional() {
             false => type_,
             // A default has to be of the first branch.
@@ -47,11 +47,11 @@ impl Describer<'_> {
     /// The default of a field, other than null. An optional struct has null first, whatever its
     /// default is.
     pub(super) fn default(&self, schema: &Schema) -> Option<Json> {
-        let null_first = schema.is_optional() && schema.type_() == Type::Struct;
-        defaults::to_json(self.avro, schema).filter(|_| !null_first)
+        let is_null_first = schema.is_optional() && schema.type_() == Type::Struct;
+        defaults::to_json(self.avro, schema).filter(|_| !is_null_first)
     }
 
-    fn required(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+    fn required(&mut self, schema: &Schema, enclosing: &str, depth: usize) -> DescribeResult {
         self.visited.enter(depth)?;
         let depth = depth + 1;
         let mut type_ = match schema.type_() {
@@ -61,24 +61,27 @@ impl Describer<'_> {
             Type::Float64 => json!("double"),
             Type::Boolean => json!("boolean"),
             Type::String => match schema.parameters().get(names::ENUM) {
-                Some(name) if self.avro.enhanced => return self.enumeration(schema, name, space),
+                Some(name) if self.avro.enhanced => {
+                    return self.enumeration(schema, name, enclosing);
+                }
                 _ => json!("string"),
             },
             Type::Bytes => match attributes::fixed_size(schema)? {
-                Some(size) => return self.fixed(schema, size, space),
+                Some(size) => return self.fixed(schema, size, enclosing),
                 None => json!("bytes"),
             },
             Type::Array => {
-                json!({"type": "array", "items": self.any(model::items(schema)?, space, depth)?})
+                let items = self.any(model::items(schema)?, enclosing, depth)?;
+                json!({"type": "array", "items": items})
             }
             Type::Map if self.avro.is_plain_map(schema) => {
-                json!({"type": "map", "values": self.any(model::items(schema)?, space, depth)?})
+                json!({"type": "map", "values": self.any(model::items(schema)?, enclosing, depth)?})
             }
-            Type::Map => json!({"type": "array", "items": self.pair(schema, space, depth)?}),
+            Type::Map => json!({"type": "array", "items": self.pair(schema, enclosing, depth)?}),
             Type::Struct if names::is_union(schema) => {
                 return Err(FormatError::schema("Avro does not allow a union in a union"));
             }
-            Type::Struct => return self.record(schema, space, depth),
+            Type::Struct => return self.record(schema, enclosing, depth),
         };
         let attributes = attributes(self.avro, schema)?;
         if type_.is_string() && !attributes.is_empty() {
@@ -96,20 +99,20 @@ impl Describer<'_> {
         &mut self,
         (kind, name): (&str, &str),
         schema: &Schema,
-        space: &str,
+        enclosing: &str,
         body: impl FnOnce(&mut Self, &str) -> Result<Map<String, Json>, FormatError>,
-    ) -> Described {
+    ) -> DescribeResult {
         let (name, use_) = self.defined.name(
             identifier::dotted(name, |part| identifier::simple(part, self.avro.scrub_names))?,
             schema,
         )?;
-        let (namespace, short) = identifier::split(&name);
+        let (namespace, simple_name) = identifier::split(&name);
         if use_ == Use::Reference {
-            return Ok(json!(if namespace == space { short } else { &name }));
+            return Ok(json!(if namespace == enclosing { simple_name } else { &name }));
         }
-        let declared = json!((namespace != space).then_some(namespace));
+        let declared = json!((namespace != enclosing).then_some(namespace));
         let mut type_ =
-            object([("type", json!(kind)), ("name", json!(short)), ("namespace", declared)]);
+            object([("type", json!(kind)), ("name", json!(simple_name)), ("namespace", declared)]);
         type_.extend(body(self, namespace)?);
         if schema.type_() != Type::Map {
             type_.extend(attributes(self.avro, schema)?);
@@ -119,41 +122,56 @@ impl Describer<'_> {
         Ok(type_.into())
     }
 
-    pub(super) fn enumeration(&mut self, schema: &Schema, name: &str, space: &str) -> Described {
-        let short = identifier::split(name).1;
-        let parameter = |prefix| json!(schema.parameters().get(&format!("{prefix}{short}")));
+    pub(super) fn enumeration(
+        &mut self,
+        schema: &Schema,
+        name: &str,
+        enclosing: &str,
+    ) -> DescribeResult {
+        let simple_name = identifier::split(name).1;
+        let parameter = |prefix| json!(schema.parameters().get(&format!("{prefix}{simple_name}")));
         let body = object([
             ("doc", parameter(names::ENUM_DOC)),
             ("symbols", json!(model::symbols(schema, names::ENUM))),
             ("default", parameter(names::ENUM_DEFAULT)),
         ]);
-        self.named(("enum", name), schema, space, |_, _| Ok(body))
+        self.named(("enum", name), schema, enclosing, |_, _| Ok(body))
     }
 
-    pub(super) fn fixed(&mut self, schema: &Schema, size: usize, space: &str) -> Described {
+    pub(super) fn fixed(
+        &mut self,
+        schema: &Schema,
+        size: usize,
+        enclosing: &str,
+    ) -> DescribeResult {
         let name = schema.name().unwrap_or(names::UNNAMED);
-        self.named(("fixed", name), schema, space, |_, _| Ok(object([("size", json!(size))])))
+        self.named(("fixed", name), schema, enclosing, |_, _| Ok(object([("size", json!(size))])))
     }
 
-    pub(super) fn pair(&mut self, map: &Schema, space: &str, depth: usize) -> Described {
+    pub(super) fn pair(&mut self, map: &Schema, enclosing: &str, depth: usize) -> DescribeResult {
         let name = map.name().unwrap_or(names::MAP_ENTRY);
-        self.named(("record", name), map, space, |walk, space| {
-            let key = walk.field("key", model::keys(map)?, None, space, depth)?;
-            let value = walk.field("value", model::items(map)?, None, space, depth)?;
+        self.named(("record", name), map, enclosing, |describer, enclosing| {
+            let key = describer.field("key", model::keys(map)?, None, enclosing, depth)?;
+            let value = describer.field("value", model::items(map)?, None, enclosing, depth)?;
             Ok(object([("fields", json!([key, value]))]))
         })
     }
 
-    pub(super) fn record(&mut self, schema: &Schema, space: &str, depth: usize) -> Described {
+    pub(super) fn record(
+        &mut self,
+        schema: &Schema,
+        enclosing: &str,
+        depth: usize,
+    ) -> DescribeResult {
         let name = schema.name().unwrap_or(names::UNNAMED);
-        self.named(("record", name), schema, space, |walk, space| {
-            let (mut fields, mut taken) = (Vec::new(), HashSet::new());
+        self.named(("record", name), schema, enclosing, |describer, enclosing| {
+            let (mut fields, mut field_names) = (Vec::new(), HashSet::new());
             for field in schema.fields() {
-                let name = identifier::simple(&field.name, walk.avro.scrub_names)?;
+                let name = identifier::simple(&field.name, describer.avro.scrub_names)?;
                 let doc = schema.parameters().get(&format!("{}{}", names::FIELD_DOC, field.name));
-                let described = walk.field(&name, &field.schema, doc, space, depth);
+                let described = describer.field(&name, &field.schema, doc, enclosing, depth);
                 fields.push(described.map_err(|error| error.in_field(&field.name))?);
-                if let Some(name) = taken.replace(name) {
+                if let Some(name) = field_names.replace(name) {
                     let reason = format!("two fields would be called {name}; rename one");
                     return Err(FormatError::schema(reason));
                 }
@@ -168,10 +186,10 @@ impl Describer<'_> {
         name: &str,
         schema: &Schema,
         doc: Option<&String>,
-        space: &str,
+        enclosing: &str,
         depth: usize,
-    ) -> Described {
-        let type_ = self.any(schema, space, depth)?;
+    ) -> DescribeResult {
+        let type_ = self.any(schema, enclosing, depth)?;
         let mut field = object([("name", json!(name)), ("type", type_), ("doc", json!(doc))]);
         if let Some(default) = self.default(schema).or(schema.is_optional().then_some(Json::Null)) {
             field.insert("default".to_owned(), default);

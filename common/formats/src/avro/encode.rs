@@ -97,7 +97,7 @@ impl Encoder for WritePlan {
                 for source in sources {
                     match source {
                         Source::Default(bytes) => out.extend_from_slice(bytes),
-                        Source::Field(index, writing) => writing
+                        Source::Field(index, plan) => plan
                             .encode(record.values().get(*index).ok_or_else(unexpected)?, out)
                             .map_err(|e| e.in_field(&record.schema().fields()[*index].name))?,
                     }
@@ -123,9 +123,9 @@ pub(super) fn put_fixed(
 ) -> Result<(), FormatError> {
     match size.checked_sub(bytes.len()) {
         Some(0) => {}
-        Some(missing) if decimal && size <= MAX_FIXED_BYTES => {
-            let negative = bytes.first().is_some_and(|first| *first >= 0x80);
-            out.extend(std::iter::repeat_n(if negative { 0xff } else { 0 }, missing));
+        Some(padding) if decimal && size <= MAX_FIXED_BYTES => {
+            let is_negative = bytes.first().is_some_and(|first| *first >= 0x80);
+            out.extend(std::iter::repeat_n(if is_negative { 0xff } else { 0 }, padding));
         }
         _ => {
             let reason = format!("{} bytes do not fit a fixed of {size}", bytes.len());

@@ -39,32 +39,42 @@ struct Writer<'a> {
     defaults: TypeCounter,
 }
 
-type Written = Result<(), FormatError>;
+type WriteResult = Result<(), FormatError>;
 
 impl Writer<'_> {
-    fn put(&mut self, id: Id, json: &Json, depth: usize, out: &mut Vec<u8>) -> Written {
+    fn put(&mut self, id: Id, json: &Json, depth: usize, out: &mut Vec<u8>) -> WriteResult {
         check_depth(depth)?;
         deadline::step()?;
         let (node, depth) = (&self.types[id], depth + 1);
-        let wrong = || FormatError::data(format!("expected a value of type {}", node.label()));
+        let type_mismatch =
+            || FormatError::data(format!("expected a value of type {}", node.label()));
         match (&node.kind, json) {
             (Kind::Null, Json::Null) => {}
             (Kind::Boolean, Json::Bool(flag)) => out.push((*flag).into()),
-            (Kind::Int, _) => put_long(out, integer::<i32>(json).ok_or_else(wrong)?.into()),
-            (Kind::Long, _) => put_long(out, integer(json).ok_or_else(wrong)?),
+            (Kind::Int, _) => put_long(out, integer::<i32>(json).ok_or_else(type_mismatch)?.into()),
+            (Kind::Long, _) => put_long(out, integer(json).ok_or_else(type_mismatch)?),
             (Kind::Float, _) => {
-                out.extend(float(json, |it| it as f32).ok_or_else(wrong)?.to_le_bytes());
+                out.extend(
+                    float(json, |wide| wide as f32).ok_or_else(type_mismatch)?.to_le_bytes(),
+                );
             }
             (Kind::Double, _) => {
-                out.extend(float(json, f64::from).ok_or_else(wrong)?.to_le_bytes());
+                out.extend(float(json, f64::from).ok_or_else(type_mismatch)?.to_le_bytes());
             }
             (Kind::String, Json::String(text)) => put_bytes(out, text.as_bytes()),
-            (Kind::Bytes, Json::String(text)) => put_bytes(out, &latin1(text).ok_or_else(wrong)?),
+            (Kind::Bytes, Json::String(text)) => {
+                put_bytes(out, &latin1(text).ok_or_else(type_mismatch)?)
+            }
             (Kind::Fixed(size), Json::String(text)) => {
-                out.extend(latin1(text).filter(|bytes| bytes.len() == *size).ok_or_else(wrong)?);
+                out.extend(
+                    latin1(text).filter(|bytes| bytes.len() == *size).ok_or_else(type_mismatch)?,
+                );
             }
             (Kind::Enum(symbols), Json::String(text)) => {
-                put_size(out, symbols.iter().position(|known| known == text).ok_or_else(wrong)?);
+                put_size(
+                    out,
+                    symbols.iter().position(|symbol| symbol == text).ok_or_else(type_mismatch)?,
+                );
             }
             (Kind::Array(item), Json::Array(items)) => {
                 put_items(out, items, |json, out| self.put(*item, json, depth, out))?;
@@ -73,15 +83,15 @@ impl Writer<'_> {
                 put_bytes(out, key.as_bytes());
                 self.put(*item, json, depth, out)
             })?,
-            (Kind::Record(fields), Json::Object(given)) => {
-                self.record(fields, given, depth, out)?;
+            (Kind::Record(fields), Json::Object(object)) => {
+                self.record(fields, object, depth, out)?;
             }
             (Kind::Union(branches), _) => {
                 let (index, value) = self.branch(branches, json)?;
                 put_size(out, index);
                 self.put(branches[index], value, depth, out)?;
             }
-            _ => return Err(wrong()),
+            _ => return Err(type_mismatch()),
         }
         Ok(())
     }
@@ -89,15 +99,15 @@ impl Writer<'_> {
     fn record(
         &mut self,
         fields: &[Field],
-        given: &Map<String, Json>,
+        object: &Map<String, Json>,
         depth: usize,
         out: &mut Vec<u8>,
-    ) -> Written {
-        let mut known = 0;
+    ) -> WriteResult {
+        let mut matched = 0;
         for field in fields {
-            let written = match (given.get(&field.name), field.attributes.get("default")) {
+            let written = match (object.get(&field.name), field.attributes.get("default")) {
                 (Some(json), _) => {
-                    known += 1;
+                    matched += 1;
                     self.put(field.type_, json, depth, out)
                 }
                 (None, Some(default)) => {
@@ -110,9 +120,9 @@ impl Writer<'_> {
         }
         let unknown = || {
             let names: HashSet<_> = fields.iter().map(|field| &field.name).collect();
-            given.keys().find(|name| !names.contains(name))
+            object.keys().find(|name| !names.contains(name))
         };
-        match (known < given.len()).then(unknown).flatten() {
+        match (matched < object.len()).then(unknown).flatten() {
             Some(name) => Err(FormatError::data("the schema has no such field").in_field(name)),
             None => Ok(()),
         }
@@ -127,14 +137,14 @@ impl Writer<'_> {
         let names = || branches.iter().map(|branch| self.types[*branch].label());
         let named = match json {
             Json::Null => Some(("null", json)),
-            Json::Object(one) if one.len() == 1 => {
-                one.iter().next().map(|(name, it)| (&**name, it))
+            Json::Object(object) if object.len() == 1 => {
+                object.iter().next().map(|(name, inner)| (&**name, inner))
             }
             _ => None,
         };
         let found = named.and_then(|(name, value)| {
-            let short = || names().position(|known| identifier::split(known).1 == name);
-            Some((names().position(|known| known == name).or_else(short)?, value))
+            let by_simple_name = || names().position(|label| identifier::split(label).1 == name);
+            Some((names().position(|label| label == name).or_else(by_simple_name)?, value))
         });
         found.ok_or_else(|| {
             let names = names().collect::<Vec<_>>().join(", ");

@@ -16,15 +16,20 @@ pub(super) fn interpret(
     avro: &Avro,
     types: &Types,
     version: Option<i32>,
-    repeats: RecursionLimit,
+    recursion_limit: RecursionLimit,
 ) -> Result<ReadPlan, FormatError> {
-    let mut walk =
-        Interpreter { avro, types, path: Vec::new(), repeats, visited: TypeCounter::default() };
-    let mut reading = walk.any(types.root, UseSite { version, ..UseSite::default() })?;
-    if let Step::Bytes = reading.step {
-        reading.step = Step::Rest;
+    let mut interpreter = Interpreter {
+        avro,
+        types,
+        path: Vec::new(),
+        recursion_limit,
+        visited: TypeCounter::default(),
+    };
+    let mut plan = interpreter.any(types.root, UseSite { version, ..UseSite::default() })?;
+    if let Step::Bytes = plan.step {
+        plan.step = Step::Rest;
     }
-    Ok(reading)
+    Ok(plan)
 }
 
 pub(super) struct Interpreter<'a> {
@@ -32,7 +37,7 @@ pub(super) struct Interpreter<'a> {
     pub(super) types: &'a Types,
     /// The types enclosing the current one.
     path: Vec<Id>,
-    repeats: RecursionLimit,
+    recursion_limit: RecursionLimit,
     pub(super) visited: TypeCounter,
 }
 
@@ -44,12 +49,14 @@ impl Interpreter<'_> {
         self.visited.enter(self.path.len())?;
         self.visited.add_text(node.text_bytes)?;
         self.path.push(id);
-        let reading = match &node.kind {
-            Kind::Union(branches) if self.is_one_type(branches) => self.optional(branches, site),
+        let plan = match &node.kind {
+            Kind::Union(branches) if self.has_single_type(branches) => {
+                self.optional(branches, site)
+            }
             _ => self.shape(id).and_then(|(builder, step)| self.annotate(id, site, builder, step)),
         };
         self.path.pop();
-        reading
+        plan
     }
 
     fn part(&mut self, id: Id) -> Result<ReadPlan, FormatError> {
@@ -87,7 +94,7 @@ impl Interpreter<'_> {
                 let key = ReadPlan { schema: Schema::string(), step: Step::String };
                 return Ok(map(key, self.part(*value)?));
             }
-            Kind::Record(_) if self.repeats.ends(&self.path, Id::eq) => {
+            Kind::Record(_) if self.recursion_limit.is_reached(&self.path, Id::eq) => {
                 return Ok((recursion::placeholder(), Step::Placeholder));
             }
             Kind::Record(fields) => return self.record(fields),
@@ -97,18 +104,18 @@ impl Interpreter<'_> {
     }
 
     fn record(&mut self, fields: &[Field]) -> Result<Shape, FormatError> {
-        let (mut builder, mut readings) = (SchemaBuilder::structure(), Vec::new());
+        let (mut builder, mut plans) = (SchemaBuilder::structure(), Vec::new());
         for field in fields {
             let default = field.attributes.get("default");
             let site = UseSite { field: Some(field), default, ..UseSite::default() };
-            let reading = self.any(field.type_, site).map_err(|e| e.in_field(&field.name))?;
-            builder = builder.field(&field.name, reading.schema.clone());
-            readings.push(reading);
+            let plan = self.any(field.type_, site).map_err(|e| e.in_field(&field.name))?;
+            builder = builder.field(&field.name, plan.schema.clone());
+            plans.push(plan);
         }
-        Ok((builder, Step::Record(readings)))
+        Ok((builder, Step::Record(plans)))
     }
 
-    fn is_one_type(&self, branches: &[Id]) -> bool {
+    fn has_single_type(&self, branches: &[Id]) -> bool {
         self.types.optional(branches).is_some() || (branches.len() == 1 && self.avro.flatten_unions)
     }
 
@@ -117,23 +124,23 @@ impl Interpreter<'_> {
         // would see it in place of null.
         let optional = site.optional || branches.len() == 2;
         let site = UseSite { optional, field: site.field, ..UseSite::default() };
-        let mut readings = Vec::new();
+        let mut plans = Vec::new();
         for id in branches {
             let is_null = self.types[*id].kind == Kind::Null;
-            readings.push(if is_null { None } else { Some(self.any(*id, site)?) });
+            plans.push(if is_null { None } else { Some(self.any(*id, site)?) });
         }
-        let schema = readings.iter().flatten().next().ok_or_else(null_only_error)?.schema.clone();
-        Ok(ReadPlan { schema, step: Step::Optional(readings) })
+        let schema = plans.iter().flatten().next().ok_or_else(null_only_error)?.schema.clone();
+        Ok(ReadPlan { schema, step: Step::Optional(plans) })
     }
 
     fn union(&mut self, branches: &[Id]) -> Result<Shape, FormatError> {
         let mut builder = SchemaBuilder::structure().name(names::UNION);
-        let (mut members, mut readings) = (std::collections::HashSet::new(), Vec::new());
+        let (mut members, mut plans) = (std::collections::HashSet::new(), Vec::new());
         for id in branches {
             let node = &self.types[*id];
             if node.kind == Kind::Null {
                 builder = builder.optional();
-                readings.push(None);
+                plans.push(None);
                 continue;
             }
             let name =
@@ -143,11 +150,11 @@ impl Interpreter<'_> {
                     "two members of a union are called {name}; set enhanced.avro.schema.support=true"
                 )));
             }
-            let reading = self.any(*id, UseSite { optional: true, ..UseSite::default() })?;
-            builder = builder.field(name, reading.schema.clone());
-            readings.push(Some((members.len() - 1, reading)));
+            let plan = self.any(*id, UseSite { optional: true, ..UseSite::default() })?;
+            builder = builder.field(name, plan.schema.clone());
+            plans.push(Some((members.len() - 1, plan)));
         }
-        Ok((builder, Step::Union(readings)))
+        Ok((builder, Step::Union(plans)))
     }
 }
 

@@ -25,7 +25,7 @@ pub(super) fn matching(
     id: Id,
 ) -> Option<Match> {
     let node = &types[id];
-    let found = match (schema.type_(), &node.kind) {
+    let quality = match (schema.type_(), &node.kind) {
         (Type::Int8 | Type::Int16 | Type::Int32, Kind::Int)
         | (Type::Int64, Kind::Long)
         | (Type::Float32, Kind::Float)
@@ -49,10 +49,13 @@ pub(super) fn matching(
         _ => return None,
     };
     // A different unit or scale would change the value.
-    if let (Some(ours), Some(theirs)) = (names::logical_type(schema), node.text("logicalType")) {
+    if let (Some(source_type), Some(target_type)) =
+        (names::logical_type(schema), node.text("logicalType"))
+    {
         let scale = model::int(&node.attributes, "scale").unwrap_or(0);
-        let other_scale = logical::decimal_scale(schema).is_some_and(|own| own != scale);
-        if !ours.eq_ignore_ascii_case(theirs) || other_scale {
+        let has_other_scale =
+            logical::decimal_scale(schema).is_some_and(|source_scale| source_scale != scale);
+        if !source_type.eq_ignore_ascii_case(target_type) || has_other_scale {
             return None;
         }
     }
@@ -63,12 +66,12 @@ pub(super) fn matching(
             return None;
         }
     }
-    let Some(full_name) = node.name.as_deref() else { return Some(found) };
-    let named = |name: &str| name == full_name || name == identifier::split(full_name).1;
-    Some(if schema.name().is_some_and(named) || member.is_some_and(named) {
+    let Some(full_name) = node.name.as_deref() else { return Some(quality) };
+    let is_same_name = |name: &str| name == full_name || name == identifier::split(full_name).1;
+    Some(if schema.name().is_some_and(is_same_name) || member.is_some_and(is_same_name) {
         Match::SameName
     } else {
-        found
+        quality
     })
 }
 

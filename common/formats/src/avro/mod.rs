@@ -124,7 +124,8 @@ impl Format for Avro {
             return Ok(Box::new(Schemaless));
         }
         let avro = *self;
-        let build = move |repeats| interpret::interpret(&avro, &types, version, repeats);
+        let build =
+            move |recursion_limit| interpret::interpret(&avro, &types, version, recursion_limit);
         Ok(Box::new(Unrolled::new(build)?))
     }
 }

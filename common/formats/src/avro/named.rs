@@ -27,13 +27,14 @@ impl DefinedTypes {
         base_name: String,
         schema: &Schema,
     ) -> Result<(String, Use), FormatError> {
-        let numbered = [names::UNNAMED, names::MAP_ENTRY, logical::DECIMAL].contains(&&*base_name);
+        let is_generated =
+            [names::UNNAMED, names::MAP_ENTRY, logical::DECIMAL].contains(&&*base_name);
         let (mut name, mut number) = (base_name.clone(), 1);
         while let Some(first) = self.0.get(&name) {
-            if same_shape(first, schema) && (!numbered || same_attributes(first, schema)) {
+            if same_shape(first, schema) && (!is_generated || same_attributes(first, schema)) {
                 return Ok((name, Use::Reference));
             }
-            if !numbered && !recursion::is_unrolled(schema) {
+            if !is_generated && !recursion::is_unrolled(schema) {
                 return Err(FormatError::name_taken(&name));
             }
             number += 1;

@@ -32,8 +32,8 @@ pub(super) const LOGICAL_TYPES: [(&str, Type, &str); 4] = [
 ];
 
 pub(super) fn logical_type(schema: &Schema) -> Option<&'static str> {
-    let own = (schema.name()?, schema.type_());
-    LOGICAL_TYPES.iter().find(|(name, type_, _)| (*name, *type_) == own).map(|(.., avro)| *avro)
+    let key = (schema.name()?, schema.type_());
+    LOGICAL_TYPES.iter().find(|(name, type_, _)| (*name, *type_) == key).map(|(.., avro)| *avro)
 }
 
 /// Returns whether a struct represents a union, with one field per member.

@@ -44,9 +44,9 @@ pub(super) fn schema() -> String {
 pub(super) fn is_schema(types: &Types) -> bool {
     static SCHEMALESS_TYPES: LazyLock<Types> =
         LazyLock::new(|| types::parse(&Definition::new(schema())).unwrap_or_default());
-    let [ours, theirs] =
-        [&*SCHEMALESS_TYPES, types].map(|all| all.nodes.iter().map(|n| (&n.name, &n.kind)));
-    ours.eq(theirs)
+    let [expected, actual] = [&*SCHEMALESS_TYPES, types]
+        .map(|schema_types| schema_types.nodes.iter().map(|n| (&n.name, &n.kind)));
+    expected.eq(actual)
 }
 
 #[derive(Debug)]
@@ -70,16 +70,16 @@ impl Decoder for Schemaless {
 
 fn write(value: &Value, depth: usize, out: &mut Vec<u8>) -> Result<(), FormatError> {
     check_depth(depth)?;
-    let own = match value.type_() {
+    let value_type = match value.type_() {
         Some(Type::Struct) => return Err(FormatError::unexpected(value)),
         Some(Type::Int8 | Type::Int16) => Some(Type::Int32),
         other => other,
     };
     for (_, type_) in FIELDS {
-        let set = own == Some(type_);
-        put_size(out, set.into());
+        let is_set = value_type == Some(type_);
+        put_size(out, is_set.into());
         match value {
-            _ if !set => {}
+            _ if !is_set => {}
             Value::Boolean(flag) => out.push((*flag).into()),
             Value::Bytes(bytes) => put_bytes(out, bytes),
             Value::Float64(number) => out.extend(number.to_le_bytes()),

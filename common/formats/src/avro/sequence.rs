@@ -32,9 +32,9 @@ impl Avro {
         let definition = Definition::new(self.describe(schema)?);
         let Some(schema) = schema else { return Ok((definition.text, Box::new(Schemaless))) };
         let types = types::parse(&definition)?;
-        let mut walk =
+        let mut binder =
             Binder { avro: self, types: &types, fit: Fit::Own, visited: TypeCounter::default() };
-        Ok((definition.text, Box::new(walk.any(schema, types.root, false, 0)?)))
+        Ok((definition.text, Box::new(binder.any(schema, types.root, false, 0)?)))
     }
 
     /// Creates a decoder for consecutive values of the Avro schema `text`.
@@ -47,12 +47,12 @@ impl Avro {
             return Ok(SequenceDecoder(None));
         }
         let avro = *self;
-        let plan = Unrolled::new(move |repeats| {
-            let mut reading = interpret::interpret(&avro, &types, None, repeats)?;
-            if let Step::Rest = reading.step {
-                reading.step = Step::Bytes;
+        let plan = Unrolled::new(move |recursion_limit| {
+            let mut read_plan = interpret::interpret(&avro, &types, None, recursion_limit)?;
+            if let Step::Rest = read_plan.step {
+                read_plan.step = Step::Bytes;
             }
-            Ok(reading)
+            Ok(read_plan)
         })?;
         Ok(SequenceDecoder(Some(AssertUnwindSafe(plan))))
     }
@@ -76,7 +76,7 @@ impl SequenceDecoder {
                 None => schemaless::read(&mut input, 0)?,
             };
             Ok((
-                SchemaAndValue { schema: plan.map(|it| it.schema.clone()), value },
+                SchemaAndValue { schema: plan.map(|read_plan| read_plan.schema.clone()), value },
                 input.position(),
             ))
         };

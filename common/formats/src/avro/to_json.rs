@@ -9,7 +9,7 @@ use crate::embedded::{self, check_length, put_float, put_list, put_name};
 use crate::format::FormatError;
 use crate::limits::check_depth;
 
-type Written = Result<(), FormatError>;
+type WriteResult = Result<(), FormatError>;
 
 pub(super) fn put(
     types: &Types,
@@ -17,7 +17,7 @@ pub(super) fn put(
     input: &mut Input<'_>,
     depth: usize,
     out: &mut Vec<u8>,
-) -> Written {
+) -> WriteResult {
     check_depth(depth)?;
     check_length(out)?;
     deadline::step()?;
@@ -44,7 +44,8 @@ pub(super) fn put(
             input.budget.take(fields.len())?;
             put_list(out, *b"{}", fields, |field, out| {
                 put_name(out, &field.name)?;
-                put(types, field.type_, input, depth, out).map_err(|it| it.in_field(&field.name))
+                put(types, field.type_, input, depth, out)
+                    .map_err(|error| error.in_field(&field.name))
             })
         }
         Kind::Union(branches) => match *input.one_of(branches)? {
@@ -57,14 +58,14 @@ pub(super) fn put(
     }
 }
 
-fn put_string(input: &mut Input<'_>, out: &mut Vec<u8>) -> Written {
+fn put_string(input: &mut Input<'_>, out: &mut Vec<u8>) -> WriteResult {
     let bytes = input.bytes()?;
     let text = str::from_utf8(&bytes).map_err(|_| FormatError::data("a string is not UTF-8"))?;
     embedded::put(out, text)
 }
 
 /// Writes each byte as one code point.
-fn put_latin1(bytes: &[u8], out: &mut Vec<u8>) -> Written {
+fn put_latin1(bytes: &[u8], out: &mut Vec<u8>) -> WriteResult {
     embedded::put(out, &bytes.iter().copied().map(char::from).collect::<String>())
 }
 
@@ -72,8 +73,8 @@ fn put_items(
     input: &mut Input<'_>,
     [open, close]: [u8; 2],
     out: &mut Vec<u8>,
-    mut item: impl FnMut(&mut Input<'_>, &mut Vec<u8>) -> Written,
-) -> Written {
+    mut item: impl FnMut(&mut Input<'_>, &mut Vec<u8>) -> WriteResult,
+) -> WriteResult {
     out.push(open);
     let items = input.items(|input| item(input, out).map(|()| out.push(b',')))?;
     if !items.is_empty() {

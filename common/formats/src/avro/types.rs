@@ -22,9 +22,9 @@ fn invalid(cause: impl std::fmt::Display) -> FormatError {
 /// The types of key and value, if an array of `item` stands for a map.
 pub(super) fn map_entry(types: &Types, item: Id) -> Option<(Id, Id)> {
     let node = &types[item];
-    let marked = node.name.as_deref() == Some(names::MAP_ENTRY)
+    let is_marked = node.name.as_deref() == Some(names::MAP_ENTRY)
         || node.text(names::INTERNAL_TYPE) == Some("MapEntry");
     let Kind::Record(fields) = &node.kind else { return None };
     let [key, value] = fields.as_slice() else { return None };
-    (marked && key.name == "key" && value.name == "value").then_some((key.type_, value.type_))
+    (is_marked && key.name == "key" && value.name == "value").then_some((key.type_, value.type_))
 }

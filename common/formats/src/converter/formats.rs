@@ -88,14 +88,14 @@ const ADDITIONAL: &str = "object.additional.properties";
 const NON_REQUIRED: &str = "use.optional.for.nonrequired";
 
 fn json_keys() -> Vec<ConfigKey> {
-    let known = |text: &str| match text.to_ascii_uppercase().as_str() {
+    let validate = |text: &str| match text.to_ascii_uppercase().as_str() {
         "BASE64" | "NUMERIC" => Ok(()),
         _ => Err("String must be one of: BASE64, NUMERIC".to_owned()),
     };
     vec![
         ConfigKey::with_default(DECIMAL_FORMAT, ConfigType::String, "BASE64")
             .doc(Importance::Low, "How decimals are written: BASE64 or NUMERIC.")
-            .check(Validator::Custom(known)),
+            .check(Validator::Custom(validate)),
         flatten_key(),
         flag(ADDITIONAL, true, "Whether the schemas of structs allow further properties."),
         flag(NON_REQUIRED, false, "Whether properties that are not required are read as optional."),

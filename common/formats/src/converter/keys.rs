@@ -65,13 +65,13 @@ pub(super) fn reject_unsupported(config: &Config) -> Result<(), DataError> {
     for (key, value) in config {
         let value = value.trim().to_ascii_lowercase();
         // Confluent's client also reads its keys with this prefix.
-        let short = key.strip_prefix("schema.registry.").unwrap_or(key);
-        let rejected = UNSUPPORTED.iter().any(|(beginning, ours)| {
-            (key.starts_with(beginning) || short.starts_with(beginning))
-                && !ours.is_some_and(|ours| value.ends_with(&ours.to_ascii_lowercase()))
+        let unprefixed = key.strip_prefix("schema.registry.").unwrap_or(key);
+        let is_unsupported = UNSUPPORTED.iter().any(|(prefix, accepted)| {
+            (key.starts_with(prefix) || unprefixed.starts_with(prefix))
+                && !accepted.is_some_and(|accepted| value.ends_with(&accepted.to_ascii_lowercase()))
         });
-        if rejected && !value.is_empty() && !is_supported_for_tls(key, &value) {
-            let is_trust_store = short.starts_with("ssl.truststore.");
+        if is_unsupported && !value.is_empty() && !is_supported_for_tls(key, &value) {
+            let is_trust_store = unprefixed.starts_with("ssl.truststore.");
             let hint = if is_trust_store { ", and convert the trust store to PEM" } else { "" };
             return Err(DataError::new(format!("{key} is not supported; remove it{hint}")));
         }
@@ -97,24 +97,24 @@ fn number(name: &str, default: i64, min: i64, doc: &str) -> ConfigKey {
 
 fn strategy(name: &str, doc: &str) -> ConfigKey {
     let default = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
-    let known = |class: &str| match Strategy::of_class(class) {
+    let validate = |class: &str| match Strategy::of_class(class) {
         Some(_) => Ok(()),
         None => Err("use TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy".into()),
     };
     ConfigKey::with_default(name, ConfigType::Class, default)
         .doc(Importance::Medium, doc)
-        .check(Validator::Custom(known))
+        .check(Validator::Custom(validate))
 }
 
 fn id_serializer(name: &str) -> ConfigKey {
     let default = "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer";
-    let known = |class: &str| match class.rsplit('.').next() {
+    let validate = |class: &str| match class.rsplit('.').next() {
         Some("" | "PrefixSchemaIdSerializer" | HEADER_SERIALIZER) => Ok(()),
         _ => Err(format!("use PrefixSchemaIdSerializer or {HEADER_SERIALIZER}")),
     };
     ConfigKey::with_default(name, ConfigType::Class, default)
         .doc(Importance::Low, "HeaderSchemaIdSerializer writes the schema's GUID to a header.")
-        .check(Validator::Custom(known))
+        .check(Validator::Custom(validate))
 }
 
 pub(super) fn common() -> ConfigDef {

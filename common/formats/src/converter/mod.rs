@@ -38,8 +38,8 @@ enum Dependency {
 }
 
 impl From<Dependency> for DataError {
-    fn from(need: Dependency) -> DataError {
-        let what = serde_json::to_string(&need).unwrap_or_default();
+    fn from(dependency: Dependency) -> DataError {
+        let what = serde_json::to_string(&dependency).unwrap_or_default();
         DataError::lacking("the schema registry has to be asked first", what)
     }
 }
@@ -120,8 +120,9 @@ impl Converter for RegistryConverter {
 
     fn fetch<'a>(&'a self, what: &'a str) -> BoxFuture<'a, Result<(), DataError>> {
         Box::pin(async move {
-            let refusal = self.rejections.lock().get(what, |()| true).map(|(_, it)| it.clone());
-            if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < REJECTION_TTL) {
+            let rejection =
+                self.rejections.lock().get(what, |()| true).map(|(_, entry)| entry.clone());
+            if let Some((_, error)) = rejection.filter(|(at, _)| at.elapsed() < REJECTION_TTL) {
                 return Err(error);
             }
             let fetched = match serde_json::from_str(what) {

@@ -29,7 +29,7 @@ pub(super) enum SchemaSelection {
 
 #[derive(Debug)]
 pub(super) struct Settings {
-    pub(super) choice: SchemaSelection,
+    pub(super) schema_selection: SchemaSelection,
     pub(super) writes_header: bool,
     pub(super) normalize: bool,
     pub(super) strategy: Strategy,
@@ -46,7 +46,7 @@ impl Settings {
         Settings {
             writes_header: id_serializer
                 .is_some_and(|class| class.ends_with(keys::HEADER_SERIALIZER)),
-            choice: choice(config),
+            schema_selection: schema_selection(config),
             normalize: config.is_true(keys::NORMALIZE),
             strategy: strategy.and_then(Strategy::of_class).unwrap_or(Strategy::Topic),
             cache_size: non_negative(config, keys::CACHE_SIZE).unwrap_or(1) as usize,
@@ -55,7 +55,7 @@ impl Settings {
 }
 
 /// The first applicable key wins, in Confluent's order of precedence.
-fn choice(config: &Parsed) -> SchemaSelection {
+fn schema_selection(config: &Parsed) -> SchemaSelection {
     let fit = |key| if config.is_true(key) { Fit::Strict } else { Fit::Lenient };
     if config.is_true(keys::AUTO_REGISTER) {
         SchemaSelection::Register
@@ -98,12 +98,12 @@ pub(super) fn client(
 
 fn trust_store(config: &Parsed, endpoints: &[Endpoint]) -> Result<TrustStore, DataError> {
     let (location, certificates) = (keys::TRUST_LOCATION, keys::TRUST_CERTIFICATES);
-    let given = |key| config.text(key).filter(|text| !text.is_empty());
-    if given(keys::TRUST_TYPE).is_some_and(|kind| !kind.eq_ignore_ascii_case("PEM")) {
+    let non_empty = |key| config.text(key).filter(|text| !text.is_empty());
+    if non_empty(keys::TRUST_TYPE).is_some_and(|kind| !kind.eq_ignore_ascii_case("PEM")) {
         let problem = format!("{} must be PEM; convert the trust store", keys::TRUST_TYPE);
         return Err(DataError::new(problem));
     }
-    let (key, store) = match (given(location), given(certificates)) {
+    let (key, store) = match (non_empty(location), non_empty(certificates)) {
         (None, None) => return Ok(TrustStore::default()),
         (Some(path), None) => (location, TrustStore::read(path.as_ref())),
         (None, Some(pem)) => (certificates, TrustStore::parse(pem)),
@@ -121,9 +121,9 @@ fn trust_store(config: &Parsed, endpoints: &[Endpoint]) -> Result<TrustStore, Da
 /// Returns `None` if credentials are absent or embedded in the URLs.
 fn credentials(config: &Parsed) -> Result<Option<Credentials>, DataError> {
     let (source, info) = (keys::CREDENTIALS_SOURCE, keys::USER_INFO);
-    let given = |key| config.text(key).filter(|text| !text.is_empty());
-    let user_info = given(info).or_else(|| given(keys::LEGACY_USER_INFO));
-    let problem = match given(source).unwrap_or("URL").to_ascii_uppercase().as_str() {
+    let non_empty = |key| config.text(key).filter(|text| !text.is_empty());
+    let user_info = non_empty(info).or_else(|| non_empty(keys::LEGACY_USER_INFO));
+    let problem = match non_empty(source).unwrap_or("URL").to_ascii_uppercase().as_str() {
         "URL" if user_info.is_none() => return Ok(None),
         "URL" => format!("{info} is only used with {source}=USER_INFO; set that too"),
         "USER_INFO" => match user_info.and_then(Credentials::parse) {

@@ -51,7 +51,7 @@ impl RegistryConverter {
             (schema, _) => schema.as_ref(),
         };
         if let Some(schema) = schema {
-            data.value.check(schema).map_err(|error| unwritable(topic, error))?;
+            data.value.check(schema).map_err(|error| write_error(topic, error))?;
         }
         if data.value.is_null() {
             return Ok(None);
@@ -60,16 +60,16 @@ impl RegistryConverter {
             Some(writer) => writer,
             None => self.new_writer(topic, schema)?,
         };
-        let failed = |error: &FormatError| {
-            unwritable(topic, format!("it does not fit schema {}: {error}", writer.id))
+        let mismatch_error = |error: &FormatError| {
+            write_error(topic, format!("it does not fit schema {}: {error}", writer.id))
         };
-        let encoder = writer.encoder.as_ref().map_err(failed)?;
+        let encoder = writer.encoder.as_ref().map_err(mismatch_error)?;
         let expected = writer.last_length.load(Ordering::Relaxed);
         let mut out = Vec::with_capacity((expected + expected / 4).min(MAX_RESERVED_BYTES));
         if writer.guid.is_none() {
             out.extend_from_slice(&wire::prefix(writer.id));
         }
-        encoder.encode(&data.value, &mut out).map_err(|error| failed(&error))?;
+        encoder.encode(&data.value, &mut out).map_err(|error| mismatch_error(&error))?;
         writer.last_length.store(out.len(), Ordering::Relaxed);
         let mut payload = Bytes::from(out);
         if let Some(guid) = &writer.guid {
@@ -88,17 +88,18 @@ impl RegistryConverter {
     }
 
     fn new_writer(&self, topic: &str, schema: Option<&Schema>) -> Result<Arc<Writer>, DataError> {
-        let own = self.format.describe(schema).map_err(|error| unwritable(topic, error))?;
-        let own = Definition::new(own);
-        let name = || self.format.record_name(&own);
+        let value_schema =
+            self.format.describe(schema).map_err(|error| write_error(topic, error))?;
+        let value_schema = Definition::new(value_schema);
+        let name = || self.format.record_name(&value_schema);
         let Some(subject) = self.settings.strategy.subject(topic, self.role, name) else {
             let reason = "the subject name strategy needs the name of a record, and the schema has \
                        none; use TopicNameStrategy";
-            return Err(unwritable(topic, reason));
+            return Err(write_error(topic, reason));
         };
-        let target = self.targets.lock().remove(&subject, |text| *text == own.text);
-        let target = target.ok_or(Dependency::Target { subject, text: own.text })?;
-        let lifetime = match self.settings.choice {
+        let target = self.targets.lock().remove(&subject, |text| *text == value_schema.text);
+        let target = target.ok_or(Dependency::Target { subject, text: value_schema.text })?;
+        let lifetime = match self.settings.schema_selection {
             SchemaSelection::Latest { lifetime, .. } => lifetime,
             _ => None,
         };
@@ -115,39 +116,49 @@ impl RegistryConverter {
 
     pub(super) async fn fetch_target(&self, subject: &str, text: String) -> Result<(), DataError> {
         let (registry, normalize) = (&self.registry, self.settings.normalize);
-        let own =
+        let generated_target =
             |id| Target { id, guid: None, definition: Definition::new(&*text), fit: Fit::Own };
-        let (what, target) = match self.settings.choice {
-            SchemaSelection::Register => {
-                ("register the schema", registry.register(subject, &text, normalize).await.map(own))
-            }
+        let (action, target) = match self.settings.schema_selection {
+            SchemaSelection::Register => (
+                "register the schema",
+                registry.register(subject, &text, normalize).await.map(generated_target),
+            ),
             SchemaSelection::LookUp => (
                 "find the schema, which auto.register.schemas=false does not let be registered,",
-                registry.look_up(subject, &text, normalize).await.map(own),
+                registry.look_up(subject, &text, normalize).await.map(generated_target),
             ),
             SchemaSelection::Id { id, fit } => {
-                let found = registry.schema(SchemaId::Id(id)).await;
-                let target =
-                    found.map(|found| Target { id, guid: None, definition: found.definition, fit });
+                let registered = registry.schema(SchemaId::Id(id)).await;
+                let target = registered.map(|registered| Target {
+                    id,
+                    guid: None,
+                    definition: registered.definition,
+                    fit,
+                });
                 ("fetch the schema of use.schema.id", target)
             }
             SchemaSelection::Latest { fit, .. } => {
-                let found = registry.latest(subject).await;
-                let target =
-                    found.map(|(id, it)| Target { id, guid: None, definition: it.definition, fit });
+                let registered = registry.latest(subject).await;
+                let target = registered.map(|(id, latest)| Target {
+                    id,
+                    guid: None,
+                    definition: latest.definition,
+                    fit,
+                });
                 ("fetch the latest schema", target)
             }
         };
-        let failed = |error| registry_failure(&format!("{what} for subject {subject}"), &error);
-        let mut target = target.map_err(failed)?;
+        let fetch_error =
+            |error| registry_failure(&format!("{action} for subject {subject}"), &error);
+        let mut target = target.map_err(fetch_error)?;
         if self.settings.writes_header {
-            target.guid = Some(registry.guid(target.id).await.map_err(failed)?);
+            target.guid = Some(registry.guid(target.id).await.map_err(fetch_error)?);
         }
         self.targets.lock().insert(subject, text, target);
         Ok(())
     }
 }
 
-fn unwritable(topic: &str, reason: impl Display) -> DataError {
+fn write_error(topic: &str, reason: impl Display) -> DataError {
     DataError::new(format!("failed to write a record for topic {topic}: {reason}"))
 }

@@ -22,7 +22,8 @@ pub(super) struct UseSite {
 pub(super) fn primitive(json: &Json, type_: Option<&str>) -> Option<SchemaBuilder> {
     let symbols = json["enum"].as_array().map(Vec::as_slice);
     let symbols = symbols.or(json.get("const").map(std::slice::from_ref));
-    let texts = symbols.filter(|all| all.iter().all(|one| one.is_string() || one.is_null()));
+    let texts =
+        symbols.filter(|values| values.iter().all(|value| value.is_string() || value.is_null()));
     if let (None | Some("string"), Some(symbols)) = (type_, texts) {
         let builder = SchemaBuilder::new(Type::String).parameter(ENUM, "");
         return Some(symbols.iter().fold(builder, |builder, symbol| match symbol.as_str() {
@@ -76,15 +77,15 @@ pub(super) fn annotate(
     if site.optional {
         builder = builder.optional();
     }
-    let mut reading = ReadPlan::new(builder.clone().build(), step);
+    let mut plan = ReadPlan::new(builder.clone().build(), step);
     let default = json.get("default").filter(|_| !site.no_default);
-    let default = default.and_then(|json| reading.decode(&json.to_string().into()).ok());
+    let default = default.and_then(|json| plan.decode(&json.to_string().into()).ok());
     // A struct cannot be the default of its own schema: the schema would have to exist before it.
     let default =
         default.map(|read| read.value).filter(|v| !matches!(v, Value::Null | Value::Struct(_)));
     if let Some(default) = default {
-        reading.schema = builder.default_value(default).build();
-        reading.keeps_null = format.keep_nulls && reading.schema.is_optional();
+        plan.schema = builder.default_value(default).build();
+        plan.keeps_null = format.keep_nulls && plan.schema.is_optional();
     }
-    Ok(reading)
+    Ok(plan)
 }

@@ -12,77 +12,86 @@ type CheckResult = Result<(), FormatError>;
 /// Ignores top-level nullability, since a null key or value has no payload.
 pub(super) fn check_compatible(
     format: &JsonSchema,
-    theirs: &ReadPlan,
-    ours: &Schema,
+    target: &ReadPlan,
+    source: &Schema,
 ) -> CheckResult {
-    if is_union(ours) {
-        return ours
+    if is_union(source) {
+        return source
             .fields()
             .iter()
-            .try_for_each(|member| check_compatible(format, theirs, &member.schema));
+            .try_for_each(|member| check_compatible(format, target, &member.schema));
     }
-    let fits = match &theirs.step {
+    let is_compatible = match &target.step {
         Step::Union(members) => {
-            members.iter().any(|member| check_compatible(format, member, ours).is_ok())
+            members.iter().any(|member| check_compatible(format, member, source).is_ok())
         }
         Step::Placeholder | Step::AnyValue => true,
         Step::AnyObject => {
-            ours.type_() == Type::Struct || ours.key_schema().is_some_and(model::is_text)
+            source.type_() == Type::Struct || source.key_schema().is_some_and(model::is_text)
         }
-        _ => accepts_type(&theirs.schema, ours),
+        _ => accepts_type(&target.schema, source),
     };
-    if !fits {
-        let reason = format!("{} cannot be written as its {}", ours.type_(), theirs.schema.type_());
+    if !is_compatible {
+        let reason =
+            format!("{} cannot be written as its {}", source.type_(), target.schema.type_());
         return Err(FormatError::schema(reason));
     }
-    match &theirs.step {
+    match &target.step {
         Step::Placeholder => Err(recursion::too_shallow()),
         Step::Primitive | Step::AnyValue | Step::AnyObject | Step::Union(_) => Ok(()),
-        Step::Array(item) | Step::Object(item) => check_nested(format, item, model::items(ours)?),
+        Step::Array(item) | Step::Object(item) => check_nested(format, item, model::items(source)?),
         Step::Pairs(pair) => {
-            check_nested(format, &pair.0, model::keys(ours)?)?;
-            check_nested(format, &pair.1, model::items(ours)?)
+            check_nested(format, &pair.0, model::keys(source)?)?;
+            check_nested(format, &pair.1, model::items(source)?)
         }
-        Step::Struct { fields, places, required, closed } => {
-            let mut needed = theirs.schema.fields().iter().zip(required).filter(|(_, is)| **is);
-            if let Some((field, _)) = needed.find(|(field, _)| ours.field(&field.name).is_none()) {
+        Step::Struct { fields, field_indexes, required, is_closed } => {
+            let mut required_fields = target
+                .schema
+                .fields()
+                .iter()
+                .zip(required)
+                .filter(|(_, is_required)| **is_required);
+            if let Some((field, _)) =
+                required_fields.find(|(field, _)| source.field(&field.name).is_none())
+            {
                 let reason = "it is required there, and missing here";
                 return Err(FormatError::schema(reason).in_field(&field.name));
             }
-            ours.fields().iter().try_for_each(|own| {
-                let held = match places.get(own.name.as_str()) {
-                    Some(site) => check_nested(format, &fields[*site], &own.schema),
-                    None if *closed => Err(FormatError::schema(
+            source.fields().iter().try_for_each(|source_field| {
+                let result = match field_indexes.get(source_field.name.as_str()) {
+                    Some(index) => check_nested(format, &fields[*index], &source_field.schema),
+                    None if *is_closed => Err(FormatError::schema(
                         "the registered schema allows no further properties",
                     )),
                     None => Ok(()),
                 };
-                held.map_err(|error| error.in_field(&own.name))
+                result.map_err(|error| error.in_field(&source_field.name))
             })
         }
     }
 }
 
 /// Null is written as `null`, which a non-required property does not necessarily allow.
-fn check_nested(format: &JsonSchema, theirs: &ReadPlan, ours: &Schema) -> CheckResult {
-    let writes_null = ours.is_optional() && (format.keep_nulls || ours.default_value().is_none());
-    if writes_null && !theirs.schema.is_optional() {
+fn check_nested(format: &JsonSchema, target: &ReadPlan, source: &Schema) -> CheckResult {
+    let writes_null =
+        source.is_optional() && (format.keep_nulls || source.default_value().is_none());
+    if writes_null && !target.schema.is_optional() {
         return Err(FormatError::schema(
             "it is optional, and the registered schema does not allow null",
         ));
     }
-    check_compatible(format, theirs, ours)
+    check_compatible(format, target, source)
 }
 
-fn accepts_type(theirs: &Schema, ours: &Schema) -> bool {
+fn accepts_type(target: &Schema, source: &Schema) -> bool {
     use Type::{Float32, Float64, Int8, Int16, Int32, Int64};
     let width =
         |type_| [Int8, Int16, Int32, Int64, Float32, Float64].iter().position(|t| *t == type_);
-    match (width(theirs.type_()), width(ours.type_())) {
-        (Some(theirs), Some(ours)) => theirs >= ours,
+    match (width(target.type_()), width(source.type_())) {
+        (Some(target), Some(source)) => target >= source,
         _ => {
-            theirs.type_() == ours.type_()
-                && logical::decimal_scale(theirs) == logical::decimal_scale(ours)
+            target.type_() == source.type_()
+                && logical::decimal_scale(target) == logical::decimal_scale(source)
         }
     }
 }

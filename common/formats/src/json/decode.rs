@@ -37,16 +37,16 @@ pub(super) enum Step {
     Pairs(Box<(ReadPlan, ReadPlan)>),
     Struct {
         fields: Vec<ReadPlan>,
-        places: HashMap<String, usize>,
+        field_indexes: HashMap<String, usize>,
         /// For each field, whether the schema lists it as `required`.
         required: Vec<bool>,
         /// The schema forbids other properties.
-        closed: bool,
+        is_closed: bool,
     },
     Union(Vec<ReadPlan>),
 }
 
-pub(super) type Read<T = Value> = Result<T, FormatError>;
+pub(super) type ReadResult<T = Value> = Result<T, FormatError>;
 
 impl AsRef<Schema> for ReadPlan {
     fn as_ref(&self) -> &Schema {
@@ -64,9 +64,10 @@ impl ReadPlan {
         Ok(SchemaAndValue::new(self.schema.clone(), value))
     }
 
-    pub(super) fn read(&self, text: Text<'_>, payload: &Payload<'_>) -> Read {
+    pub(super) fn read(&self, text: Text<'_>, payload: &Payload<'_>) -> ReadResult {
         if text.is_null() {
-            let value = if self.keeps_null { Some(Value::Null) } else { self.absent(payload)? };
+            let value =
+                if self.keeps_null { Some(Value::Null) } else { self.default_if_absent(payload)? };
             return value.ok_or_else(|| FormatError::unexpected(&Value::Null));
         }
         match &self.step {
@@ -77,25 +78,27 @@ impl ReadPlan {
             Step::Array(item) => text
                 .items()?
                 .map(|text| item.read(text, payload))
-                .collect::<Read<_>>()
+                .collect::<ReadResult<_>>()
                 .map(Value::Array),
             Step::Object(item) => {
                 let pair = |(key, value)| Ok((payload.string(key)?, item.read(value, payload)?));
-                text.members()?.into_iter().map(pair).collect::<Read<_>>().map(Value::Map)
+                text.members()?.into_iter().map(pair).collect::<ReadResult<_>>().map(Value::Map)
             }
             Step::Pairs(pair) => {
                 let pairs = text.items()?.map(|text| {
                     let members = text.members()?;
-                    let part = |name, reading: &ReadPlan| {
+                    let part = |name, plan: &ReadPlan| {
                         let found =
                             members.iter().rfind(|(key, _)| key.string().is_ok_and(|k| k == name));
-                        reading.read(found.map_or(Text("null"), |(_, value)| *value), payload)
+                        plan.read(found.map_or(Text("null"), |(_, value)| *value), payload)
                     };
                     Ok((part("key", &pair.0)?, part("value", &pair.1)?))
                 });
-                pairs.collect::<Read<_>>().map(Value::Map)
+                pairs.collect::<ReadResult<_>>().map(Value::Map)
             }
-            Step::Struct { fields, places, .. } => self.structure(fields, places, text, payload),
+            Step::Struct { fields, field_indexes, .. } => {
+                self.structure(fields, field_indexes, text, payload)
+            }
             Step::Union(members) => {
                 let (at, value) = unions::read(members, text, payload)?;
                 model::union_of(&self.schema, at, value)
@@ -104,7 +107,7 @@ impl ReadPlan {
     }
 
     /// Returns the substitute for a missing value.
-    fn absent(&self, payload: &Payload<'_>) -> Read<Option<Value>> {
+    fn default_if_absent(&self, payload: &Payload<'_>) -> ReadResult<Option<Value>> {
         let Some(default) = self.schema.default_value() else {
             return Ok(self.schema.is_optional().then_some(Value::Null));
         };
@@ -115,27 +118,29 @@ impl ReadPlan {
     fn structure(
         &self,
         fields: &[ReadPlan],
-        places: &HashMap<String, usize>,
+        field_indexes: &HashMap<String, usize>,
         text: Text<'_>,
         payload: &Payload<'_>,
-    ) -> Read {
+    ) -> ReadResult {
         payload.budget.take(fields.len())?;
         let names = self.schema.fields();
-        let mut given = vec![None; fields.len()];
+        let mut field_texts = vec![None; fields.len()];
         for (at, (key, value)) in text.members()?.into_iter().enumerate() {
             let key = key.string()?;
             // Most writers keep the schema's order, which saves the hashing.
-            let in_order = names.get(at).is_some_and(|field| field.name == key);
-            if let Some(site) = if in_order { Some(at) } else { places.get(&*key).copied() } {
-                given[site] = Some(value);
+            let is_in_order = names.get(at).is_some_and(|field| field.name == key);
+            if let Some(index) =
+                if is_in_order { Some(at) } else { field_indexes.get(&*key).copied() }
+            {
+                field_texts[index] = Some(value);
             }
         }
         let missing = "it is missing; if it may be, set use.optional.for.nonrequired=true";
         let mut values = Vec::with_capacity(fields.len());
-        for ((reading, text), field) in fields.iter().zip(given).zip(names) {
+        for ((plan, text), field) in fields.iter().zip(field_texts).zip(names) {
             let value = match text {
-                Some(text) => reading.read(text, payload),
-                None => reading.absent(payload)?.ok_or_else(|| FormatError::data(missing)),
+                Some(text) => plan.read(text, payload),
+                None => plan.default_if_absent(payload)?.ok_or_else(|| FormatError::data(missing)),
             };
             values.push(value.map_err(|error| error.in_field(&field.name))?);
         }

@@ -18,38 +18,40 @@ struct Describer<'a> {
     visited: TypeCounter,
 }
 
-type Described = Result<Json, FormatError>;
+type DescribeResult = Result<Json, FormatError>;
 
 impl Describer<'_> {
-    fn any(&mut self, schema: &Schema, depth: usize) -> Described {
+    fn any(&mut self, schema: &Schema, depth: usize) -> DescribeResult {
         let mut described = self.required(schema, depth)?;
         if schema.is_optional() {
-            let nothing = json!({"type": "null"});
+            let null_type = json!({"type": "null"});
             match described.get_mut("oneOf") {
-                Some(Json::Array(members)) => members.insert(0, nothing),
-                _ => described = json!({"oneOf": [nothing, described]}),
+                Some(Json::Array(members)) => members.insert(0, null_type),
+                _ => described = json!({"oneOf": [null_type, described]}),
             }
         }
         Ok(described)
     }
 
-    fn required(&mut self, schema: &Schema, depth: usize) -> Described {
+    fn required(&mut self, schema: &Schema, depth: usize) -> DescribeResult {
         self.visited.enter(depth)?;
         let depth = depth + 1;
         if is_union(schema) {
             let members = schema.fields().iter().enumerate();
             let members = members.map(|(at, f)| Ok(indexed(self.required(&f.schema, depth)?, at)));
-            return Ok(json!({"oneOf": members.collect::<Described>()?}));
+            return Ok(json!({"oneOf": members.collect::<DescribeResult>()?}));
         }
         let mut described = self.shape(schema, depth)?;
-        let own = schema.parameters().iter().filter(|(name, _)| !name.starts_with(NAMESPACE));
-        let own: Map<_, _> = own.map(|(name, value)| (name.clone(), json!(value))).collect();
+        let parameters =
+            schema.parameters().iter().filter(|(name, _)| !name.starts_with(NAMESPACE));
+        let parameters: Map<_, _> =
+            parameters.map(|(name, value)| (name.clone(), json!(value))).collect();
         let attributes = [
             ("title", json!(schema.name())),
             ("description", json!(schema.doc())),
             ("default", self.default(schema)?),
             ("connect.version", json!(schema.version())),
-            ("connect.parameters", json!((!own.is_empty()).then_some(own))),
+            ("connect.parameters", json!((!parameters.is_empty()).then_some(parameters))),
         ];
         for (name, value) in attributes.into_iter().filter(|(_, value)| !value.is_null()) {
             described[name] = value;
@@ -57,18 +59,19 @@ impl Describer<'_> {
         Ok(described)
     }
 
-    fn shape(&mut self, schema: &Schema, depth: usize) -> Described {
-        let marked = |type_: &str| json!({"type": type_, "connect.type": schema.type_().name()});
-        let numeric = self.format.numeric_decimals && logical::decimal_scale(schema).is_some();
+    fn shape(&mut self, schema: &Schema, depth: usize) -> DescribeResult {
+        let with_connect_type =
+            |type_: &str| json!({"type": type_, "connect.type": schema.type_().name()});
+        let is_numeric = self.format.numeric_decimals && logical::decimal_scale(schema).is_some();
         Ok(match schema.type_() {
-            Type::Int8 | Type::Int16 | Type::Int32 | Type::Int64 => marked("integer"),
-            Type::Float32 | Type::Float64 => marked("number"),
+            Type::Int8 | Type::Int16 | Type::Int32 | Type::Int64 => with_connect_type("integer"),
+            Type::Float32 | Type::Float64 => with_connect_type("number"),
             Type::Boolean => json!({"type": "boolean"}),
             Type::String if schema.parameters().contains_key(ENUM) => {
                 json!({"enum": model::symbols(schema, ENUM)})
             }
             Type::String => json!({"type": "string"}),
-            Type::Bytes => marked(if numeric { "number" } else { "string" }),
+            Type::Bytes => with_connect_type(if is_numeric { "number" } else { "string" }),
             Type::Array => {
                 json!({"type": "array", "items": self.any(model::items(schema)?, depth)?})
             }
@@ -99,7 +102,7 @@ impl Describer<'_> {
         })
     }
 
-    fn default(&self, schema: &Schema) -> Described {
+    fn default(&self, schema: &Schema) -> DescribeResult {
         let Some(default) = schema.default_value() else { return Ok(Json::Null) };
         let mut text = Vec::new();
         WritePlan::new(self.format, schema, 0)?.encode(default, &mut text)?;

@@ -52,10 +52,13 @@ impl Documents {
             Some(from.document)
         } else {
             let mut imports = self.imports.iter();
-            imports.find(|(known, json)| known == name || json["$id"] == name).map(|(_, json)| json)
+            imports
+                .find(|(import_name, json)| import_name == name || json["$id"] == name)
+                .map(|(_, json)| json)
         };
         let pointer = percent_decode_str(pointer).decode_utf8_lossy();
-        let part = document.and_then(|it| Some(Part { document: it, json: it.pointer(&pointer)? }));
+        let part = document
+            .and_then(|target| Some(Part { document: target, json: target.pointer(&pointer)? }));
         part.map(Some).ok_or_else(|| {
             FormatError::schema(format!("$ref {reference} is not in the schema or its references"))
         })

@@ -32,7 +32,7 @@ enum Step {
     Union(Vec<WritePlan>),
 }
 
-type Written = Result<(), FormatError>;
+type WriteResult = Result<(), FormatError>;
 
 impl WritePlan {
     pub(super) fn new(
@@ -60,19 +60,19 @@ impl WritePlan {
             }
             _ => Step::Primitive,
         };
-        let mut writing = WritePlan { null: schema.is_optional().then(|| b"null".to_vec()), step };
-        let replaced = !(schema.is_optional() && format.keep_nulls);
-        if let Some(default) = schema.default_value().filter(|_| replaced) {
+        let mut plan = WritePlan { null: schema.is_optional().then(|| b"null".to_vec()), step };
+        let uses_default = !(schema.is_optional() && format.keep_nulls);
+        if let Some(default) = schema.default_value().filter(|_| uses_default) {
             let mut text = Vec::new();
-            writing.encode(default, &mut text)?;
-            writing.null = Some(text);
+            plan.encode(default, &mut text)?;
+            plan.null = Some(text);
         }
-        Ok(writing)
+        Ok(plan)
     }
 }
 
 impl Encoder for WritePlan {
-    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> WriteResult {
         let unexpected = || FormatError::unexpected(value);
         match (&self.step, value) {
             (_, Value::Null) => append(out, self.null.as_ref().ok_or_else(unexpected)?),
@@ -104,9 +104,9 @@ impl Encoder for WritePlan {
             }
             (Step::Struct(fields), Value::Struct(record)) => {
                 let fields = fields.iter().zip(record.values()).zip(record.schema().fields());
-                put_list(out, *b"{}", fields, |(((key, writing), value), field), out| {
+                put_list(out, *b"{}", fields, |(((key, plan), value), field), out| {
                     append(out, key)?;
-                    writing.encode(value, out).map_err(|error| error.in_field(&field.name))
+                    plan.encode(value, out).map_err(|error| error.in_field(&field.name))
                 })
             }
             (Step::Union(members), Value::Struct(union)) => match model::member(union) {
@@ -118,7 +118,7 @@ impl Encoder for WritePlan {
     }
 }
 
-fn primitive(value: &Value, out: &mut Vec<u8>) -> Written {
+fn primitive(value: &Value, out: &mut Vec<u8>) -> WriteResult {
     match value {
         Value::Boolean(flag) => put(out, flag),
         Value::String(text) => put(out, text.as_str()),
@@ -129,7 +129,7 @@ fn primitive(value: &Value, out: &mut Vec<u8>) -> Written {
     }
 }
 
-fn append(out: &mut Vec<u8>, text: &[u8]) -> Written {
+fn append(out: &mut Vec<u8>, text: &[u8]) -> WriteResult {
     out.extend_from_slice(text);
     Ok(())
 }

@@ -17,16 +17,16 @@ pub(super) fn interpret(
     format: &JsonSchema,
     documents: &Documents,
     version: Option<i32>,
-    repeats: RecursionLimit,
+    recursion_limit: RecursionLimit,
 ) -> Result<ReadPlan, FormatError> {
-    let mut walk = Interpreter {
+    let mut interpreter = Interpreter {
         format,
         documents,
         path: Vec::new(),
-        repeats,
+        recursion_limit,
         visited: TypeCounter::default(),
     };
-    walk.any(documents.root(), UseSite { version, ..UseSite::default() })
+    interpreter.any(documents.root(), UseSite { version, ..UseSite::default() })
 }
 
 pub(super) struct Interpreter<'a> {
@@ -34,24 +34,24 @@ pub(super) struct Interpreter<'a> {
     pub(super) documents: &'a Documents,
     /// The schemas enclosing the current one.
     pub(super) path: Vec<&'a Json>,
-    repeats: RecursionLimit,
+    recursion_limit: RecursionLimit,
     pub(super) visited: TypeCounter,
 }
 
 /// A member of a union, and one of its types if it lists several.
 type Member<'a> = (Part<'a>, Option<&'a str>);
-pub(super) type Read<T = ReadPlan> = Result<T, FormatError>;
+pub(super) type ReadResult<T = ReadPlan> = Result<T, FormatError>;
 
 impl<'a> Interpreter<'a> {
-    pub(super) fn any(&mut self, part: Part<'a>, site: UseSite) -> Read {
+    pub(super) fn any(&mut self, part: Part<'a>, site: UseSite) -> ReadResult {
         self.visited.enter(self.path.len())?;
         self.path.push(part.json);
-        let reading = self.choose(part, site);
+        let plan = self.choose(part, site);
         self.path.pop();
-        reading
+        plan
     }
 
-    fn choose(&mut self, part: Part<'a>, site: UseSite) -> Read {
+    fn choose(&mut self, part: Part<'a>, site: UseSite) -> ReadResult {
         if let Some(target) = self.documents.follow(part)? {
             return self.any(target, site);
         }
@@ -76,13 +76,15 @@ impl<'a> Interpreter<'a> {
         }
     }
 
-    fn typed(&mut self, part: Part<'a>, type_: Option<&str>, site: UseSite) -> Read {
+    fn typed(&mut self, part: Part<'a>, type_: Option<&str>, site: UseSite) -> ReadResult {
         let json = part.json;
         let is_map = json["connect.type"] == "map";
-        let ends = self.repeats.ends(&self.path, |a, b| std::ptr::eq(*a, *b));
+        let is_at_limit = self.recursion_limit.is_reached(&self.path, |a, b| std::ptr::eq(*a, *b));
         let mut inner = |json| self.any(part.inner(json), UseSite::default());
         let (builder, step) = match type_ {
-            Some("array" | "object") if ends => (recursion::placeholder(), Step::Placeholder),
+            Some("array" | "object") if is_at_limit => {
+                (recursion::placeholder(), Step::Placeholder)
+            }
             Some("array") if is_map => {
                 let pair = &json["items"]["properties"];
                 let (key, value) = (inner(&pair["key"])?, inner(&pair["value"])?);
@@ -98,7 +100,7 @@ impl<'a> Interpreter<'a> {
                 if is_map
                     || (json["additionalProperties"]
                         .as_object()
-                        .is_some_and(|it| !it.is_empty())
+                        .is_some_and(|members| !members.is_empty())
                         && json["properties"].is_null()) =>
             {
                 let value = inner(&json["additionalProperties"])?;
@@ -114,28 +116,29 @@ impl<'a> Interpreter<'a> {
         annotate(self.format, json, site, (builder, step), &mut self.visited)
     }
 
-    fn union(&mut self, part: Part<'a>, mut members: Vec<Member<'a>>, site: UseSite) -> Read {
+    fn union(&mut self, part: Part<'a>, mut members: Vec<Member<'a>>, site: UseSite) -> ReadResult {
         let count = members.len();
         self.visited.add(count)?;
         members.retain(|(part, type_)| type_.or(part.json["type"].as_str()) != Some("null"));
-        let nullable = members.len() < count;
-        let site = UseSite { optional: site.optional || nullable, ..site };
-        let flat = members.len() == 1 && (nullable || self.format.flatten_unions);
-        let inner = if flat { site } else { UseSite { optional: true, ..UseSite::default() } };
-        let mut readings = Vec::new();
+        let is_nullable = members.len() < count;
+        let site = UseSite { optional: site.optional || is_nullable, ..site };
+        let should_flatten = members.len() == 1 && (is_nullable || self.format.flatten_unions);
+        let inner =
+            if should_flatten { site } else { UseSite { optional: true, ..UseSite::default() } };
+        let mut plans = Vec::new();
         for member in members {
-            readings.push(match member {
+            plans.push(match member {
                 (part, None) => self.any(part, inner)?,
                 (part, type_) => self.typed(part, type_, UseSite { no_default: true, ..inner })?,
             });
         }
-        if let Some(only) = readings.pop_if(|_| flat) {
+        if let Some(only) = plans.pop_if(|_| should_flatten) {
             return Ok(only);
         }
         let mut builder = SchemaBuilder::structure();
-        for (at, member) in readings.iter().enumerate() {
+        for (at, member) in plans.iter().enumerate() {
             builder = builder.field(format!("{UNION}.field.{at}"), member.schema.clone());
         }
-        annotate(self.format, part.json, site, (builder, Step::Union(readings)), &mut self.visited)
+        annotate(self.format, part.json, site, (builder, Step::Union(plans)), &mut self.visited)
     }
 }

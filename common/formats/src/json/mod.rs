@@ -71,7 +71,9 @@ impl JsonSchema {
         version: Option<i32>,
     ) -> Result<Unrolled<decode::ReadPlan>, FormatError> {
         let documents = documents::Documents::parse(definition)?;
-        Unrolled::new(move |repeats| interpret::interpret(&self, &documents, version, repeats))
+        Unrolled::new(move |recursion_limit| {
+            interpret::interpret(&self, &documents, version, recursion_limit)
+        })
     }
 }
 
@@ -97,14 +99,14 @@ impl Format for JsonSchema {
         fit: Fit,
     ) -> Result<Box<dyn Encoder>, FormatError> {
         let schema = crate::model::required(schema)?;
-        let writing = encode::WritePlan::new(self, schema, 0)?;
+        let write_plan = encode::WritePlan::new(self, schema, 0)?;
         if fit == Fit::Strict {
             let reader = JsonSchema { optional_unless_required: false, ..*self };
             reader
                 .plan(target, None)?
-                .with(|theirs| compatibility::check_compatible(self, theirs, schema))?;
+                .with(|target_plan| compatibility::check_compatible(self, target_plan, schema))?;
         }
-        Ok(Box::new(writing))
+        Ok(Box::new(write_plan))
     }
 
     fn decoder(

@@ -67,8 +67,8 @@ impl Payload<'_> {
 
 /// JSON Schema counts `1.0` and `1e3` as integers.
 fn integer(digits: &str) -> Result<i64, FormatError> {
-    let whole = |number: &f64| number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER;
-    let number = digits.parse().ok().or_else(|| Some(digits.parse().ok().filter(whole)? as i64));
+    let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER;
+    let number = digits.parse().ok().or_else(|| Some(digits.parse().ok().filter(is_whole)? as i64));
     number.ok_or_else(|| FormatError::data("the number is not a 64-bit integer"))
 }
 

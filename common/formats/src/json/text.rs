@@ -18,10 +18,10 @@ type Members<'a> = Vec<(Text<'a>, Text<'a>)>;
 impl<'a> Text<'a> {
     pub(super) fn parse(bytes: &'a [u8]) -> Result<Text<'a>, FormatError> {
         let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-        serde_json::from_slice(bytes).map(Text::of).map_err(malformed)
+        serde_json::from_slice(bytes).map(Text::from_raw).map_err(malformed)
     }
 
-    fn of(raw: &'a RawValue) -> Text<'a> {
+    fn from_raw(raw: &'a RawValue) -> Text<'a> {
         Text(raw.get())
     }
 
@@ -58,7 +58,7 @@ impl<'a> Text<'a> {
 
     pub(super) fn items(self) -> Result<impl Iterator<Item = Text<'a>>, FormatError> {
         let items: Vec<&RawValue> = serde_json::from_str(self.expect(ARRAY)?).map_err(malformed)?;
-        Ok(items.into_iter().map(Text::of))
+        Ok(items.into_iter().map(Text::from_raw))
     }
 
     pub(super) fn members(self) -> Result<Members<'a>, FormatError> {
@@ -85,7 +85,7 @@ impl<'a> Visitor<'a> for Collector {
     fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Members<'a>, A::Error> {
         let mut members = Vec::new();
         while let Some((key, value)) = map.next_entry()? {
-            members.push((Text::of(key), Text::of(value)));
+            members.push((Text::from_raw(key), Text::from_raw(value)));
         }
         Ok(members)
     }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use connect_api::{Type, Value};
 
 use super::ENUM;
-use super::decode::{Read, ReadPlan, Step};
+use super::decode::{ReadPlan, ReadResult, Step};
 use super::primitives::Payload;
 use super::text::{ARRAY, OBJECT, Text};
 use crate::format::FormatError;
@@ -29,9 +29,9 @@ pub(super) fn read(
     members: &[ReadPlan],
     text: Text<'_>,
     payload: &Payload<'_>,
-) -> Read<(usize, Value)> {
+) -> ReadResult<(usize, Value)> {
     let mut first_error = None;
-    for (_, at) in ranked(members, text, payload)? {
+    for (_, at) in rank_members(members, text, payload)? {
         match members[at].read(text, payload) {
             Ok(value) => return Ok((at, value)),
             Err(error) if recursion::is_too_shallow(&error) => return Err(error),
@@ -39,32 +39,34 @@ pub(super) fn read(
         }
         payload.budget.take(1 + text.0.len() / BYTES_PER_VALUE)?;
     }
-    let none = || FormatError::data(format!("{} fits no member of the union", text.kind()));
-    Err(first_error.unwrap_or_else(none))
+    let no_match = || FormatError::data(format!("{} fits no member of the union", text.kind()));
+    Err(first_error.unwrap_or_else(no_match))
 }
 
 /// Returns the scores and indexes of candidate members, best first.
-fn ranked(
+fn rank_members(
     members: &[ReadPlan],
     text: Text<'_>,
     payload: &Payload<'_>,
-) -> Read<Vec<(Score, usize)>> {
+) -> ReadResult<Vec<(Score, usize)>> {
     payload.budget.take_sparse(members.len())?;
-    let mut ranked = Vec::new();
+    let mut candidates = Vec::new();
     for (at, member) in members.iter().enumerate() {
-        ranked.extend(score(member, text, payload)?.map(|score| (score, at)));
+        candidates.extend(score(member, text, payload)?.map(|score| (score, at)));
     }
-    ranked.sort_by_key(|(score, _)| Reverse(*score));
-    Ok(ranked)
+    candidates.sort_by_key(|(score, _)| Reverse(*score));
+    Ok(candidates)
 }
 
-fn score(member: &ReadPlan, text: Text<'_>, payload: &Payload<'_>) -> Read<Option<Score>> {
+fn score(member: &ReadPlan, text: Text<'_>, payload: &Payload<'_>) -> ReadResult<Option<Score>> {
     Ok(match &member.step {
         Step::Primitive if excludes(member, text) || member.read(text, payload).is_err() => None,
         Step::Primitive if member.schema.type_() == Type::Bytes => Some(Score::Possible),
         Step::Primitive => Some(Score::Exact),
         Step::Array(_) | Step::Pairs(_) => (text.kind() == ARRAY).then_some(Score::Possible),
-        Step::Union(members) => ranked(members, text, payload)?.first().map(|(score, _)| *score),
+        Step::Union(members) => {
+            rank_members(members, text, payload)?.first().map(|(score, _)| *score)
+        }
         Step::Placeholder if matches!(text.kind(), ARRAY | OBJECT) => {
             return Err(recursion::too_shallow());
         }
@@ -72,24 +74,28 @@ fn score(member: &ReadPlan, text: Text<'_>, payload: &Payload<'_>) -> Read<Optio
         Step::AnyValue => Some(Score::Possible),
         _ if text.kind() != OBJECT => None,
         Step::Object(_) | Step::AnyObject => Some(Score::Possible),
-        Step::Struct { fields, places, .. } => {
+        Step::Struct { fields, field_indexes, .. } => {
             payload.budget.take(text.0.len() / BYTES_PER_VALUE)?;
-            let (given, mut known) = (text.members()?, 0);
-            for (key, value) in &given {
-                match places.get(&*key.string()?) {
-                    Some(site) if excludes(&fields[*site], *value) => return Ok(None),
-                    Some(_) => known += 1,
+            let (entries, mut matched) = (text.members()?, 0);
+            for (key, value) in &entries {
+                match field_indexes.get(&*key.string()?) {
+                    Some(index) if excludes(&fields[*index], *value) => return Ok(None),
+                    Some(_) => matched += 1,
                     None => {}
                 }
             }
-            Some(if known > 0 && known == given.len() { Score::Exact } else { Score::Keys(known) })
+            Some(if matched > 0 && matched == entries.len() {
+                Score::Exact
+            } else {
+                Score::Keys(matched)
+            })
         }
     })
 }
 
 /// Whether the value is a string that the `enum` or `const` of a schema does not have.
-fn excludes(reading: &ReadPlan, text: Text<'_>) -> bool {
-    let parameters = reading.schema.parameters();
+fn excludes(plan: &ReadPlan, text: Text<'_>) -> bool {
+    let parameters = plan.schema.parameters();
     parameters.contains_key(ENUM)
         && text.string().is_ok_and(|symbol| !parameters.contains_key(&format!("{ENUM}.{symbol}")))
 }

@@ -47,7 +47,7 @@ impl Binder<'_> {
                 Step::Wrapper(Box::new(Field::Implicit(key(1, inner.wire_type()), step)))
             }
             (Type::String, Kind::Enum(values), _) => Step::Enum(
-                values.values().map(|one| (one.name().to_owned(), one.number())).collect(),
+                values.values().map(|value| (value.name().to_owned(), value.number())).collect(),
             ),
             (Type::Int32, Kind::Enum(_), _) => Step::Scalar(Kind::Int32),
             (type_, ..) if scalars::can_represent(kind, type_) => Step::Scalar(kind.clone()),
@@ -63,20 +63,20 @@ impl Binder<'_> {
         depth: usize,
     ) -> BindResult<Step> {
         let (mut sources, mut written) = (Vec::new(), HashSet::new());
-        for (index, own) in schema.fields().iter().enumerate() {
-            let field = if names::is_union(&own.schema) {
-                let members = own.schema.fields().iter().map(|member| {
-                    let lacking =
+        for (index, source) in schema.fields().iter().enumerate() {
+            let field = if names::is_union(&source.schema) {
+                let members = source.schema.fields().iter().map(|member| {
+                    let missing_member =
                         || Field::Rejected(FormatError::data("the message lacks the member"));
-                    let bound = self.named(member, message, &mut written, depth)?;
-                    Ok(bound.unwrap_or_else(lacking))
+                    let bound = self.bind_by_name(member, message, &mut written, depth)?;
+                    Ok(bound.unwrap_or_else(missing_member))
                 });
                 Some(Field::Oneof(members.collect::<BindResult<_>>()?))
             } else {
-                self.named(own, message, &mut written, depth)?
+                self.bind_by_name(source, message, &mut written, depth)?
             };
-            let replaced = !(own.schema.is_optional() && self.format.keep_nulls);
-            let default = own.schema.default_value().filter(|_| replaced).cloned();
+            let uses_default = !(source.schema.is_optional() && self.format.keep_nulls);
+            let default = source.schema.default_value().filter(|_| uses_default).cloned();
             sources.extend(field.map(|field| Source { index, default, field }));
         }
         match message
@@ -88,26 +88,26 @@ impl Binder<'_> {
         }
     }
 
-    fn named(
+    fn bind_by_name(
         &mut self,
-        own: &connect_api::Field,
+        source: &connect_api::Field,
         message: &MessageDescriptor,
         written: &mut HashSet<u32>,
         depth: usize,
     ) -> BindResult<Option<Field>> {
-        let Some(field) = message.get_field_by_name(&self.format.name(&own.name)?) else {
+        let Some(field) = message.get_field_by_name(&self.format.name(&source.name)?) else {
             return Ok(None);
         };
         written.insert(field.number());
         let oneof = field.containing_oneof().filter(|oneof| oneof.fields().len() > 1);
         let first = oneof.and_then(|oneof| Some(oneof.fields().next()?.number()));
-        let bound = self.field(&own.schema, &field, depth).map(|bound| match first {
+        let bound = self.field(&source.schema, &field, depth).map(|bound| match first {
             Some(first) => Field::Member(first, bound.into()),
             None => bound,
         });
         match bound {
             Err(error) if self.fit == Fit::Lenient => Ok(Some(Field::Rejected(error))),
-            bound => bound.map(Some).map_err(|error| error.in_field(&own.name)),
+            bound => bound.map(Some).map_err(|error| error.in_field(&source.name)),
         }
     }
 
@@ -117,32 +117,34 @@ impl Binder<'_> {
         field: &FieldDescriptor,
         depth: usize,
     ) -> BindResult<Field> {
-        let sized = key(field.number(), WireType::LengthDelimited);
-        let plain = key(field.number(), field.kind().wire_type());
-        let repeated = field.is_list() || field.is_map();
+        let length_delimited_key = key(field.number(), WireType::LengthDelimited);
+        let field_key = key(field.number(), field.kind().wire_type());
+        let is_repeated = field.is_list() || field.is_map();
         Ok(match (schema.type_(), names::map_parts(field)) {
             (Type::Map, Some((_, [key, value]))) => {
                 self.visited.enter(depth)?;
                 let key = self.field(model::keys(schema)?, &key, depth + 1)?;
                 Field::Map(
-                    sized,
+                    length_delimited_key,
                     Box::new([key, self.field(model::items(schema)?, &value, depth + 1)?]),
                 )
             }
-            (Type::Array, _) if repeated => {
+            (Type::Array, _) if is_repeated => {
                 let step = self.value(model::items(schema)?, field, depth)?;
                 if field.is_packed() {
-                    Field::Packed(sized, step)
+                    Field::Packed(length_delimited_key, step)
                 } else {
-                    Field::List(plain, step)
+                    Field::List(field_key, step)
                 }
             }
-            _ if repeated => return Err(incompatible(schema)),
-            _ if field.is_required() => Field::Required(plain, self.value(schema, field, depth)?),
-            _ if field.supports_presence() => {
-                Field::Explicit(plain, self.value(schema, field, depth)?)
+            _ if is_repeated => return Err(incompatible(schema)),
+            _ if field.is_required() => {
+                Field::Required(field_key, self.value(schema, field, depth)?)
             }
-            _ => Field::Implicit(plain, self.value(schema, field, depth)?),
+            _ if field.supports_presence() => {
+                Field::Explicit(field_key, self.value(schema, field, depth)?)
+            }
+            _ => Field::Implicit(field_key, self.value(schema, field, depth)?),
         })
     }
 
@@ -153,14 +155,18 @@ impl Binder<'_> {
         depth: usize,
     ) -> BindResult<Step> {
         match (Logical::of_schema(schema), Logical::of_field(field)) {
-            (Some(Logical::Decimal(ours)), Some(Logical::Decimal(theirs)))
-                if ours > theirs && compile::meta(field, logical::SCALE).is_some() =>
+            (Some(Logical::Decimal(source_scale)), Some(Logical::Decimal(target_scale)))
+                if source_scale > target_scale
+                    && compile::meta(field, logical::SCALE).is_some() =>
             {
-                let reason = format!("a decimal of scale {ours} does not fit scale {theirs}");
+                let reason =
+                    format!("a decimal of scale {source_scale} does not fit scale {target_scale}");
                 Err(FormatError::schema(reason))
             }
-            (Some(ours), Some(theirs)) if ours.message() == theirs.message() => {
-                Ok(Step::Logical(ours))
+            (Some(source_type), Some(target_type))
+                if source_type.message() == target_type.message() =>
+            {
+                Ok(Step::Logical(source_type))
             }
             // Dropping the scale would change the value.
             (Some(Logical::Decimal(_)), _) => Err(incompatible(schema)),

@@ -23,8 +23,9 @@ pub(super) fn compile(definition: &Definition) -> Result<FileDescriptor, FormatE
 /// express.
 pub(super) fn meta(field: &FieldDescriptor, name: &str) -> Option<String> {
     let options = field.options();
-    let (_, meta) =
-        options.extensions().find(|(one, _)| one.full_name() == "confluent.field_meta")?;
+    let (_, meta) = options
+        .extensions()
+        .find(|(extension, _)| extension.full_name() == "confluent.field_meta")?;
     let parameters = meta.as_message()?.get_field_by_name("params")?;
     Some(parameters.as_map()?.get(&MapKey::String(name.to_owned()))?.as_str()?.to_owned())
 }

@@ -53,7 +53,7 @@ pub(super) enum Slot {
 
 /// Data decoded for a slot so far.
 #[derive(Clone)]
-enum Seen {
+enum SlotState {
     Nothing,
     One(usize, Raw),
     /// A message that came in several parts.
@@ -62,7 +62,7 @@ enum Seen {
     Pairs(Vec<(Value, Value)>),
 }
 
-type Read<T = Value> = Result<T, FormatError>;
+type ReadResult<T = Value> = Result<T, FormatError>;
 
 impl AsRef<Schema> for ReadPlan {
     fn as_ref(&self) -> &Schema {
@@ -71,7 +71,7 @@ impl AsRef<Schema> for ReadPlan {
 }
 
 impl ReadPlan {
-    pub(super) fn read(&self, raw: Raw, budget: &ValueBudget) -> Read {
+    pub(super) fn read(&self, raw: Raw, budget: &ValueBudget) -> ReadResult {
         match (&self.step, raw) {
             (Step::Placeholder, _) => Err(recursion::too_shallow()),
             (Step::Scalar(kind), raw) => binary::read_scalar(kind, self.schema.type_(), raw),
@@ -92,30 +92,39 @@ impl ReadPlan {
 }
 
 impl Message {
-    fn read(&self, bytes: &Bytes, budget: &ValueBudget) -> Read<Vec<Value>> {
+    fn read(&self, bytes: &Bytes, budget: &ValueBudget) -> ReadResult<Vec<Value>> {
         // Fields that are not set take no bytes, so a wide message may well be short.
         budget.take_sparse(self.numbers.len())?;
-        let mut seen = vec![Seen::Nothing; self.slots.len()];
+        let mut state = vec![SlotState::Nothing; self.slots.len()];
         binary::fields(bytes, |number, raw| {
-            let Ok(at) = self.numbers.binary_search_by_key(&number, |(known, ..)| *known) else {
+            let Ok(at) =
+                self.numbers.binary_search_by_key(&number, |(field_number, ..)| *field_number)
+            else {
                 return Ok(());
             };
             let (_, at, member) = self.numbers[at];
             let (name, slot) = &self.slots[at];
-            slot.add(&mut seen[at], member, raw, budget).map_err(|error| error.in_field(name))
+            slot.add(&mut state[at], member, raw, budget).map_err(|error| error.in_field(name))
         })?;
-        let values = self.slots.iter().zip(seen).map(|((name, slot), seen)| {
-            slot.finish(seen, budget).map_err(|error| error.in_field(name))
+        let values = self.slots.iter().zip(state).map(|((name, slot), state)| {
+            slot.finish(state, budget).map_err(|error| error.in_field(name))
         });
         values.collect()
     }
 }
 
 impl Slot {
-    fn add(&self, seen: &mut Seen, member: usize, raw: Raw, budget: &ValueBudget) -> Read<()> {
-        *seen = match (self, std::mem::replace(seen, Seen::Nothing), raw) {
+    fn add(
+        &self,
+        state: &mut SlotState,
+        member: usize,
+        raw: Raw,
+        budget: &ValueBudget,
+    ) -> ReadResult<()> {
+        *state = match (self, std::mem::replace(state, SlotState::Nothing), raw) {
             (Slot::List(item, wire), before, raw) => {
-                let mut items = if let Seen::Items(items) = before { items } else { Vec::new() };
+                let mut items =
+                    if let SlotState::Items(items) = before { items } else { Vec::new() };
                 match raw {
                     Raw::Bytes(packed) if *wire != WireType::LengthDelimited => {
                         let mut rest = &packed[..];
@@ -126,47 +135,48 @@ impl Slot {
                     }
                     raw => items.push(item.read(raw, budget)?),
                 }
-                Seen::Items(items)
+                SlotState::Items(items)
             }
             (Slot::Map(pair), before, Raw::Bytes(bytes)) => {
-                let mut pairs = if let Seen::Pairs(pairs) = before { pairs } else { Vec::new() };
+                let mut pairs =
+                    if let SlotState::Pairs(pairs) = before { pairs } else { Vec::new() };
                 let mut parts = pair.read(&bytes, budget)?.into_iter();
                 pairs.extend(parts.next().zip(parts.next()));
-                Seen::Pairs(pairs)
+                SlotState::Pairs(pairs)
             }
             (Slot::Map(_), ..) => return Err(binary::mismatch()),
-            (_, Seen::One(at, Raw::Bytes(first)), Raw::Bytes(more))
+            (_, SlotState::One(at, Raw::Bytes(first)), Raw::Bytes(more))
                 if at == member && self.is_message(member) =>
             {
-                Seen::Parts(at, [first, more].concat())
+                SlotState::Parts(at, [first, more].concat())
             }
-            (_, Seen::Parts(at, mut parts), Raw::Bytes(more)) if at == member => {
+            (_, SlotState::Parts(at, mut parts), Raw::Bytes(more)) if at == member => {
                 parts.extend_from_slice(&more);
-                Seen::Parts(at, parts)
+                SlotState::Parts(at, parts)
             }
-            (_, _, raw) => Seen::One(member, raw),
+            (_, _, raw) => SlotState::One(member, raw),
         };
         Ok(())
     }
 
     fn is_message(&self, member: usize) -> bool {
-        let reading = match self {
+        let plan = match self {
             Slot::Oneof(_, members) => &members[member],
-            Slot::One(reading, _) | Slot::List(reading, _) => reading,
+            Slot::One(plan, _) | Slot::List(plan, _) => plan,
             Slot::Map(_) => return true,
         };
-        !matches!(reading.step, Step::Scalar(_) | Step::Enum(_))
+        !matches!(plan.step, Step::Scalar(_) | Step::Enum(_))
     }
 
-    fn finish(&self, seen: Seen, budget: &ValueBudget) -> Read {
-        match (self, seen) {
-            (_, Seen::Items(items)) => Ok(Value::Array(items)),
-            (_, Seen::Pairs(pairs)) => Ok(Value::Map(pairs)),
-            (_, Seen::Parts(at, parts)) => {
-                self.finish(Seen::One(at, Raw::Bytes(parts.into())), budget)
+    fn finish(&self, state: SlotState, budget: &ValueBudget) -> ReadResult {
+        match (self, state) {
+            (_, SlotState::Items(items)) => Ok(Value::Array(items)),
+            (_, SlotState::Pairs(pairs)) => Ok(Value::Map(pairs)),
+            (_, SlotState::Parts(at, parts)) => {
+                self.finish(SlotState::One(at, Raw::Bytes(parts.into())), budget)
             }
-            (Slot::One(reading, _), Seen::One(_, raw)) => reading.read(raw, budget),
-            (Slot::Oneof(schema, members), Seen::One(at, raw)) => {
+            (Slot::One(plan, _), SlotState::One(_, raw)) => plan.read(raw, budget),
+            (Slot::Oneof(schema, members), SlotState::One(at, raw)) => {
                 model::union_of(schema, at, members[at].read(raw, budget)?)
             }
             (Slot::One(_, absent), _) => Ok(absent.clone()),

@@ -11,9 +11,9 @@ use crate::format::FormatError;
 use crate::limits::TypeCounter;
 use crate::{identifier, model};
 
-type Described<T = String> = Result<T, FormatError>;
+type DescribeResult<T = String> = Result<T, FormatError>;
 
-pub(super) fn describe(format: &Protobuf, schema: &Schema) -> Described {
+pub(super) fn describe(format: &Protobuf, schema: &Schema) -> DescribeResult {
     if schema.type_().is_primitive() && Logical::of_schema(schema).is_none() {
         return Ok(print::wrappers());
     }
@@ -21,41 +21,45 @@ pub(super) fn describe(format: &Protobuf, schema: &Schema) -> Described {
         let reason = "Protobuf needs a struct or a plain primitive; wrap the value with HoistField";
         return Err(FormatError::schema(reason));
     }
-    let mut walk =
-        Describer { format, imports: BTreeSet::new(), unnamed: 0, visited: TypeCounter::default() };
+    let mut describer = Describer {
+        format,
+        imports: BTreeSet::new(),
+        generated_names: 0,
+        visited: TypeCounter::default(),
+    };
     let name = match schema.name() {
         Some(name) => identifier::dotted(name, |part| format.name(part))?,
-        None => walk.short_name(schema)?,
+        None => describer.short_name(schema)?,
     };
     let (package, name) = identifier::split(&name);
-    let message = walk.message(name, schema.fields(), 0)?;
-    Ok(print::file(package, &walk.imports, &message))
+    let message = describer.message(name, schema.fields(), 0)?;
+    Ok(print::file(package, &describer.imports, &message))
 }
 
 struct Describer<'a> {
     format: &'a Protobuf,
     imports: BTreeSet<&'static str>,
     /// Number of generated names.
-    unnamed: usize,
+    generated_names: usize,
     visited: TypeCounter,
 }
 
 impl Describer<'_> {
-    fn short_name(&mut self, schema: &Schema) -> Described {
+    fn short_name(&mut self, schema: &Schema) -> DescribeResult {
         if let Some(name) = schema.name() {
             return self.format.name(identifier::split(name).1);
         }
-        self.unnamed += 1;
-        Ok(format!("ConnectDefault{}", self.unnamed))
+        self.generated_names += 1;
+        Ok(format!("ConnectDefault{}", self.generated_names))
     }
 
-    fn message(&mut self, name: &str, fields: &[Field], depth: usize) -> Described {
+    fn message(&mut self, name: &str, fields: &[Field], depth: usize) -> DescribeResult {
         let mut body = Body::default();
         for field in fields {
             let lines = if names::is_union(&field.schema) {
                 let members = field.schema.fields().iter();
                 let members = members.map(|member| self.field(member, true, &mut body, depth));
-                let members = members.collect::<Described>()?;
+                let members = members.collect::<DescribeResult>()?;
                 print::block("oneof", &self.short_name(&field.schema)?, &members)
             } else {
                 self.field(field, false, &mut body, depth)?
@@ -65,7 +69,13 @@ impl Describer<'_> {
         Ok(body.message(name))
     }
 
-    fn field(&mut self, field: &Field, in_oneof: bool, body: &mut Body, depth: usize) -> Described {
+    fn field(
+        &mut self,
+        field: &Field,
+        in_oneof: bool,
+        body: &mut Body,
+        depth: usize,
+    ) -> DescribeResult {
         let (schema, name) = (&field.schema, self.format.name(&field.name)?);
         let number = body.number(schema).map_err(|error| error.in_field(&field.name))?;
         let (label, value) = match schema.type_() {
@@ -98,14 +108,15 @@ impl Describer<'_> {
         in_oneof: bool,
         body: &mut Body,
         depth: usize,
-    ) -> Described {
+    ) -> DescribeResult {
         self.visited.enter(depth)?;
         if let Some((message, file)) = Logical::of_schema(schema).map(Logical::message) {
             self.imports.insert(file);
             return Ok(format!(".{message}"));
         }
-        let wrapped = self.format.wrappers && schema.is_optional();
-        let wrapped = wrapped && (!in_oneof || schema.parameters().contains_key(names::WRAPPER));
+        let is_wrapped = self.format.wrappers && schema.is_optional();
+        let is_wrapped =
+            is_wrapped && (!in_oneof || schema.parameters().contains_key(names::WRAPPER));
         let (name, text) = match (schema.type_(), schema.parameters().get(names::ENUM)) {
             (Type::String | Type::Int32, Some(name)) => {
                 let name = self.format.name(name)?;
@@ -123,7 +134,7 @@ impl Describer<'_> {
                     parts.map(|(name, part)| Field { name: name.into(), schema: part.clone() });
                 (name.clone(), self.message(&name, &parts, depth)?)
             }
-            _ if wrapped => {
+            _ if is_wrapped => {
                 self.imports.insert("google/protobuf/wrappers.proto");
                 return Ok(format!(
                     ".google.protobuf.{}",

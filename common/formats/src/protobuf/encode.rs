@@ -53,30 +53,30 @@ pub(super) enum Field {
     Rejected(FormatError),
 }
 
-type Written = Result<(), FormatError>;
+type WriteResult = Result<(), FormatError>;
 
 impl Encoder for Payload {
     fn index_bytes(&self) -> usize {
         self.indexes.len()
     }
 
-    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> WriteResult {
         out.extend_from_slice(&self.indexes);
-        self.step.put_bare(value, out)
+        self.step.put_unprefixed(value, out)
     }
 }
 
 impl Step {
-    fn put(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+    fn put(&self, value: &Value, out: &mut Vec<u8>) -> WriteResult {
         match self {
             _ if value.is_null() => Err(FormatError::unexpected(value)),
-            Step::Scalar(_) | Step::Enum(_) => self.put_bare(value, out),
-            _ => put_sized(out, |out| self.put_bare(value, out)),
+            Step::Scalar(_) | Step::Enum(_) => self.put_unprefixed(value, out),
+            _ => put_sized(out, |out| self.put_unprefixed(value, out)),
         }
     }
 
     /// Writes a value, omitting a message's length prefix.
-    fn put_bare(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+    fn put_unprefixed(&self, value: &Value, out: &mut Vec<u8>) -> WriteResult {
         match (self, value) {
             (Step::Scalar(kind), _) => put_scalar(kind, value, out),
             (Step::Enum(numbers), Value::String(symbol)) => {
@@ -89,11 +89,15 @@ impl Step {
             (Step::Struct(sources), Value::Struct(record)) => {
                 let mut oneofs = Vec::new();
                 sources.iter().try_for_each(|source| {
-                    let own = record.values().get(source.index);
-                    let own = own.ok_or_else(|| FormatError::unexpected(value))?;
-                    let own = source.default.as_ref().filter(|_| own.is_null()).unwrap_or(own);
+                    let field_value = record.values().get(source.index);
+                    let field_value = field_value.ok_or_else(|| FormatError::unexpected(value))?;
+                    let field_value = source
+                        .default
+                        .as_ref()
+                        .filter(|_| field_value.is_null())
+                        .unwrap_or(field_value);
                     let name = || &record.schema().fields()[source.index].name;
-                    if let Some(oneof) = source.field.oneof(own) {
+                    if let Some(oneof) = source.field.oneof(field_value) {
                         // Readers would keep only the last.
                         if oneofs.contains(&oneof) {
                             let reason = "another field of its oneof is set too; one must be null";
@@ -101,14 +105,14 @@ impl Step {
                         }
                         oneofs.push(oneof);
                     }
-                    source.field.put(own, out).map_err(|error| error.in_field(name()))
+                    source.field.put(field_value, out).map_err(|error| error.in_field(name()))
                 })
             }
             _ => Err(FormatError::unexpected(value)),
         }
     }
 
-    fn put_keyed(&self, key: u64, value: &Value, out: &mut Vec<u8>) -> Written {
+    fn put_keyed(&self, key: u64, value: &Value, out: &mut Vec<u8>) -> WriteResult {
         varint::put(out, key);
         self.put(value, out)
     }
@@ -126,7 +130,7 @@ impl Field {
         }
     }
 
-    fn put(&self, value: &Value, out: &mut Vec<u8>) -> Written {
+    fn put(&self, value: &Value, out: &mut Vec<u8>) -> WriteResult {
         match (self, value) {
             (Field::Required(key, step), _) => step.put_keyed(*key, value, out),
             (_, Value::Null) => Ok(()),

@@ -15,13 +15,13 @@ pub(super) fn interpret(
     format: &Protobuf,
     message: &MessageDescriptor,
     version: Option<i32>,
-    repeats: RecursionLimit,
+    recursion_limit: RecursionLimit,
 ) -> Result<ReadPlan, FormatError> {
-    let mut walk =
-        Interpreter { format, path: Vec::new(), repeats, visited: TypeCounter::default() };
+    let mut interpreter =
+        Interpreter { format, path: Vec::new(), recursion_limit, visited: TypeCounter::default() };
     let (mut builder, step) = match scalars::wrapped(message) {
         Some(kind) => leaves::wrapper(&kind, None)?,
-        None => walk.message(message)?,
+        None => interpreter.message(message)?,
     };
     if let Some(version) = version {
         builder = builder.version(version);
@@ -33,22 +33,28 @@ pub(super) struct Interpreter<'a> {
     pub(super) format: &'a Protobuf,
     /// The messages enclosing the current field.
     pub(super) path: Vec<MessageDescriptor>,
-    repeats: RecursionLimit,
+    recursion_limit: RecursionLimit,
     pub(super) visited: TypeCounter,
 }
 
-pub(super) type Read<T> = Result<T, FormatError>;
+pub(super) type ReadResult<T> = Result<T, FormatError>;
 
 impl Interpreter<'_> {
-    pub(super) fn message(&mut self, message: &MessageDescriptor) -> Read<(SchemaBuilder, Step)> {
+    pub(super) fn message(
+        &mut self,
+        message: &MessageDescriptor,
+    ) -> ReadResult<(SchemaBuilder, Step)> {
         let name = self.format.display_name(message.full_name());
-        if self.repeats.ends(&Vec::from_iter(self.path.iter().chain([message])), PartialEq::eq) {
+        if self
+            .recursion_limit
+            .is_reached(&Vec::from_iter(self.path.iter().chain([message])), PartialEq::eq)
+        {
             return Ok((recursion::placeholder().name(name), Step::Placeholder));
         }
         let declared = message.descriptor_proto().field.iter();
         let fields = declared.filter_map(|field| message.get_field(field.number().cast_unsigned()));
-        let plain =
-            fields.filter(|field| field.containing_oneof().is_none_or(|one| one.is_synthetic()));
+        let plain = fields
+            .filter(|field| field.containing_oneof().is_none_or(|oneof| oneof.is_synthetic()));
         let (schemas, plan) = self.fields(message, plain.collect())?;
         let builder = SchemaBuilder::structure().name(name);
         let fields = plan.slots.iter().zip(schemas);
@@ -62,14 +68,15 @@ impl Interpreter<'_> {
         &mut self,
         message: &MessageDescriptor,
         plain: Vec<FieldDescriptor>,
-    ) -> Read<(Vec<Schema>, Message)> {
+    ) -> ReadResult<(Vec<Schema>, Message)> {
         self.visited.add_text(message.full_name().len())?;
         self.path.push(message.clone());
         let (mut schemas, mut plan) = (Vec::new(), Message::default());
-        for (index, oneof) in message.oneofs().filter(|one| !one.is_synthetic()).enumerate() {
+        for (index, oneof) in message.oneofs().filter(|oneof| !oneof.is_synthetic()).enumerate() {
             let (schema, slot) = self.oneof(&oneof)?;
             let members = oneof.fields().enumerate();
-            plan.numbers.extend(members.map(|(at, one)| (one.number().into(), schemas.len(), at)));
+            plan.numbers
+                .extend(members.map(|(at, member)| (member.number().into(), schemas.len(), at)));
             let suffix =
                 if self.format.plain_union_names { String::new() } else { format!("_{index}") };
             plan.slots.push((format!("{}{suffix}", oneof.name()), slot));
@@ -87,7 +94,7 @@ impl Interpreter<'_> {
         Ok((schemas, plan))
     }
 
-    fn oneof(&mut self, oneof: &OneofDescriptor) -> Read<(Schema, Slot)> {
+    fn oneof(&mut self, oneof: &OneofDescriptor) -> ReadResult<(Schema, Slot)> {
         let name = format!("{}{}", names::UNION, self.format.display_name(oneof.full_name()));
         self.visited.add_text(name.len())?;
         let (mut union, mut members) = (SchemaBuilder::structure().name(name), Vec::new());
@@ -104,7 +111,7 @@ impl Interpreter<'_> {
         Ok((schema.clone(), Slot::Oneof(schema, members)))
     }
 
-    pub(super) fn field(&mut self, field: &FieldDescriptor) -> Read<(Schema, Slot)> {
+    pub(super) fn field(&mut self, field: &FieldDescriptor) -> ReadResult<(Schema, Slot)> {
         if let Some((pair, parts)) = names::map_parts(field) {
             self.visited.enter(self.path.len())?;
             let (schemas, plan) = self.fields(&pair, parts.into())?;
@@ -119,18 +126,19 @@ impl Interpreter<'_> {
             let schema = tagged(SchemaBuilder::array(item.schema.clone()).optional(), field);
             return Ok((schema, Slot::List(item, kind.wire_type())));
         }
-        let nullable = field.supports_presence() && !field.is_required();
-        let exact = self.format.optional_labels || self.format.wrappers;
-        let optional = nullable || !exact || matches!(kind, Kind::Enum(_) | Kind::Message(_));
-        let schema = tagged(if optional { builder.optional() } else { builder }, field);
-        let reading = ReadPlan { schema: schema.clone(), step };
+        let is_nullable = field.supports_presence() && !field.is_required();
+        let preserves_null = self.format.optional_labels || self.format.wrappers;
+        let is_optional =
+            is_nullable || !preserves_null || matches!(kind, Kind::Enum(_) | Kind::Message(_));
+        let schema = tagged(if is_optional { builder.optional() } else { builder }, field);
+        let read_plan = ReadPlan { schema: schema.clone(), step };
         let absent =
-            if field.supports_presence() { Value::Null } else { leaves::zero(&reading, &kind) };
-        Ok((schema, Slot::One(reading, absent)))
+            if field.supports_presence() { Value::Null } else { leaves::zero(&read_plan, &kind) };
+        Ok((schema, Slot::One(read_plan, absent)))
     }
 
     /// Interprets a single value of a field, regardless of cardinality.
-    pub(super) fn value(&mut self, field: &FieldDescriptor) -> Read<(SchemaBuilder, Step)> {
+    pub(super) fn value(&mut self, field: &FieldDescriptor) -> ReadResult<(SchemaBuilder, Step)> {
         self.visited.enter(self.path.len())?;
         self.visited.add_text(field.name().len())?;
         if let Some(logical) = Logical::of_field(field) {
@@ -146,7 +154,9 @@ impl Interpreter<'_> {
                 _ => self.message(&message),
             },
             Kind::Enum(values) => {
-                values.values().try_for_each(|one| self.visited.add(1 + one.name().len() / 256))?;
+                values.values().try_for_each(|enum_value| {
+                    self.visited.add(1 + enum_value.name().len() / 256)
+                })?;
                 Ok(leaves::enumeration(self.format, &values))
             }
             kind => Ok((leaves::scalar(&kind, Some(field))?, Step::Scalar(kind))),

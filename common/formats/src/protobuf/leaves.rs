@@ -53,10 +53,10 @@ pub(super) fn enumeration(format: &Protobuf, values: &EnumDescriptor) -> (Schema
 }
 
 /// Returns the implicit default: 0, false, empty, or the first enum value.
-pub(super) fn zero(reading: &ReadPlan, kind: &Kind) -> Value {
+pub(super) fn zero(plan: &ReadPlan, kind: &Kind) -> Value {
     let raw = match kind.wire_type() {
         WireType::LengthDelimited => Raw::Bytes(Bytes::new()),
         wire => Raw::Number(wire, 0),
     };
-    reading.read(raw, &ValueBudget::for_bytes(0)).unwrap_or_default()
+    plan.read(raw, &ValueBudget::for_bytes(0)).unwrap_or_default()
 }

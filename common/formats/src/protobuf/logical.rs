@@ -26,10 +26,10 @@ pub(super) enum Logical {
 impl Logical {
     pub(super) fn of_schema(schema: &Schema) -> Option<Logical> {
         let decimal = logical::decimal_scale(schema).map(Logical::Decimal);
-        let own = (schema.name()?, schema.type_());
+        let key = (schema.name()?, schema.type_());
         decimal.or([Logical::Date, Logical::Time, Logical::Timestamp]
             .into_iter()
-            .find(|one| one.connect() == own))
+            .find(|candidate| candidate.connect_type() == key))
     }
 
     pub(super) fn of_field(field: &FieldDescriptor) -> Option<Logical> {
@@ -38,16 +38,16 @@ impl Logical {
         let scale = compile::meta(field, logical::SCALE).and_then(|text| text.parse().ok());
         let scale =
             scale.filter(|scale: &i32| scale.unsigned_abs() <= logical::MAX_SCALE.unsigned_abs());
-        let all = [
+        let candidates = [
             Logical::Decimal(scale.unwrap_or(0)),
             Logical::Date,
             Logical::Time,
             Logical::Timestamp,
         ];
-        all.into_iter().find(|one| one.message().0 == name)
+        candidates.into_iter().find(|candidate| candidate.message().0 == name)
     }
 
-    fn connect(self) -> (&'static str, Type) {
+    fn connect_type(self) -> (&'static str, Type) {
         match self {
             Logical::Decimal(_) => (logical::DECIMAL, Type::Bytes),
             Logical::Date => (logical::DATE, Type::Int32),
@@ -67,7 +67,7 @@ impl Logical {
     }
 
     pub(super) fn builder(self) -> SchemaBuilder {
-        match (self, self.connect()) {
+        match (self, self.connect_type()) {
             (Logical::Decimal(scale), _) => logical::decimal(scale),
             (_, (name, type_)) => SchemaBuilder::new(type_).name(name).version(1),
         }
@@ -111,8 +111,8 @@ impl Logical {
             Ok(())
         })?;
         let number = match (self, numbers) {
-            (Logical::Decimal(scale), [_, _, own, _]) => {
-                return rescale(unscaled, own, scale, budget).map(Value::Bytes);
+            (Logical::Decimal(scale), [_, _, value_scale, _]) => {
+                return rescale(unscaled, value_scale, scale, budget).map(Value::Bytes);
             }
             (Logical::Date, [year, month, day, _]) => calendar::days([year, month, day]),
             (Logical::Time, [h @ 0..=24, m @ 0..60, s @ 0..=60, nanos @ 0..1_000_000_000]) => {
@@ -123,7 +123,7 @@ impl Logical {
             }
             _ => None,
         };
-        model::integer(self.connect().1, number.ok_or_else(|| self.invalid())?)
+        model::integer(self.connect_type().1, number.ok_or_else(|| self.invalid())?)
     }
 
     fn invalid(self) -> FormatError {

@@ -27,16 +27,22 @@ pub(super) fn choose(
     schema: &Schema,
 ) -> Result<(Vec<u8>, MessageDescriptor), FormatError> {
     let expected = scalars::wrapper(schema).or(schema.name());
-    let mut all: Vec<_> = file.messages().zip(0..).map(|(one, at)| (vec![at], one)).collect();
+    let mut candidates: Vec<_> =
+        file.messages().zip(0..).map(|(descriptor, at)| (vec![at], descriptor)).collect();
     let mut next = 0;
-    while let Some((path, message)) = all.get(next).cloned() {
-        all.extend(nested(&message).zip(0..).map(|(one, at)| ([&path[..], &[at]].concat(), one)));
+    while let Some((path, message)) = candidates.get(next).cloned() {
+        candidates.extend(
+            nested(&message)
+                .zip(0..)
+                .map(|(descriptor, at)| ([&path[..], &[at]].concat(), descriptor)),
+        );
         next += 1;
     }
-    let named =
-        all.iter().find(|(_, one)| [Some(one.full_name()), Some(one.name())].contains(&expected));
+    let named = candidates.iter().find(|(_, descriptor)| {
+        [Some(descriptor.full_name()), Some(descriptor.name())].contains(&expected)
+    });
     let (path, message) =
-        named.or(all.first()).ok_or_else(|| FormatError::schema("it has no message"))?;
+        named.or(candidates.first()).ok_or_else(|| FormatError::schema("it has no message"))?;
     let path: &[i64] = if *path == [0] { &[] } else { path };
     let mut bytes = Vec::new();
     for number in [path.len() as i64].iter().chain(path) {
@@ -47,7 +53,7 @@ pub(super) fn choose(
 
 /// Excludes map entry types, which are synthetic and have no index.
 fn nested(message: &MessageDescriptor) -> impl Iterator<Item = MessageDescriptor> {
-    message.child_messages().filter(|one| !one.is_map_entry())
+    message.child_messages().filter(|descriptor| !descriptor.is_map_entry())
 }
 
 pub(super) fn take_path(rest: &mut &[u8]) -> Result<Vec<usize>, FormatError> {
@@ -86,7 +92,9 @@ impl Messages {
 
     fn plan(&self, path: &[usize]) -> Plan {
         let (format, message, version) = (self.format, at(&self.file, path)?, self.version);
-        Unrolled::new(move |repeats| interpret::interpret(&format, &message, version, repeats))
+        Unrolled::new(move |recursion_limit| {
+            interpret::interpret(&format, &message, version, recursion_limit)
+        })
     }
 
     fn other(&self, path: Vec<usize>) -> Arc<Plan> {
@@ -108,10 +116,10 @@ impl Decoder for Messages {
         let path = take_path(&mut rest)?;
         let other = (!path.is_empty()).then(|| self.other(path));
         let plan = other.as_deref().unwrap_or_else(|| self.first.get_or_init(|| self.plan(&[])));
-        plan.as_ref().map_err(Clone::clone)?.with(|reading| {
+        plan.as_ref().map_err(Clone::clone)?.with(|read_plan| {
             let message = Raw::Bytes(payload.slice_ref(rest));
-            let value = reading.read(message, &ValueBudget::for_bytes(payload.len()))?;
-            Ok(SchemaAndValue::new(reading.schema.clone(), value))
+            let value = read_plan.read(message, &ValueBudget::for_bytes(payload.len()))?;
+            Ok(SchemaAndValue::new(read_plan.schema.clone(), value))
         })
     }
 }

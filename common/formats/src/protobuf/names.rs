@@ -43,11 +43,11 @@ pub(super) fn map_parts(
 ) -> Option<(MessageDescriptor, [FieldDescriptor; 2])> {
     let pair = field.kind().as_message()?.clone();
     let parts = [pair.get_field_by_name("key")?, pair.get_field_by_name("value")?];
-    let repeated = field.is_map() || field.is_list();
-    let plain =
-        parts.iter().all(|part| part.containing_oneof().is_none_or(|one| one.is_synthetic()));
-    let is_pair = pair.name().ends_with(ENTRY) && pair.fields().len() == 2 && plain;
-    (repeated && is_pair).then_some((pair, parts))
+    let is_repeated = field.is_map() || field.is_list();
+    let has_no_oneof =
+        parts.iter().all(|part| part.containing_oneof().is_none_or(|oneof| oneof.is_synthetic()));
+    let is_pair = pair.name().ends_with(ENTRY) && pair.fields().len() == 2 && has_no_oneof;
+    (is_repeated && is_pair).then_some((pair, parts))
 }
 
 /// `unit_prices` becomes `UnitPricesEntry`.

@@ -35,11 +35,11 @@ impl Body {
         text: String,
     ) -> Result<(), FormatError> {
         // The texts of equal structs can differ in generated names.
-        let same =
+        let is_same_struct =
             |first: &Schema| first.type_() == Type::Struct && first.fields() == schema.fields();
-        match self.types.iter().find(|(known, ..)| known == name) {
+        match self.types.iter().find(|(existing, ..)| existing == name) {
             None => self.types.push((name.to_owned(), schema.clone(), text)),
-            Some((_, first, known)) if *known == text || same(first) => {}
+            Some((_, first, existing)) if *existing == text || is_same_struct(first) => {}
             Some(_) => return Err(FormatError::name_taken(name)),
         }
         Ok(())
@@ -65,8 +65,8 @@ pub(super) fn file(package: &str, imports: &BTreeSet<&str>, messages: &str) -> S
 
 /// The schema of primitives that are a whole key or value.
 pub(super) fn wrappers() -> String {
-    let all =
-        scalars::WRAPPERS.map(|(name, of)| block("message", name, &format!("{of} value = 1;")));
+    let all = scalars::WRAPPERS
+        .map(|(name, scalar)| block("message", name, &format!("{scalar} value = 1;")));
     file("google.protobuf", &BTreeSet::new(), &all.concat())
 }
 
@@ -81,8 +81,8 @@ pub(super) fn enumeration(name: &str, schema: &Schema) -> Result<String, FormatE
     }
     // Zero has to be first.
     values.sort_by_key(|(number, _)| (*number != 0, *number));
-    let aliases = values.windows(2).any(|pair| pair[0].0 == pair[1].0);
-    let option = aliases.then(|| "option allow_alias = true;\n".to_owned());
+    let has_aliases = values.windows(2).any(|pair| pair[0].0 == pair[1].0);
+    let option = has_aliases.then(|| "option allow_alias = true;\n".to_owned());
     let values = values.iter().map(|(number, symbol)| format!("{symbol} = {number};\n"));
     Ok(block("enum", name, &option.into_iter().chain(values).collect::<String>()))
 }

@@ -39,19 +39,22 @@ pub(super) const WRAPPERS: [(&str, &str); 9] = [
 
 /// Returns a scalar's Connect type, and its name unless it is the default for that type.
 pub(super) fn connect_type(kind: &Kind) -> Option<(Type, Option<&'static str>)> {
-    let (_, name, type_) = SCALARS.iter().find(|(known, ..)| known == kind)?;
-    let usual = SCALARS.iter().find(|(.., other)| other == type_)?;
-    Some((*type_, (usual.1 != *name).then_some(*name)))
+    let (_, name, type_) = SCALARS.iter().find(|(candidate, ..)| candidate == kind)?;
+    let default = SCALARS.iter().find(|(.., other)| other == type_)?;
+    Some((*type_, (default.1 != *name).then_some(*name)))
 }
 
 pub(super) fn name(schema: &Schema) -> Option<&'static str> {
-    let own = match schema.type_() {
+    let source_type = match schema.type_() {
         Type::Int8 | Type::Int16 => Type::Int32,
         other => other,
     };
-    let all = || SCALARS.iter().filter(|(.., type_)| *type_ == own).map(|(_, name, _)| *name);
+    let candidates =
+        || SCALARS.iter().filter(|(.., type_)| *type_ == source_type).map(|(_, name, _)| *name);
     let declared = schema.parameters().get(names::TYPE);
-    all().find(|name| declared.is_some_and(|declared| declared == name)).or_else(|| all().next())
+    candidates()
+        .find(|name| declared.is_some_and(|declared| declared == name))
+        .or_else(|| candidates().next())
 }
 
 /// The short name of the wrapper for a primitive schema.
@@ -69,16 +72,18 @@ pub(super) fn wrapper(schema: &Schema) -> Option<&'static str> {
 /// The scalar in a message that is a wrapper.
 pub(super) fn wrapped(message: &MessageDescriptor) -> Option<Kind> {
     let name = message.full_name().strip_prefix("google.protobuf.")?;
-    let (_, scalar) = WRAPPERS.iter().find(|(known, _)| *known == name)?;
+    let (_, scalar) = WRAPPERS.iter().find(|(candidate, _)| *candidate == name)?;
     SCALARS.iter().find(|(_, name, _)| name == scalar).map(|(kind, ..)| kind.clone())
 }
 
 /// Returns whether a type can be written as this scalar. Out-of-range values are rejected
 /// individually.
-pub(super) fn can_represent(kind: &Kind, own: Type) -> bool {
+pub(super) fn can_represent(kind: &Kind, source_type: Type) -> bool {
     use Type::{Float32, Float64, Int8, Int16, Int32, Int64};
-    connect_type(kind).is_some_and(|(theirs, _)| {
-        matches!((own, theirs), (Int8 | Int16 | Int32, Int32 | Int64) | (Float32, Float64))
-            || own == theirs
+    connect_type(kind).is_some_and(|(target_type, _)| {
+        matches!(
+            (source_type, target_type),
+            (Int8 | Int16 | Int32, Int32 | Int64) | (Float32, Float64)
+        ) || source_type == target_type
     })
 }

@@ -107,9 +107,9 @@ impl RegistryClient {
     ) -> Result<(i32, Registered), RegistryError> {
         let version = version.map_or("latest".to_owned(), |number| number.to_string());
         let path = format!("{}/versions/{version}", subject_path(subject)?);
-        let stored: SchemaResponse = self.transport.request(&path, None).await?;
+        let response: SchemaResponse = self.transport.request(&path, None).await?;
         let no_id = || RegistryError::Unusable("the registry's response has no id".to_owned());
-        Ok((stored.id.ok_or_else(no_id)?, self.complete(stored).await?))
+        Ok((response.id.ok_or_else(no_id)?, self.resolve(response).await?))
     }
 
     pub async fn schema(&self, id: SchemaId) -> Result<Registered, RegistryError> {
@@ -117,7 +117,7 @@ impl RegistryClient {
             SchemaId::Id(_) => format!("/schemas/ids/{id}"),
             SchemaId::Guid(_) => format!("{GUIDS}{id}"),
         };
-        self.complete(self.transport.request(&path, None).await?).await
+        self.resolve(self.transport.request(&path, None).await?).await
     }
 
     pub(crate) async fn guid(&self, id: i32) -> Result<[u8; 16], RegistryError> {
@@ -150,28 +150,28 @@ impl RegistryClient {
         Ok(id)
     }
 
-    async fn complete(&self, stored: SchemaResponse) -> Result<Registered, RegistryError> {
-        let found = stored.schema_type.as_deref().unwrap_or("AVRO");
-        if ![found, ANY_TYPE].contains(&self.schema_type) {
+    async fn resolve(&self, response: SchemaResponse) -> Result<Registered, RegistryError> {
+        let actual_type = response.schema_type.as_deref().unwrap_or("AVRO");
+        if ![actual_type, ANY_TYPE].contains(&self.schema_type) {
             return Err(RegistryError::Unusable(format!(
-                "the schema is of type {found}, not {}; use the converter for {found}",
+                "the schema is of type {actual_type}, not {}; use the converter for {actual_type}",
                 self.schema_type
             )));
         }
         // A rule may require field encryption, so fail rather than ignore it.
-        let mut rules = stored.rule_set.iter().flat_map(|set| set.values());
+        let mut rules = response.rule_set.iter().flat_map(|set| set.values());
         if rules.any(|rules| rules.as_array().is_some_and(|rules| !rules.is_empty())) {
             let why = "the schema has a rule set, and rules are not supported";
             return Err(RegistryError::Unusable(why.to_owned()));
         }
-        let references = stored.references.unwrap_or_default();
+        let references = response.references.unwrap_or_default();
         let mut imports = Vec::new();
         self.import(&references, &mut Vec::new(), &mut imports).await?;
-        let definition = Definition { text: stored.schema, imports };
+        let definition = Definition { text: response.schema, imports };
         Ok(Registered {
             definition,
-            schema_type: found.to_owned(),
-            version: stored.version,
+            schema_type: actual_type.to_owned(),
+            version: response.version,
             references,
         })
     }
@@ -193,9 +193,9 @@ impl RegistryClient {
             seen.push(reference.clone());
             let Reference { name, subject, version } = reference;
             let path = format!("{}/versions/{version}?deleted=true", subject_path(subject)?);
-            let stored: SchemaResponse = self.transport.request(&path, None).await?;
-            Box::pin(self.import(&stored.references.unwrap_or_default(), seen, imports)).await?;
-            imports.push((name.clone(), stored.schema));
+            let response: SchemaResponse = self.transport.request(&path, None).await?;
+            Box::pin(self.import(&response.references.unwrap_or_default(), seen, imports)).await?;
+            imports.push((name.clone(), response.schema));
         }
         Ok(())
     }

@@ -54,9 +54,9 @@ impl Endpoint {
     /// If `text` is not an `http` or `https` URL. The error does not include it.
     pub fn parse(text: &str) -> Result<Endpoint, RegistryError> {
         let malformed = || {
-            let form = "a URL must look like http://host:8081 or https://host, \
+            let message = "a URL must look like http://host:8081 or https://host, \
                         with special characters in a password percent-encoded";
-            RegistryError::Unusable(form.to_owned())
+            RegistryError::Unusable(message.to_owned())
         };
         let mut url = Url::parse(text).map_err(|_| malformed())?;
         // A password with `/`, `?` or `#` in it would end up in these parts, which messages show.

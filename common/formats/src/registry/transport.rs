@@ -58,24 +58,24 @@ impl Transport {
     ) -> Result<T, RegistryError> {
         let count = self.endpoints.len();
         let first = self.preferred.load(Ordering::Relaxed);
-        let (mut at, mut retries) = (first, self.timeouts.retries);
+        let (mut index, mut retries) = (first, self.timeouts.retries);
         let mut backoff = Backoff::new(self.timeouts.wait, self.timeouts.max_wait);
         loop {
-            let response = self.request_endpoint(&self.endpoints[at], path, body).await;
+            let response = self.request_endpoint(&self.endpoints[index], path, body).await;
             if response.is_ok() {
-                self.preferred.store(at, Ordering::Relaxed);
+                self.preferred.store(index, Ordering::Relaxed);
             }
             if !response.as_ref().is_err_and(RegistryError::is_retriable) {
                 return response;
             }
-            at = (at + 1) % count;
-            if at == first {
-                let forbidden = matches!(response, Err(RegistryError::Refused { .. }));
-                let Some(left) = retries.checked_sub(1).filter(|_| !forbidden) else {
+            index = (index + 1) % count;
+            if index == first {
+                let is_forbidden = matches!(response, Err(RegistryError::Refused { .. }));
+                let Some(remaining) = retries.checked_sub(1).filter(|_| !is_forbidden) else {
                     return response;
                 };
                 tokio::time::sleep(backoff.next_delay()).await;
-                retries = left;
+                retries = remaining;
             }
         }
     }

@@ -40,19 +40,20 @@ impl CredentialCache {
     }
 
     pub(super) fn get(&self, digest: &Digest, now: Instant) -> Option<Principal> {
-        let (principal, end) = self.principals.get(digest)?;
-        (now < *end).then(|| principal.clone())
+        let (principal, expires_at) = self.principals.get(digest)?;
+        (now < *expires_at).then(|| principal.clone())
     }
 
     /// Inserts an entry. If the cache is full, evicts the one that expires first.
-    pub(super) fn insert(&mut self, digest: Digest, principal: Principal, end: Instant) {
+    pub(super) fn insert(&mut self, digest: Digest, principal: Principal, expires_at: Instant) {
         if self.principals.len() >= MAX_ENTRIES
-            && let Some((first, _)) = self.principals.iter().min_by_key(|(_, (_, end))| *end)
+            && let Some((first, _)) =
+                self.principals.iter().min_by_key(|(_, (_, expires_at))| *expires_at)
         {
             let first = first.clone();
             self.principals.remove(&first);
         }
-        self.principals.insert(digest, (principal, end));
+        self.principals.insert(digest, (principal, expires_at));
     }
 }
 

@@ -124,8 +124,8 @@ impl Logins {
         let started = Instant::now();
         let (principal, lifetime) = verify(credentials).await?;
         if let Some(digest) = digest {
-            let end = started + lifetime.min(LIFETIME);
-            self.cache.lock().insert(digest, principal.clone(), end);
+            let expires_at = started + lifetime.min(LIFETIME);
+            self.cache.lock().insert(digest, principal.clone(), expires_at);
         }
         Ok(principal)
     }

@@ -51,7 +51,7 @@ impl TicketSpec {
             (7, time(self.ends).unwrap()),
         ];
         let own = Key::new(18, &[self.key; 32]).unwrap();
-        let sealed = own.seal(Usage::Ticket, &message(ENC_TICKET_PART, &secret)).unwrap();
+        let sealed = own.encrypt_data(Usage::Ticket, &message(ENC_TICKET_PART, &secret)).unwrap();
         let cipher = Value::first(&sealed).unwrap().field(2).unwrap().encoded.to_vec();
         let sealed = fields(&[(0, integer(self.kind)), (1, integer(self.version)), (2, cipher)]);
         let ticket =

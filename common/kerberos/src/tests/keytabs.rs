@@ -44,8 +44,12 @@ fn tries_all_keys_with_same_version() {
     let file = keytab_file(&[("a/h", 1, 18, &[1; 32]), ("a/h", 1, 18, &[2; 32])]);
     let keytab = Keytab::parse(&file, name("a/h")).unwrap();
     for (byte, opens) in [(1, true), (2, true), (3, false)] {
-        let sealed = Key::new(18, &[byte; 32]).unwrap().seal(Usage::Ticket, b"ticket").unwrap();
-        assert_eq!(keytab.open(Usage::Ticket, Value::first(&sealed).unwrap()).is_ok(), opens);
+        let sealed =
+            Key::new(18, &[byte; 32]).unwrap().encrypt_data(Usage::Ticket, b"ticket").unwrap();
+        assert_eq!(
+            keytab.decrypt_data(Usage::Ticket, Value::first(&sealed).unwrap()).is_ok(),
+            opens
+        );
     }
 }
 
@@ -54,7 +58,7 @@ fn rejects_invalid_ciphertext_of_any_length() {
     for key in [Key::random(17).unwrap(), Key::random(18).unwrap()] {
         for length in 0..80 {
             let data = fields(&[(2, octets(&vec![7; length]))]);
-            let opened = key.open(Usage::Ticket, Value::first(&data).unwrap());
+            let opened = key.decrypt_data(Usage::Ticket, Value::first(&data).unwrap());
             assert_eq!(opened, Err(KerberosError::Integrity));
         }
     }

@@ -249,8 +249,8 @@ impl Decoder {
         if needed > self.remaining() {
             return Err(self.not_enough("array", needed));
         }
-        let first = ARRAY_FIRST_CAPACITY_BYTES / size_of::<T>().max(1);
-        let mut array = Vec::with_capacity(count.min(first));
+        let max_capacity = ARRAY_FIRST_CAPACITY_BYTES / size_of::<T>().max(1);
+        let mut array = Vec::with_capacity(count.min(max_capacity));
         for _ in 0..count {
             array.push(element(self)?);
         }
@@ -269,18 +269,18 @@ impl Decoder {
             .ok_or(DecodeError::Malformed { what: "array: null is not allowed" })
     }
 
-    /// Reads the tagged fields of a flexible struct (KIP-482). `known` receives each tag and a
-    /// decoder over its bytes. Unknown fields are skipped.
+    /// Reads the tagged fields of a flexible struct (KIP-482). `decode_field` receives each tag and
+    /// a decoder over its bytes. Unknown fields are skipped.
     #[inline]
     pub fn tagged_fields(
         &mut self,
-        mut known: impl FnMut(u32, &mut Self) -> Result<()>,
+        mut decode_field: impl FnMut(u32, &mut Self) -> Result<()>,
     ) -> Result<()> {
         for _ in 0..self.uvarint()? {
             let tag = self.uvarint()?;
             let size = self.uvarint()? as usize;
             let field = self.take("tagged field", size)?;
-            known(tag, &mut Self::new(field))?;
+            decode_field(tag, &mut Self::new(field))?;
         }
         Ok(())
     }

@@ -136,11 +136,11 @@ impl Encoder {
     /// Writes a 32-bit length or count. The compact form is a varint of the value plus one.
     #[inline]
     fn len_i32(&mut self, what: &'static str, len: usize, compact: bool) -> Result<()> {
-        let Ok(short) = i32::try_from(len) else { return Err(EncodeError::TooLong { what, len }) };
+        let Ok(length) = i32::try_from(len) else { return Err(EncodeError::TooLong { what, len }) };
         if compact {
-            self.uvarint(short as u32 + 1);
+            self.uvarint(length as u32 + 1);
         } else {
-            self.i32(short);
+            self.i32(length);
         }
         Ok(())
     }
@@ -186,7 +186,7 @@ impl Encoder {
     /// Writes length-prefixed bytes.
     pub fn bytes(&mut self, bytes: &Bytes, compact: bool) -> Result<()> {
         self.len_i32("bytes", bytes.len(), compact)?;
-        self.shared(bytes);
+        self.put_shared(bytes);
         Ok(())
     }
 
@@ -208,7 +208,7 @@ impl Encoder {
                 self.len_i32("records", records.len(), compact)?;
                 for segment in segments {
                     match segment {
-                        Segment::Bytes(bytes) => self.shared(bytes),
+                        Segment::Bytes(bytes) => self.put_shared(bytes),
                         Segment::File(_) => {
                             self.close_buffer();
                             self.done.push(segment.clone());
@@ -221,7 +221,7 @@ impl Encoder {
     }
 
     /// Copies small content and shares large content.
-    fn shared(&mut self, bytes: &Bytes) {
+    fn put_shared(&mut self, bytes: &Bytes) {
         if bytes.len() < ZERO_COPY_FROM_BYTES || self.tagged_depth > 0 {
             self.buffer.extend_from_slice(bytes);
         } else {
@@ -286,11 +286,11 @@ impl Encoder {
     /// Fills in the frame length, reserved by an initial `i32`, and returns the segments.
     pub(crate) fn finish_frame(mut self) -> Result<Vec<Segment>> {
         let len = self.len() - size_of::<i32>();
-        let Ok(short) = i32::try_from(len) else {
+        let Ok(length) = i32::try_from(len) else {
             return Err(EncodeError::TooLong { what: "frame", len });
         };
         let first = self.head.as_mut().unwrap_or(&mut self.buffer);
-        first[..size_of::<i32>()].copy_from_slice(&short.to_be_bytes());
+        first[..size_of::<i32>()].copy_from_slice(&length.to_be_bytes());
         Ok(self.finish())
     }
 
@@ -310,14 +310,14 @@ pub(crate) fn join(mut segments: Vec<Segment>) -> Result<Bytes> {
     {
         return Ok(bytes);
     }
-    let mut all = BytesMut::with_capacity(segments.iter().map(Segment::len).sum());
+    let mut joined = BytesMut::with_capacity(segments.iter().map(Segment::len).sum());
     for segment in segments {
         match segment {
-            Segment::Bytes(bytes) => all.extend_from_slice(&bytes),
+            Segment::Bytes(bytes) => joined.extend_from_slice(&bytes),
             Segment::File(_) => return Err(EncodeError::File),
         }
     }
-    Ok(all.freeze())
+    Ok(joined.freeze())
 }
 
 #[cfg(test)]

@@ -171,8 +171,8 @@ impl BatchBuilder {
         self.set_attribute(CONTROL, control);
     }
 
-    fn set_attribute(&mut self, bit: i16, on: bool) {
-        self.attributes = if on { self.attributes | bit } else { self.attributes & !bit };
+    fn set_attribute(&mut self, bit: i16, is_set: bool) {
+        self.attributes = if is_set { self.attributes | bit } else { self.attributes & !bit };
     }
 
     /// Encodes the batch.

@@ -58,20 +58,20 @@ impl Batch {
     ) -> Result<Retained, RecordsError> {
         let header = self.header();
         let body = record_body(header, self.bytes(), MAX_DECOMPRESSED_BYTES)?;
-        let (mut kept, mut has_tombstones) = (Vec::new(), false);
+        let (mut retained, mut has_tombstones) = (Vec::new(), false);
         let mut index = 0;
         visit_body(header, &body, |record| {
             if keep(record) {
-                kept.push(index);
+                retained.push(index);
                 has_tombstones |= record.is_tombstone;
             }
             index += 1;
         })?;
         let horizon = (has_tombstones && header.delete_horizon().is_none()).then_some(horizon_ms);
-        match kept.len() {
+        match retained.len() {
             0 => Ok(Retained::None),
             all if all == index && horizon.is_none() => Ok(Retained::All),
-            _ => with_records(header, &body, &kept, horizon).map(Retained::Some),
+            _ => with_records(header, &body, &retained, horizon).map(Retained::Some),
         }
     }
 
@@ -127,7 +127,7 @@ fn visit_body(
 ) -> Result<(), RecordsError> {
     let mut at = 0;
     for index in 0..header.record_count {
-        let (record, end) = keyed(header, body, at)
+        let (record, end) = parse_keyed_record(header, body, at)
             .ok_or(RecordsError::Record { index, reason: "it is cut off, or malformed" })?;
         visit(record);
         at = end;
@@ -139,17 +139,17 @@ fn visit_body(
 fn with_records(
     header: &BatchHeader,
     body: &[u8],
-    kept: &[usize],
+    retained: &[usize],
     horizon: Option<i64>,
 ) -> Result<Bytes, RecordsError> {
     // The delete horizon is stored in the base timestamp, so deltas are relative to it.
     let base_timestamp = horizon.unwrap_or(header.base_timestamp);
-    let (mut records, mut newest, mut index) = (Vec::new(), NO_TIMESTAMP, 0);
-    let mut next = kept.iter().peekable();
+    let (mut records, mut max_retained_timestamp, mut index) = (Vec::new(), NO_TIMESTAMP, 0);
+    let mut next = retained.iter().peekable();
     visit_body(header, body, |record| {
         if next.next_if(|at| **at == index).is_some() {
             let timestamp = header.base_timestamp.wrapping_add(record.timestamp_delta);
-            newest = newest.max(timestamp);
+            max_retained_timestamp = max_retained_timestamp.max(timestamp);
             record.put(timestamp.wrapping_sub(base_timestamp), &mut records);
         }
         index += 1;
@@ -160,7 +160,7 @@ fn with_records(
         return Err(RecordsError::Unwritable);
     }
     let max_timestamp = match header.timestamp_type() {
-        TimestampType::CreateTime => newest,
+        TimestampType::CreateTime => max_retained_timestamp,
         TimestampType::LogAppendTime => header.max_timestamp,
     };
     let horizon_bit = if horizon.is_some() { DELETE_HORIZON } else { 0 };
@@ -168,7 +168,7 @@ fn with_records(
         attributes: header.attributes | horizon_bit,
         base_timestamp,
         max_timestamp,
-        record_count: kept.len() as i32,
+        record_count: retained.len() as i32,
         ..*header
     };
     Ok(finish(header, out))
@@ -184,7 +184,11 @@ pub(super) fn finish(mut header: BatchHeader, mut out: Vec<u8>) -> Bytes {
 }
 
 /// Parses the record at byte `at` and returns it with its end position.
-fn keyed<'a>(header: &BatchHeader, body: &'a [u8], at: usize) -> Option<(KeyedRecord<'a>, usize)> {
+fn parse_keyed_record<'a>(
+    header: &BatchHeader,
+    body: &'a [u8],
+    at: usize,
+) -> Option<(KeyedRecord<'a>, usize)> {
     let mut outer = Cursor::new(body, at);
     let length = outer.length()?;
     let end = outer.position() + length;

@@ -83,30 +83,30 @@ impl Compression {
         level: Option<i32>,
         out: &mut Vec<u8>,
     ) -> Result<(), RecordsError> {
-        let failed = |e: &dyn fmt::Display| self.failed(e);
+        let to_error = |e: &dyn fmt::Display| self.codec_error(e);
         match self {
             Self::None => out.extend_from_slice(data),
             Self::Gzip => {
                 let level = level.and_then(|level| u32::try_from(level).ok());
                 let level = flate2::Compression::new(level.unwrap_or(GZIP_LEVEL).min(9));
                 let mut encoder = flate2::write::GzEncoder::new(out, level);
-                encoder.write_all(data).map_err(|e| failed(&e))?;
-                encoder.finish().map_err(|e| failed(&e))?;
+                encoder.write_all(data).map_err(|e| to_error(&e))?;
+                encoder.finish().map_err(|e| to_error(&e))?;
             }
-            Self::Snappy => snappy::compress(data, out).map_err(|e| failed(&e))?,
+            Self::Snappy => snappy::compress(data, out).map_err(|e| to_error(&e))?,
             Self::Lz4 => {
                 // Java reads independent blocks only.
                 let info = lz4_flex::frame::FrameInfo::new()
                     .block_size(lz4_flex::frame::BlockSize::Max64KB)
                     .block_mode(lz4_flex::frame::BlockMode::Independent);
                 let mut encoder = lz4_flex::frame::FrameEncoder::with_frame_info(info, out);
-                encoder.write_all(data).map_err(|e| failed(&e))?;
-                encoder.finish().map_err(|e| failed(&e))?;
+                encoder.write_all(data).map_err(|e| to_error(&e))?;
+                encoder.finish().map_err(|e| to_error(&e))?;
             }
             Self::Zstd => {
                 let level = level.unwrap_or(ZSTD_LEVEL);
                 // Unlike a stream, this sizes the compressor's tables for the data.
-                out.extend(zstd::bulk::compress(data, level).map_err(|e| failed(&e))?);
+                out.extend(zstd::bulk::compress(data, level).map_err(|e| to_error(&e))?);
             }
         }
         Ok(())
@@ -132,7 +132,7 @@ impl Compression {
             Self::Zstd => {
                 self.check_zstd_frames(data)?;
                 let decoder = zstd::stream::read::Decoder::with_buffer(data);
-                self.read_all(decoder.map_err(|e| self.failed(&e))?, limit)
+                self.read_all(decoder.map_err(|e| self.codec_error(&e))?, limit)
             }
         }
     }
@@ -143,10 +143,10 @@ impl Compression {
         while !data.is_empty() {
             // Magic numbers of regular and skippable frames (RFC 8878).
             if !matches!(data, [0x28, 0xB5, 0x2F, 0xFD, ..] | [0x50..=0x5F, 0x2A, 0x4D, 0x18, ..]) {
-                return Err(self.failed(&"unknown kind of frame"));
+                return Err(self.codec_error(&"unknown kind of frame"));
             }
             let length = zstd::zstd_safe::find_frame_compressed_size(data)
-                .map_err(|code| self.failed(&zstd::zstd_safe::get_error_name(code)))?;
+                .map_err(|code| self.codec_error(&zstd::zstd_safe::get_error_name(code)))?;
             data = data.get(length..).unwrap_or_default();
         }
         Ok(())
@@ -155,7 +155,7 @@ impl Compression {
     fn read_all(self, reader: impl Read, limit: usize) -> Result<Vec<u8>, RecordsError> {
         let mut out = Vec::new();
         let mut capped = reader.take(limit as u64 + 1);
-        capped.read_to_end(&mut out).map_err(|e| self.failed(&e))?;
+        capped.read_to_end(&mut out).map_err(|e| self.codec_error(&e))?;
         if out.len() > limit {
             return Err(RecordsError::TooLarge { limit });
         }
@@ -166,7 +166,7 @@ impl Compression {
     fn read_blocks(self, mut reader: impl BufRead, limit: usize) -> Result<Vec<u8>, RecordsError> {
         let mut out = Vec::new();
         loop {
-            let block = reader.fill_buf().map_err(|e| self.failed(&e))?;
+            let block = reader.fill_buf().map_err(|e| self.codec_error(&e))?;
             let len = block.len();
             if len == 0 {
                 return Ok(out);
@@ -179,7 +179,7 @@ impl Compression {
         }
     }
 
-    fn failed(self, reason: &dyn fmt::Display) -> RecordsError {
+    fn codec_error(self, reason: &dyn fmt::Display) -> RecordsError {
         RecordsError::Decompress { codec: self, reason: reason.to_string() }
     }
 }

@@ -75,7 +75,7 @@ impl EncodedRecords {
         let header = BatchHeader {
             partition_leader_epoch: -1,
             attributes: original.attributes & (CODEC_MASK | LOG_APPEND_TIME),
-            max_timestamp: self.iter().map(|it| it.timestamp()).max().unwrap_or(NO_TIMESTAMP),
+            max_timestamp: self.iter().map(|value| value.timestamp()).max().unwrap_or(NO_TIMESTAMP),
             producer_id: NO_PRODUCER_ID,
             producer_epoch: NO_PRODUCER_EPOCH,
             base_sequence: NO_SEQUENCE,
@@ -90,8 +90,9 @@ impl EncodedRecords {
             return Ok(Some(self.batch().with_header(header)));
         }
         let delta = |offset: i64| {
-            let delta = offset.checked_sub(first.offset()).and_then(|it| i32::try_from(it).ok());
-            delta.filter(|it| *it >= 0).ok_or(RecordsError::Header("offsets go backwards"))
+            let delta =
+                offset.checked_sub(first.offset()).and_then(|value| i32::try_from(value).ok());
+            delta.filter(|value| *value >= 0).ok_or(RecordsError::Header("offsets go backwards"))
         };
         let mut body = Vec::new();
         for record in self.iter() {

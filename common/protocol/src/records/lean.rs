@@ -24,13 +24,13 @@ pub struct LeanRecords<'a> {
     header: &'a BatchHeader,
     pos: usize,
     index: i32,
-    failed: bool,
+    has_failed: bool,
 }
 
 impl<'a> LeanRecords<'a> {
     /// Creates an iterator over the decompressed `body`. See [`record_body`].
     pub fn new(header: &'a BatchHeader, body: &'a [u8]) -> Self {
-        Self { body, header, pos: 0, index: 0, failed: false }
+        Self { body, header, pos: 0, index: 0, has_failed: false }
     }
 
     fn step(&mut self) -> Result<Option<LeanRecord>, &'static str> {
@@ -81,12 +81,12 @@ impl Iterator for LeanRecords<'_> {
     type Item = Result<LeanRecord, RecordsError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if self.failed {
+        if self.has_failed {
             return None;
         }
         self.step()
             .map_err(|reason| {
-                self.failed = true;
+                self.has_failed = true;
                 RecordsError::Record { index: self.index, reason }
             })
             .transpose()

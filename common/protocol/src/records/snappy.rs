@@ -28,43 +28,49 @@ pub(super) fn compress(data: &[u8], out: &mut Vec<u8>) -> Result<(), snap::Error
 pub(super) fn decompress(data: &[u8], limit: usize) -> Result<Vec<u8>, RecordsError> {
     let mut out = Vec::new();
     if !data.starts_with(&MAGIC) {
-        block(data, limit, &mut out)?;
+        decompress_block(data, limit, &mut out)?;
         return Ok(out);
     }
-    let mut rest = data.get(HEADER_BYTES..).ok_or_else(|| failed("the header is cut off"))?;
+    let mut rest =
+        data.get(HEADER_BYTES..).ok_or_else(|| decompress_error("the header is cut off"))?;
     while !rest.is_empty() {
         let Some((len, tail)) = rest.split_first_chunk::<4>() else {
-            return Err(failed("a block length is cut off"));
+            return Err(decompress_error("a block length is cut off"));
         };
         let Some((compressed, tail)) = tail.split_at_checked(u32::from_be_bytes(*len) as usize)
         else {
-            return Err(failed("a block is cut off"));
+            return Err(decompress_error("a block is cut off"));
         };
-        block(compressed, limit, &mut out)?;
+        decompress_block(compressed, limit, &mut out)?;
         rest = tail;
     }
     Ok(out)
 }
 
-fn block(compressed: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), RecordsError> {
+fn decompress_block(
+    compressed: &[u8],
+    limit: usize,
+    out: &mut Vec<u8>,
+) -> Result<(), RecordsError> {
     // Validate the claimed length before allocating. Snappy expands by at most about 21 times (64
     // bytes per 3).
-    let claimed = snap::raw::decompress_len(compressed).map_err(|e| failed(&e.to_string()))?;
+    let claimed =
+        snap::raw::decompress_len(compressed).map_err(|e| decompress_error(&e.to_string()))?;
     if out.len() + claimed > limit {
         return Err(RecordsError::TooLarge { limit });
     }
     if claimed > compressed.len().saturating_mul(32) {
-        return Err(failed("a block claims to be longer than snappy can make it"));
+        return Err(decompress_error("a block claims to be longer than snappy can make it"));
     }
     let start = out.len();
     out.resize(start + claimed, 0);
     let written = snap::raw::Decoder::new()
         .decompress(compressed, &mut out[start..])
-        .map_err(|e| failed(&e.to_string()))?;
+        .map_err(|e| decompress_error(&e.to_string()))?;
     out.truncate(start + written);
     Ok(())
 }
 
-fn failed(reason: &str) -> RecordsError {
+fn decompress_error(reason: &str) -> RecordsError {
     RecordsError::Decompress { codec: Compression::Snappy, reason: reason.to_owned() }
 }

@@ -227,8 +227,8 @@ fn full_name(name: &str, enclosing: &str) -> String {
 }
 
 fn attributes(object: &Object, skipped: &[&str]) -> Object {
-    let kept = object.iter().filter(|(key, _)| !skipped.contains(&key.as_str()));
-    kept.map(|(key, value)| (key.clone(), value.clone())).collect()
+    let retained = object.iter().filter(|(key, _)| !skipped.contains(&key.as_str()));
+    retained.map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
 fn length(attributes: &Object) -> usize {

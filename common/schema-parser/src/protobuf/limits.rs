@@ -43,7 +43,9 @@ fn check_part(part: &DynamicMessage) -> Result<(), LimitError> {
             Err(LimitError::NameTooLong)
         }
         (_, Value::Message(inner)) => check_part(inner),
-        (_, Value::List(all)) => all.iter().filter_map(Value::as_message).try_for_each(check_part),
+        (_, Value::List(items)) => {
+            items.iter().filter_map(Value::as_message).try_for_each(check_part)
+        }
         _ => Ok(()),
     })
 }

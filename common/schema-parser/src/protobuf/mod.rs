@@ -52,7 +52,7 @@ struct Files(HashMap<String, Source>);
 
 impl FileResolver for Files {
     fn open_file(&self, name: &str) -> Result<File, protox::Error> {
-        let built_in = BUILT_IN.iter().find(|(known, _)| *known == name);
+        let built_in = BUILT_IN.iter().find(|(file_name, _)| *file_name == name);
         let file = match (self.0.get(name), built_in) {
             (Some(Source::Text(text)), _) => {
                 limits::check_text(text).map_err(protox::Error::new)?;

@@ -43,10 +43,10 @@ impl Authorizer {
         if self.is_super_user(principal) {
             return true;
         }
-        let mut found = Operations::default();
-        let mut add = |more: Operations| {
-            found.allowed |= more.allowed;
-            found.denied |= more.denied;
+        let mut matched = Operations::default();
+        let mut add = |operations: Operations| {
+            matched.allowed |= operations.allowed;
+            matched.denied |= operations.denied;
         };
         for permissions in acls.permissions(principal, address, resource_type) {
             for (is_exact, patterns) in permissions.path(name.as_bytes()) {
@@ -59,10 +59,10 @@ impl Authorizer {
                 add(wildcard.literal);
             }
         }
-        if found.denied & including(operation) != 0 {
+        if matched.denied & covering_operations(operation) != 0 {
             return false;
         }
-        found.allowed & implying(operation) != 0
+        matched.allowed & implying_operations(operation) != 0
             || (self.allow_if_no_acl && !acls.has_acl_for(resource_type, name))
     }
 
@@ -79,7 +79,7 @@ impl Authorizer {
             return true;
         }
         let (permissions, mask) =
-            (acls.permissions(principal, address, resource_type), including(operation));
+            (acls.permissions(principal, address, resource_type), covering_operations(operation));
         let is_denied = |name: &[u8], is_literal: bool| {
             permissions.clone().flat_map(|permissions| permissions.path(name)).any(
                 |(is_exact, patterns)| {
@@ -104,14 +104,14 @@ impl Authorizer {
 }
 
 /// Returns the ACL operations that cover `operation`.
-fn including(operation: Operation) -> u32 {
+fn covering_operations(operation: Operation) -> u32 {
     bit(operation) | bit(Operation::All)
 }
 
 /// Returns the ACL operations that imply `operation`. Deny rules imply nothing.
-fn implying(operation: Operation) -> u32 {
+fn implying_operations(operation: Operation) -> u32 {
     use Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
-    including(operation)
+    covering_operations(operation)
         | match operation {
             Describe => bit(Read) | bit(Write) | bit(Delete) | bit(Alter),
             DescribeConfigs => bit(AlterConfigs),

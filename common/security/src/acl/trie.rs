@@ -31,8 +31,9 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
         let mut next = self.0.as_deref();
         std::iter::from_fn(move || {
             let node = next.take()?;
-            name =
-                name.get(node.label.len()..).filter(|_| node.shared(name) == node.label.len())?;
+            name = name
+                .get(node.label.len()..)
+                .filter(|_| node.common_prefix_len(name) == node.label.len())?;
             let child = name.first().and_then(|first| node.position(*first).ok());
             next = child.and_then(|at| node.children[at].1.0.as_deref());
             Some((name.is_empty(), &node.value))
@@ -44,8 +45,8 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
         let mut stack: Vec<_> = self.0.as_deref().map(|root| (0, root)).into_iter().collect();
         let mut key = Vec::new();
         std::iter::from_fn(move || {
-            let (above, node) = stack.pop()?;
-            key.truncate(above);
+            let (parent_len, node) = stack.pop()?;
+            key.truncate(parent_len);
             key.extend_from_slice(&node.label);
             let children = node.children.iter().rev().filter_map(|(_, child)| child.0.as_deref());
             stack.extend(children.map(|child| (key.len(), child)));
@@ -57,8 +58,8 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
     pub(super) fn update(&mut self, key: &[u8], change: impl FnOnce(&mut V)) {
         let leaf = || Arc::new(Node { label: key.into(), ..Node::default() });
         let node = Arc::make_mut(self.0.get_or_insert_with(leaf));
-        let (shared, rest) = key.split_at(node.shared(key));
-        node.split_after(shared.len());
+        let (common_prefix, rest) = key.split_at(node.common_prefix_len(key));
+        node.split_after(common_prefix.len());
         match rest.first() {
             None => change(&mut node.value),
             Some(&first) => {
@@ -84,8 +85,8 @@ impl<V: Clone + Default + PartialEq> Trie<V> {
 
 impl<V: Default> Node<V> {
     /// Returns the length of the common prefix of the label and `key`.
-    fn shared(&self, key: &[u8]) -> usize {
-        self.label.iter().zip(key).take_while(|(ours, theirs)| ours == theirs).count()
+    fn common_prefix_len(&self, key: &[u8]) -> usize {
+        self.label.iter().zip(key).take_while(|(left, right)| left == right).count()
     }
 
     fn position(&self, first: u8) -> Result<usize, usize> {

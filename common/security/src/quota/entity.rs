@@ -39,8 +39,9 @@ impl EntityType {
     }
 
     pub(super) fn named(name: &str) -> Result<Self, QuotaError> {
-        let found = [Self::User, Self::ClientId, Self::Ip].into_iter().find(|t| t.name() == name);
-        found.ok_or_else(|| QuotaError::UnknownType(name.to_owned()))
+        let entity_type =
+            [Self::User, Self::ClientId, Self::Ip].into_iter().find(|t| t.name() == name);
+        entity_type.ok_or_else(|| QuotaError::UnknownType(name.to_owned()))
     }
 
     /// Normalizes a name, so that each address has one representation.
@@ -67,17 +68,17 @@ impl fmt::Display for EntityType {
 pub(super) fn by_type<T>(
     parts: impl Iterator<Item = Result<(EntityType, T), QuotaError>>,
 ) -> Result<BTreeMap<EntityType, T>, QuotaError> {
-    let mut found = BTreeMap::new();
+    let mut components = BTreeMap::new();
     for part in parts {
         let (entity_type, value) = part?;
-        if found.insert(entity_type, value).is_some() {
+        if components.insert(entity_type, value).is_some() {
             return Err(QuotaError::TypeTwice(entity_type));
         }
     }
-    if found.len() > 1 && found.contains_key(&EntityType::Ip) {
+    if components.len() > 1 && components.contains_key(&EntityType::Ip) {
         return Err(QuotaError::AddressCombined);
     }
-    Ok(found)
+    Ok(components)
 }
 
 impl Entity {

@@ -77,7 +77,7 @@ impl Filter {
 
     /// Returns whether `entity` matches.
     pub fn matches(&self, entity: &Entity) -> bool {
-        let fits = |(entity_type, condition): (&EntityType, &Match)| {
+        let is_match = |(entity_type, condition): (&EntityType, &Match)| {
             entity.part(*entity_type).is_some_and(|name| match condition {
                 Match::Exact(condition) => name.as_ref() == Some(condition),
                 Match::Default => name.is_none(),
@@ -85,7 +85,7 @@ impl Filter {
             })
         };
         (!self.is_strict || entity.parts().len() == self.components.len())
-            && self.components.iter().all(fits)
+            && self.components.iter().all(is_match)
     }
 }
 

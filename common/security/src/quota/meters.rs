@@ -53,13 +53,13 @@ pub struct Meters<M> {
     /// By a keyed hash of the owner: a long client id takes no more memory than a short one.
     dedicated: HashMap<u64, M>,
     shared: HashMap<u64, M>,
-    expired_ms: u64,
+    last_expiry_ms: u64,
 }
 
 impl<M: Meter> Meters<M> {
     /// Creates an empty set of meters.
     pub fn new(windows: Windows) -> Self {
-        Self { windows, dedicated: HashMap::new(), shared: HashMap::new(), expired_ms: 0 }
+        Self { windows, dedicated: HashMap::new(), shared: HashMap::new(), last_expiry_ms: 0 }
     }
 
     /// Returns the sample windows.
@@ -69,20 +69,21 @@ impl<M: Meter> Meters<M> {
 
     /// Returns an owner's meter. Drops idle meters once per full set of windows.
     pub fn of(&mut self, owner: Owner<'_>, now_ms: u64) -> &mut M {
-        if now_ms.saturating_sub(self.expired_ms) >= self.windows.total_ms() {
+        if now_ms.saturating_sub(self.last_expiry_ms) >= self.windows.total_ms() {
             self.expire(now_ms);
         }
         let key = self.dedicated.hasher().hash_one(owner);
         if self.dedicated.len() < MAX_METERS || self.dedicated.contains_key(&key) {
             return self.dedicated.entry(key).or_default();
         }
-        let wider = if owner.user.is_some() { Owner { client_id: None, ..owner } } else { owner };
-        let key = self.dedicated.hasher().hash_one(wider) % SHARED_METERS;
+        let shared_owner =
+            if owner.user.is_some() { Owner { client_id: None, ..owner } } else { owner };
+        let key = self.dedicated.hasher().hash_one(shared_owner) % SHARED_METERS;
         self.shared.entry(key).or_default()
     }
 
     fn expire(&mut self, now_ms: u64) {
-        self.expired_ms = now_ms;
+        self.last_expiry_ms = now_ms;
         for meters in [&mut self.dedicated, &mut self.shared] {
             meters.retain(|_, meter| !meter.is_idle(self.windows, now_ms));
             meters.shrink_to(2 * meters.len());

@@ -62,21 +62,21 @@ impl Rate {
     }
 
     fn expire_samples(&mut self, windows: Windows, now_ms: u64) {
-        while self.samples.front().is_some_and(|first| first.is_old(windows, now_ms)) {
+        while self.samples.front().is_some_and(|first| first.is_expired(windows, now_ms)) {
             self.samples.pop_front();
         }
     }
 }
 
 impl Sample {
-    fn is_old(&self, windows: Windows, now_ms: u64) -> bool {
+    fn is_expired(&self, windows: Windows, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.last_ms) >= windows.total_ms()
     }
 }
 
 impl Meter for Rate {
     fn is_idle(&self, windows: Windows, now_ms: u64) -> bool {
-        self.samples.back().is_none_or(|last| last.is_old(windows, now_ms))
+        self.samples.back().is_none_or(|last| last.is_expired(windows, now_ms))
     }
 }
 

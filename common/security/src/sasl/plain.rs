@@ -25,7 +25,7 @@ impl Users {
     /// Checks a user's password without leaking it through timing.
     pub fn has_password(&self, user: &str, password: &str) -> bool {
         let given = digest(&SHA256, password.as_bytes());
-        let matches = |known: &Digest| known.as_ref().ct_eq(given.as_ref()).into();
+        let matches = |expected: &Digest| expected.as_ref().ct_eq(given.as_ref()).into();
         !password.is_empty() && self.0.get(user).is_some_and(matches)
     }
 }

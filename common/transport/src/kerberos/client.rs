@@ -41,10 +41,12 @@ impl Client {
     ) -> Result<Self, SettingsError> {
         let files = Files::new(options)?;
         let service = match (value(properties, SERVICE), value(options, "serviceName")) {
-            (Some(one), Some(other)) if one != other => {
+            (Some(from_property), Some(from_jaas)) if from_property != from_jaas => {
                 Err("the option serviceName differs from it")
             }
-            (one, other) => one.or(other).ok_or("GSSAPI needs it; most clusters use kafka"),
+            (from_property, from_jaas) => {
+                from_property.or(from_jaas).ok_or("GSSAPI needs it; most clusters use kafka")
+            }
         };
         let service = service.map_err(|reason| SettingsError::new(SERVICE, reason))?.to_owned();
         let realm = files.keytab.get().name().realm.clone();
@@ -102,17 +104,17 @@ impl Client {
         let components = vec![self.service.clone(), host.to_ascii_lowercase()];
         let service = Name { components, realm: keytab.name().realm.clone() };
         let description = format!("{} cannot get a ticket for {service}", keytab.name());
-        let failed = |error| failure(&description, &error);
+        let to_error = |error| connect_error(&description, &error);
         if let Some((error, _)) = kdcs.rejection.clone().filter(|(_, until)| now() < *until) {
-            return Err(failed(error));
+            return Err(to_error(error));
         }
-        let request = KdcRequest::first(&keytab, now()).map_err(failed)?;
+        let request = KdcRequest::first(&keytab, now()).map_err(to_error)?;
         let tgt = request.ticket(&kdc::send(&mut kdcs.addresses, request.bytes()).await?);
         let rejection = tgt.as_ref().err().filter(|error| !error.is_temporary());
         kdcs.rejection = rejection.map(|error| (error.clone(), now() + REJECTION_BACKOFF));
-        let tgt = tgt.map_err(failed)?;
-        let request = KdcRequest::for_service(&tgt, service, now()).map_err(failed)?;
-        request.ticket(&kdc::send(&mut kdcs.addresses, request.bytes()).await?).map_err(failed)
+        let tgt = tgt.map_err(to_error)?;
+        let request = KdcRequest::for_service(&tgt, service, now()).map_err(to_error)?;
+        request.ticket(&kdc::send(&mut kdcs.addresses, request.bytes()).await?).map_err(to_error)
     }
 }
 
@@ -120,15 +122,16 @@ async fn exchange(
     channel: &mut impl LoginChannel,
     ticket: &Ticket,
 ) -> Result<Option<Duration>, ConnectError> {
-    let failed = |error| failure("Kerberos", &error);
+    let to_error = |error| connect_error("Kerberos", &error);
     handshake(channel, Mechanism::Gssapi).await?;
-    let (initiator, token) = Initiator::begin(ticket, now()).map_err(failed)?;
-    let established = initiator.verify(&authenticate(channel, token).await?.0).map_err(failed)?;
-    let choice = established.choose(&authenticate(channel, Vec::new()).await?.0).map_err(failed)?;
+    let (initiator, token) = Initiator::begin(ticket, now()).map_err(to_error)?;
+    let established = initiator.verify(&authenticate(channel, token).await?.0).map_err(to_error)?;
+    let choice =
+        established.choose(&authenticate(channel, Vec::new()).await?.0).map_err(to_error)?;
     Ok(authenticate(channel, choice).await?.1)
 }
 
-fn failure(description: &str, error: &KerberosError) -> ConnectError {
+fn connect_error(description: &str, error: &KerberosError) -> ConnectError {
     let message = format!("{description}: {error}");
     if error.is_temporary() {
         return ConnectError::Io(io::Error::other(message));

@@ -60,9 +60,9 @@ fn keytab(source: &Properties) -> Result<Keytab, SettingsError> {
 fn conf() -> io::Result<Conf> {
     let java = std::env::var("KAFKA_OPTS").unwrap_or_default();
     let java = java.split_whitespace().rev().find_map(|option| option.strip_prefix(CONF_OPTION));
-    let named = java.map(str::to_owned).or_else(|| std::env::var("KRB5_CONFIG").ok());
+    let configured = java.map(str::to_owned).or_else(|| std::env::var("KRB5_CONFIG").ok());
     let paths =
-        named.or_else(|| std::fs::exists(SYSTEM_CONF).ok()?.then(|| SYSTEM_CONF.to_owned()));
+        configured.or_else(|| std::fs::exists(SYSTEM_CONF).ok()?.then(|| SYSTEM_CONF.to_owned()));
     let (mut text, mut remaining) = (String::new(), MAX_CONF_FILES);
     for path in paths.iter().flat_map(|paths| paths.split(':')).filter(|path| !path.is_empty()) {
         append(path, &mut text, &mut remaining)?;
@@ -72,14 +72,14 @@ fn conf() -> io::Result<Conf> {
 
 /// Appends a file, expanding its includes in place.
 fn append(path: &str, text: &mut String, remaining: &mut usize) -> io::Result<()> {
-    let named = |error: io::Error| io::Error::other(format!("{path}: {error}"));
+    let with_path = |error: io::Error| io::Error::other(format!("{path}: {error}"));
     *remaining =
-        remaining.checked_sub(1).ok_or_else(|| named(io::Error::other("too many includes")))?;
+        remaining.checked_sub(1).ok_or_else(|| with_path(io::Error::other("too many includes")))?;
     let mut section = "";
-    for line in String::from_utf8_lossy(&read_limited(path).map_err(named)?).lines() {
+    for line in String::from_utf8_lossy(&read_limited(path).map_err(with_path)?).lines() {
         let included = match line.trim().split_once(char::is_whitespace) {
             Some(("include", file)) => vec![file.trim().to_owned()],
-            Some(("includedir", dir)) => list_includes(dir.trim()).map_err(named)?,
+            Some(("includedir", dir)) => list_includes(dir.trim()).map_err(with_path)?,
             _ => {
                 section = if line.trim_start().starts_with('[') { line } else { section };
                 text.extend([line, "\n"]);

@@ -10,8 +10,8 @@ pub(super) struct Tickets<T>(BTreeMap<String, Cached<T>>);
 
 struct Cached<T> {
     ticket: T,
-    renewal: i64,
-    ends: i64,
+    renew_at: i64,
+    expires_at: i64,
 }
 
 impl<T: Clone> Tickets<T> {
@@ -20,23 +20,25 @@ impl<T: Clone> Tickets<T> {
     }
 
     /// Caches a ticket, to be renewed after 80% of its lifetime.
-    pub(super) fn insert(&mut self, host: &str, ticket: T, ends: i64, now: i64) {
+    pub(super) fn insert(&mut self, host: &str, ticket: T, expires_at: i64, now: i64) {
         if self.0.len() >= MAX_TICKETS {
             self.0.pop_first();
         }
-        self.0
-            .insert(host.to_owned(), Cached { ticket, renewal: now + (ends - now) / 5 * 4, ends });
+        self.0.insert(
+            host.to_owned(),
+            Cached { ticket, renew_at: now + (expires_at - now) / 5 * 4, expires_at },
+        );
     }
 
     /// Returns the host's ticket unless renewal is due.
     pub(super) fn fresh(&self, host: &str, now: i64) -> Option<T> {
-        self.0.get(host).filter(|cached| now < cached.renewal).map(|cached| cached.ticket.clone())
+        self.0.get(host).filter(|cached| now < cached.renew_at).map(|cached| cached.ticket.clone())
     }
 
     /// Returns the host's unexpired ticket and treats it as fresh until the next renewal attempt.
     pub(super) fn postpone_renewal(&mut self, host: &str, now: i64) -> Option<T> {
-        let cached = self.0.get_mut(host).filter(|cached| now < cached.ends)?;
-        cached.renewal = cached.ends.min(now + RENEWAL_RETRY);
+        let cached = self.0.get_mut(host).filter(|cached| now < cached.expires_at)?;
+        cached.renew_at = cached.expires_at.min(now + RENEWAL_RETRY);
         Some(cached.ticket.clone())
     }
 

@@ -32,9 +32,11 @@ impl Endpoint {
         options: &Properties,
     ) -> Result<Self, SettingsError> {
         let setting = |key: &str, option: &str| value(properties, key).or(value(options, option));
-        let encodes = flag(properties, "sasl.oauthbearer.header.urlencode")?;
+        let should_urlencode = flag(properties, "sasl.oauthbearer.header.urlencode")?;
         let required = |key: &str, option: &str| match setting(key, option) {
-            Some(text) if encodes => Ok(form_urlencoded::byte_serialize(text.as_bytes()).collect()),
+            Some(text) if should_urlencode => {
+                Ok(form_urlencoded::byte_serialize(text.as_bytes()).collect())
+            }
             Some(text) => Ok(text.to_owned()),
             None => Err(SettingsError::new(key, format!("give it, or {option} in {JAAS}"))),
         };
@@ -55,7 +57,7 @@ impl Endpoint {
 
     /// Fetches a token and its reported lifetime.
     pub(super) async fn fetch(&self) -> Result<(String, Option<Duration>), ConnectError> {
-        let failed = |reason: String, refused| {
+        let token_error = |reason: String, refused| {
             let origin = self.url.origin().ascii_serialization();
             ConnectError::Token {
                 reason: format!("{origin}{}: {reason}", self.url.path()),
@@ -63,18 +65,18 @@ impl Endpoint {
             }
         };
         let (status, body) =
-            self.post().await.map_err(|error| failed(error_chain(error), false))?;
+            self.post().await.map_err(|error| token_error(error_chain(error), false))?;
         let response: Value = serde_json::from_slice(&body).unwrap_or_default();
         if !status.is_success() {
             let is_retriable =
                 [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
             let code = response["error"].as_str().unwrap_or_default();
             let reason = format!("{status} {code:.64}").trim_end().to_owned();
-            return Err(failed(reason, !is_retriable && !status.is_server_error()));
+            return Err(token_error(reason, !is_retriable && !status.is_server_error()));
         }
         let token = response["access_token"].as_str().or(response["id_token"].as_str());
-        let token =
-            token.ok_or_else(|| failed("the response has no access_token".to_owned(), true))?;
+        let token = token
+            .ok_or_else(|| token_error("the response has no access_token".to_owned(), true))?;
         Ok((token.to_owned(), response["expires_in"].as_u64().map(Duration::from_secs)))
     }
 

@@ -143,8 +143,8 @@ fn mechanism(
     name.map_or(default, Mechanism::named).ok_or_else(|| {
         let problem = name
             .map_or_else(|| "it is missing".to_owned(), |other| format!("{other:?} is not known"));
-        let known = Mechanism::ALL.map(Mechanism::name).join(", ");
-        SettingsError::new(MECHANISM, format!("{problem}; use one of {known}"))
+        let supported = Mechanism::ALL.map(Mechanism::name).join(", ");
+        SettingsError::new(MECHANISM, format!("{problem}; use one of {supported}"))
     })
 }
 

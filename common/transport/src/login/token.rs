@@ -65,8 +65,10 @@ impl Tokens {
         }
         match endpoint.fetch().await {
             Ok((token, reported)) => {
-                let life = time_left(&token).or(reported).unwrap_or(LIFETIMES.0).min(LIFETIMES.1);
-                let (refresh_at, expires_at) = (now + life.mul_f64(REFRESH_FRACTION), now + life);
+                let lifetime =
+                    time_left(&token).or(reported).unwrap_or(LIFETIMES.0).min(LIFETIMES.1);
+                let (refresh_at, expires_at) =
+                    (now + lifetime.mul_f64(REFRESH_FRACTION), now + lifetime);
                 Ok(cached.insert(Cached { token, refresh_at, expires_at }).token.clone())
             }
             Err(error) => {

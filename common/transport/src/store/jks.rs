@@ -24,7 +24,7 @@ pub(super) fn read(bytes: &[u8], passwords: Passwords<'_>) -> Result<Contents, S
     let mut reader = Reader(list);
     let entries = reader.entries();
     let (mut contents, key) = entries.ok_or_else(|| malformed(list.len() - reader.0.len()))?;
-    if let Some(key) = key.filter(|_| passwords.wants_key) {
+    if let Some(key) = key.filter(|_| passwords.needs_key) {
         let key = passwords.key.or(passwords.store).and_then(|password| decrypt(key, password));
         contents.key = Some(PrivateKeyDer::Pkcs8(key.ok_or(StoreError::KeyPassword)?.into()));
     }
@@ -89,11 +89,11 @@ fn decrypt(entry: &[u8], password: &str) -> Option<Vec<u8>> {
     let (_, info) = parse_der(entry).ok()?;
     let stored = info.as_sequence().ok()?.get(1)?.as_slice().ok()?;
     let (salt, rest) = stored.split_first_chunk::<SHA1_OUTPUT_LEN>()?;
-    let (encrypted, check) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
+    let (encrypted, checksum) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
     let digests = std::iter::successors(Some(salt.to_vec()), |last| Some(sha1(password, &[last])));
     let key: Vec<u8> =
         encrypted.iter().zip(digests.skip(1).flatten()).map(|(a, b)| a ^ b).collect();
-    (sha1(password, &[&key]) == check).then_some(key)
+    (sha1(password, &[&key]) == checksum).then_some(key)
 }
 
 fn sha1(password: &str, parts: &[&[u8]]) -> Vec<u8> {

@@ -43,7 +43,7 @@ struct Passwords<'a> {
     store: Option<&'a str>,
     key: Option<&'a str>,
     /// Keys are left encrypted in a trust store.
-    wants_key: bool,
+    needs_key: bool,
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -71,22 +71,23 @@ pub(crate) fn local_key(
     };
     let store = value(properties, "ssl.keystore.password");
     let passwords =
-        Passwords { store, key: value(properties, "ssl.key.password"), wants_key: true };
+        Passwords { store, key: value(properties, "ssl.key.password"), needs_key: true };
     let mut contents = open(&source, passwords)?;
     if let Some(chain) = &chain {
-        contents.chain = open(chain, Passwords { wants_key: false, ..passwords })?.chain;
+        contents.chain = open(chain, Passwords { needs_key: false, ..passwords })?.chain;
     }
     let key = contents.key.ok_or_else(|| source.error("it holds no private key"))?;
     if contents.chain.is_empty() {
         return Err(chain.unwrap_or(source).error("there is no certificate for the key"));
     }
-    let kinds = "its key is not RSA of 2048 to 4096 bits, EC of P-256 or P-384, or Ed25519";
-    let key = any_supported_type(&key).map_err(|_| source.error(kinds))?;
-    let belongs = |first: &CertificateDer<'_>| {
+    let unsupported_key =
+        "its key is not RSA of 2048 to 4096 bits, EC of P-256 or P-384, or Ed25519";
+    let key = any_supported_type(&key).map_err(|_| source.error(unsupported_key))?;
+    let matches_key = |first: &CertificateDer<'_>| {
         let parsed = x509_parser::parse_x509_certificate(first).ok().zip(key.public_key());
         parsed.is_some_and(|((_, first), public)| first.public_key().raw == public.as_ref())
     };
-    if !contents.chain.first().is_some_and(belongs) {
+    if !contents.chain.first().is_some_and(matches_key) {
         return Err(source.error("the key does not belong to the first certificate"));
     }
     Ok(Some(Arc::new(CertifiedKey::new(contents.chain, key))))
@@ -101,7 +102,7 @@ pub(crate) fn trusted(
         return Ok(None);
     };
     let store = value(properties, "ssl.truststore.password");
-    let contents = open(&source, Passwords { store, key: None, wants_key: false })?;
+    let contents = open(&source, Passwords { store, key: None, needs_key: false })?;
     Ok(Some((source, contents.trusted)))
 }
 

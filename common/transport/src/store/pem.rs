@@ -28,7 +28,7 @@ pub(super) fn read(text: &str, passwords: Passwords<'_>) -> Result<Contents, Sto
                 contents.chain.push(der()?.into());
                 continue;
             }
-            _ if !passwords.wants_key || contents.key.is_some() => continue,
+            _ if !passwords.needs_key || contents.key.is_some() => continue,
             "PRIVATE KEY" => PrivateKeyDer::Pkcs8(der()?.into()),
             "RSA PRIVATE KEY" => PrivateKeyDer::Pkcs1(der()?.into()),
             "EC PRIVATE KEY" => PrivateKeyDer::Sec1(der()?.into()),

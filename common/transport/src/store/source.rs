@@ -23,10 +23,10 @@ impl<'a> Source<'a> {
         files: &[&'static str],
     ) -> Result<Option<Self>, SettingsError> {
         let keys = files.iter().copied().chain([inline]);
-        let mut given = keys.filter_map(|key| {
+        let mut configured = keys.filter_map(|key| {
             Some(Self { key, value: value(properties, key)?, is_file: key != inline })
         });
-        match (given.next(), given.next()) {
+        match (configured.next(), configured.next()) {
             (Some(first), Some(second)) => {
                 Err(SettingsError::new(first.key, format!("give either it or {}", second.key)))
             }

@@ -41,8 +41,9 @@ pub(super) fn choose<S: ConfigSide>(
         enabled.push("TLSv1.2");
         enabled.extend((value(properties, "ssl.protocol") != Some("TLSv1.2")).then_some("TLSv1.3"));
     }
-    let known = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)].into_iter();
-    let versions: Vec<_> = known.filter(|(name, _)| enabled.contains(name)).map(|v| v.1).collect();
+    let supported = [("TLSv1.3", &TLS13), ("TLSv1.2", &TLS12)].into_iter();
+    let versions: Vec<_> =
+        supported.filter(|(name, _)| enabled.contains(name)).map(|v| v.1).collect();
     if versions.is_empty() {
         return Err(SettingsError::new(PROTOCOLS, "it names neither TLSv1.2 nor TLSv1.3"));
     }
@@ -53,8 +54,11 @@ pub(super) fn choose<S: ConfigSide>(
     let versions: Vec<_> = versions.filter(has_suite).collect();
     let provider = Arc::new(CryptoProvider { cipher_suites, ..default_provider() });
     builder(provider).with_protocol_versions(&versions).map_err(|_| {
-        let all = preferred().map(|suite| java_name(&suite)).join(", ");
-        SettingsError::new(SUITES, format!("it names none for the enabled protocols among {all}"))
+        let suite_names = preferred().map(|suite| java_name(&suite)).join(", ");
+        SettingsError::new(
+            SUITES,
+            format!("it names none for the enabled protocols among {suite_names}"),
+        )
     })
 }
 
@@ -62,6 +66,6 @@ fn suites(names: &[&str]) -> Vec<SupportedCipherSuite> {
     if names.is_empty() {
         return preferred().to_vec();
     }
-    let named = |name: &&str| preferred().into_iter().find(|suite| java_name(suite) == *name);
-    names.iter().filter_map(named).collect()
+    let find_suite = |name: &&str| preferred().into_iter().find(|suite| java_name(suite) == *name);
+    names.iter().filter_map(find_suite).collect()
 }

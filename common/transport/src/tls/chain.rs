@@ -41,9 +41,10 @@ pub(super) fn is_valid(
         intermediates: intermediates.filter(is_ca).filter(is_usable).collect(),
     };
     let usage = peer.key_usage();
-    let signs = usage.is_ok_and(|usage| usage.is_none_or(|usage| usage.value.digital_signature()));
+    let allows_signing =
+        usage.is_ok_and(|usage| usage.is_none_or(|usage| usage.value.digital_signature()));
     let mut budget = MAX_SIGNATURES;
-    signs && is_usable(peer) && issuers.complete(&[peer], &mut budget)
+    allows_signing && is_usable(peer) && issuers.reaches_anchor(&[peer], &mut budget)
 }
 
 struct Issuers<'a> {
@@ -54,20 +55,22 @@ struct Issuers<'a> {
 impl<'a> Issuers<'a> {
     /// Returns whether `path`, which starts at the peer, can be extended to an anchor. Signatures are
     /// checked from the anchor down, so an untrusted key is never used.
-    fn complete(&self, path: &[&X509Certificate<'a>], budget: &mut usize) -> bool {
-        let signs = |issuer| path.last().is_some_and(|last| is_signed_by(last, issuer));
-        self.anchors.iter().any(|anchor| extends(anchor, path, budget) && signs(anchor))
+    fn reaches_anchor(&self, path: &[&X509Certificate<'a>], budget: &mut usize) -> bool {
+        let has_signed = |issuer| path.last().is_some_and(|last| is_signed_by(last, issuer));
+        self.anchors
+            .iter()
+            .any(|anchor| can_extend_path(anchor, path, budget) && has_signed(anchor))
             || self.intermediates.iter().any(|next| {
                 !path.contains(&next)
-                    && extends(next, path, budget)
-                    && self.complete(&[path, &[next]].concat(), budget)
-                    && signs(next)
+                    && can_extend_path(next, path, budget)
+                    && self.reaches_anchor(&[path, &[next]].concat(), budget)
+                    && has_signed(next)
             })
     }
 }
 
 /// Returns whether the last certificate of `path` names `issuer`, which permits all of them.
-fn extends(
+fn can_extend_path(
     issuer: &X509Certificate<'_>,
     path: &[&X509Certificate<'_>],
     budget: &mut usize,

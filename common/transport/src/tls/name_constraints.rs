@@ -41,8 +41,9 @@ pub(super) fn permit_names(issuer: &X509Certificate<'_>, names: &[GeneralName<'_
                 bases.map(|base| is_within(name, base)).collect()
             };
             !matches!(name, GeneralName::Invalid(..))
-                && matches(permitted).is_some_and(|all| all.is_empty() || all.contains(&true))
-                && matches(excluded).is_some_and(|all| !all.contains(&true))
+                && matches(permitted)
+                    .is_some_and(|results| results.is_empty() || results.contains(&true))
+                && matches(excluded).is_some_and(|results| !results.contains(&true))
         })
 }
 
@@ -93,8 +94,8 @@ fn canonical(name: &X509Name<'_>) -> Option<Vec<Vec<(String, String)>>> {
         let mut attributes = Vec::new();
         for attribute in part.iter() {
             let text = subject::text(attribute.attr_value())?.to_lowercase();
-            let message: Vec<_> = text.split_whitespace().collect();
-            attributes.push((attribute.attr_type().to_id_string(), message.join(" ")));
+            let words: Vec<_> = text.split_whitespace().collect();
+            attributes.push((attribute.attr_type().to_id_string(), words.join(" ")));
         }
         attributes.sort();
         Some(attributes)

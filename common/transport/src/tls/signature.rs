@@ -40,8 +40,9 @@ pub(super) fn is_signed_by(
     if is_declared(&alg_id::ECDSA_SHA512) {
         return verify_ecdsa_sha512(issuer, message, signature).is_ok();
     }
-    let candidates = ALGORITHMS.all.iter().filter(|one| is_declared(&one.signature_alg_id()));
-    verifies(candidates, issuer, message, signature)
+    let candidates =
+        ALGORITHMS.all.iter().filter(|algorithm| is_declared(&algorithm.signature_alg_id()));
+    verify_with_any(candidates, issuer, message, signature)
 }
 
 pub(super) fn verify_tls12(
@@ -50,9 +51,10 @@ pub(super) fn verify_tls12(
     signed: &DigitallySignedStruct,
 ) -> Result<HandshakeSignatureValid, Error> {
     let schemes = ALGORITHMS.mapping.iter();
-    let candidates =
-        schemes.filter(|(scheme, _)| *scheme == signed.scheme).flat_map(|(_, all)| *all);
-    if verifies(candidates, &parse(certificate)?, message, signed.signature()) {
+    let candidates = schemes
+        .filter(|(scheme, _)| *scheme == signed.scheme)
+        .flat_map(|(_, algorithms)| *algorithms);
+    if verify_with_any(candidates, &parse(certificate)?, message, signed.signature()) {
         Ok(HandshakeSignatureValid::assertion())
     } else {
         Err(CertificateError::BadSignature.into())
@@ -69,7 +71,7 @@ pub(super) fn verify_tls13(
     verify_tls13_signature_with_raw_key(message, &key, signed, &ALGORITHMS)
 }
 
-fn verifies<'a>(
+fn verify_with_any<'a>(
     candidates: impl Iterator<Item = &'a Algorithm>,
     signer: &X509Certificate<'_>,
     message: &[u8],

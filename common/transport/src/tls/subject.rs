@@ -66,7 +66,8 @@ pub(super) fn matches_host(certificate: &X509Certificate<'_>, host: &ServerName<
 
 fn attribute(attribute: &AttributeTypeAndValue<'_>) -> Option<String> {
     let oid = attribute.attr_type().to_id_string();
-    let keyword = KEYWORDS.iter().find(|(known, _)| *known == oid).map(|(_, keyword)| *keyword);
+    let keyword =
+        KEYWORDS.iter().find(|(keyword_oid, _)| *keyword_oid == oid).map(|(_, keyword)| *keyword);
     let value = match keyword.and(text(attribute.attr_value())) {
         Some(text) => escaped(&text),
         None => {

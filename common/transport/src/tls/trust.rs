@@ -110,17 +110,17 @@ impl Trust {
         let names = [GeneralName::DNSName(host)];
         let permits =
             |der: &[u8]| parse(der).is_ok_and(|ca| name_constraints::permit_names(&ca, &names));
-        let (mut sent, mut trusted) = (intermediates.to_vec(), self.certificates.clone());
-        sent.retain(|der| permits(der.as_ref()));
+        let (mut presented, mut trusted) = (intermediates.to_vec(), self.certificates.clone());
+        presented.retain(|der| permits(der.as_ref()));
         trusted.retain(|der| permits(der.as_ref()));
-        (sent.len() == intermediates.len() && trusted.len() == self.certificates.len())
+        (presented.len() == intermediates.len() && trusted.len() == self.certificates.len())
             || self.contains(certificate)
             || parse(certificate)
-                .is_ok_and(|peer| chain::is_valid(&peer, &sent, &trusted, Role::Server, now))
+                .is_ok_and(|peer| chain::is_valid(&peer, &presented, &trusted, Role::Server, now))
     }
 
     fn contains(&self, certificate: &CertificateDer<'_>) -> bool {
-        self.certificates.iter().any(|held| held.as_ref() == certificate.as_ref())
+        self.certificates.iter().any(|trusted| trusted.as_ref() == certificate.as_ref())
     }
 }
 

@@ -17,8 +17,8 @@ pub(super) fn routed_host(configuration: &Value) -> Option<String> {
         return host_pattern(template).filter(|pattern| pattern.contains(ID));
     }
     let brokers = configuration["brokers"].as_array()?.iter();
-    let hosts =
-        brokers.map(|one| Some((one["broker"].as_i64()?.to_string(), one["host"].as_str()?)));
+    let hosts = brokers
+        .map(|broker| Some((broker["broker"].as_i64()?.to_string(), broker["host"].as_str()?)));
     let hosts: Vec<_> = hosts.collect::<Option<_>>()?;
     let (id, host) = hosts.first()?;
     let mut patterns = host

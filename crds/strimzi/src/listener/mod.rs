@@ -40,17 +40,18 @@ fn is_anonymous_plaintext(listener: &Fields<'_>) -> bool {
 
 /// Translates the listeners at `place` of the Kafka named `cluster`.
 pub(crate) fn translate(
-    all: Vec<Fields<'_>>,
+    originals: Vec<Fields<'_>>,
     cluster: &str,
     mode: SecurityMode,
     location: &Location<'_>,
 ) -> Listeners {
-    let mut ports: Vec<_> = all.iter().filter_map(|one| one.peek("port").as_i64()).collect();
+    let mut ports: Vec<_> =
+        originals.iter().filter_map(|original| original.peek("port").as_i64()).collect();
     ports.extend(RESERVED_PORTS);
-    let is_restricted = all.iter().any(has_peers);
+    let is_restricted = originals.iter().any(has_peers);
     let mut listeners = Listeners::default();
     let mut unrestricted = Vec::new();
-    for (index, mut listener) in all.into_iter().enumerate() {
+    for (index, mut listener) in originals.into_iter().enumerate() {
         listener.require(&["name", "port", "type", "tls"]);
         if mode != SecurityMode::Required && is_open(&listener) {
             listener.string("name");

@@ -26,13 +26,13 @@ impl Claim {
     const NONE: Self =
         Self { owner: None, generation: i32::MIN, last_claimant: None, is_contested: false };
 
-    fn add(&mut self, rank: usize, generation: i32, subscribes: bool) {
+    fn add(&mut self, rank: usize, generation: i32, is_subscribed: bool) {
         if self.last_claimant == Some(rank) {
             return;
         }
         self.is_contested |= self.last_claimant.is_some();
         self.last_claimant = Some(rank);
-        if !subscribes {
+        if !is_subscribed {
             return;
         }
         match generation.cmp(&self.generation) {
@@ -44,8 +44,9 @@ impl Claim {
 
     /// Returns whether the member can take the partition without another revoking it first.
     pub(super) fn allows(&self, rank: usize) -> bool {
-        let has_no_other = !self.is_contested && self.last_claimant.is_none_or(|one| one == rank);
-        has_no_other || self.owner == Some(rank)
+        let is_uncontested =
+            !self.is_contested && self.last_claimant.is_none_or(|claimant| claimant == rank);
+        is_uncontested || self.owner == Some(rank)
     }
 }
 
@@ -89,8 +90,8 @@ impl Group {
                 // The topic may have been recreated with fewer partitions.
                 let number = usize::try_from(owned.partition).unwrap_or(usize::MAX);
                 if number < range.len() {
-                    let subscribes = subscribers.binary_search(&rank).is_ok();
-                    claims[range.start + number].add(rank, subscription.generation, subscribes);
+                    let is_subscribed = subscribers.binary_search(&rank).is_ok();
+                    claims[range.start + number].add(rank, subscription.generation, is_subscribed);
                 }
             }
         }
@@ -99,13 +100,13 @@ impl Group {
 
     /// Returns the pools of subscribed topics, most constrained (fewest subscribers) first.
     pub(super) fn pools(&self) -> Vec<Pool> {
-        let mut found: HashMap<&[usize], usize> = HashMap::new();
+        let mut pool_indexes: HashMap<&[usize], usize> = HashMap::new();
         let mut pools: Vec<Pool> = Vec::new();
         for (range, subscribers) in &self.topics {
             if subscribers.is_empty() {
                 continue;
             }
-            let at = *found.entry(subscribers).or_insert_with(|| {
+            let at = *pool_indexes.entry(subscribers).or_insert_with(|| {
                 pools.push(Pool::new(subscribers));
                 pools.len() - 1
             });

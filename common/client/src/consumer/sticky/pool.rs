@@ -64,11 +64,11 @@ impl Pool {
 
     /// Moves partitions until loads differ by at most one. Returns `None` if nothing moved.
     pub(super) fn rebalance(&mut self, loads: &mut Loads, keeps_owned: bool) -> Option<()> {
-        let fixed = |index: usize| if keeps_owned { self.owned[index].len() } else { 0 };
+        let min_share = |index: usize| if keeps_owned { self.owned[index].len() } else { 0 };
         let ranks = self.members.iter().enumerate();
         // On a tie, the last member gives first.
         let mut overloaded: BinaryHeap<(usize, usize)> = ranks
-            .filter(|(index, _)| self.shares[*index] > fixed(*index))
+            .filter(|(index, _)| self.shares[*index] > min_share(*index))
             .map(|(index, rank)| (loads.counts[*rank], index))
             .collect();
         let mut underloaded = self.by_load(loads);
@@ -83,7 +83,7 @@ impl Pool {
             self.shares[target] += 1;
             loads.counts[self.members[source]] = max_load - 1;
             loads.counts[self.members[target]] = min_load + 1;
-            if self.shares[source] > fixed(source) {
+            if self.shares[source] > min_share(source) {
                 overloaded.push((max_load - 1, source));
             }
             underloaded.push(Reverse((min_load + 1, target)));
@@ -95,22 +95,22 @@ impl Pool {
 
     /// Calls `assign` for each partition with its new owner's rank.
     pub(super) fn for_each_assignment(mut self, mut assign: impl FnMut(usize, usize)) {
-        let mut missing = VecDeque::new();
+        let mut deficits = VecDeque::new();
         for (index, owned) in self.owned.iter_mut().enumerate() {
             let (rank, share) = (self.members[index], self.shares[index]);
             self.unowned.extend(owned.drain(share.min(owned.len())..));
             owned.iter().for_each(|partition| assign(rank, *partition));
             if share > owned.len() {
-                missing.push_back((rank, share - owned.len()));
+                deficits.push_back((rank, share - owned.len()));
             }
         }
         self.unowned.sort_unstable();
         // Round-robin, so that each member gets partitions of all topics.
         for partition in self.unowned {
-            let Some((rank, count)) = missing.pop_front() else { return };
+            let Some((rank, count)) = deficits.pop_front() else { return };
             assign(rank, partition);
             if count > 1 {
-                missing.push_back((rank, count - 1));
+                deficits.push_back((rank, count - 1));
             }
         }
     }

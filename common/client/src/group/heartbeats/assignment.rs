@@ -38,12 +38,12 @@ pub(super) struct HeartbeatFields<K = Uuid> {
     pub(super) is_full: bool,
 }
 
-fn intersection<K: Ord + Clone>(one: &Assignment<K>, other: &Assignment<K>) -> Assignment<K> {
-    let both = one.iter().filter_map(|(topic, partitions)| {
-        let common: BTreeSet<i32> = partitions & other.get(topic)?;
+fn intersection<K: Ord + Clone>(left: &Assignment<K>, right: &Assignment<K>) -> Assignment<K> {
+    let entries = left.iter().filter_map(|(topic, partitions)| {
+        let common: BTreeSet<i32> = partitions & right.get(topic)?;
         (!common.is_empty()).then_some((topic.clone(), common))
     });
-    both.collect()
+    entries.collect()
 }
 
 /// Assignment state for the duration of one membership.
@@ -63,14 +63,16 @@ pub(super) struct Member<K = Uuid> {
     /// Consecutive responses without a change.
     unchanged: u32,
     /// Time of the last response with a change.
-    changed: Option<Instant>,
+    last_change: Option<Instant>,
 }
 
 impl<K: Ord + Clone> Member<K> {
     /// Returns the next step. `is_incremental` is whether the caller rebalances incrementally.
     pub(super) fn step(&self, topics: &[Str], is_incremental: bool, now: Instant) -> Step {
-        let Some((known_topics, known_owned)) = &self.reported else { return Step::SendHeartbeat };
-        if known_topics != topics || *known_owned != self.owned {
+        let Some((reported_topics, reported_owned)) = &self.reported else {
+            return Step::SendHeartbeat;
+        };
+        if reported_topics != topics || *reported_owned != self.owned {
             return Step::SendHeartbeat;
         }
         match &self.delivered {
@@ -83,7 +85,7 @@ impl<K: Ord + Clone> Member<K> {
             Some(_) => Step::Revoke,
             // Others may have to give up partitions first, or the coordinator has not assigned yet.
             None if self.target.is_empty()
-                && self.changed.is_some_and(|changed| now < changed + IDLE_AFTER) =>
+                && self.last_change.is_some_and(|last_change| now < last_change + IDLE_AFTER) =>
             {
                 Step::Wait
             }
@@ -93,13 +95,13 @@ impl<K: Ord + Clone> Member<K> {
 
     /// Returns the fields of the next heartbeat.
     pub(super) fn report(&self, topics: &[Str]) -> HeartbeatFields<K> {
-        let (known_topics, known_owned) = match &self.reported {
+        let (reported_topics, reported_owned) = match &self.reported {
             Some((topics, owned)) => (Some(topics.as_slice()), Some(owned)),
             None => (None, None),
         };
         HeartbeatFields {
-            topics: (known_topics != Some(topics)).then(|| topics.to_vec()),
-            owned: (known_owned != Some(&self.owned)).then(|| self.owned.clone()),
+            topics: (reported_topics != Some(topics)).then(|| topics.to_vec()),
+            owned: (reported_owned != Some(&self.owned)).then(|| self.owned.clone()),
             is_full: self.reported.is_none(),
         }
     }
@@ -115,7 +117,7 @@ impl<K: Ord + Clone> Member<K> {
         let target = target.unwrap_or_else(|| self.target.clone());
         let is_changed = reported != self.reported || target != self.target;
         self.unchanged = if is_changed { 0 } else { self.unchanged.saturating_add(1) };
-        self.changed = if is_changed { Some(now) } else { self.changed };
+        self.last_change = if is_changed { Some(now) } else { self.last_change };
         (self.reported, self.target) = (reported, target);
     }
 

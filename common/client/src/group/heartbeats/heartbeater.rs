@@ -122,9 +122,10 @@ impl<'a> Heartbeater<'a> {
     /// lost join response or an unnoticed departure. Only the holder can release it.
     async fn end_as_static(&self, error: ClientError) -> Option<End> {
         let result = send_leave(self.shared, self.member_id.clone(), STATIC_LEAVE_EPOCH).await;
-        let is_other = result.is_err_and(|e| e.code() == Some(ErrorCode::FENCED_INSTANCE_ID));
+        let is_held_by_other =
+            result.is_err_and(|e| e.code() == Some(ErrorCode::FENCED_INSTANCE_ID));
         let session = Duration::from_millis(self.shared.config.session_timeout_ms.into());
-        match is_other {
+        match is_held_by_other {
             // Another member took the id while this one was out of the group.
             true if self.is_returning => {
                 Some(End::Lost(LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID)))
@@ -156,16 +157,16 @@ impl<'a> Heartbeater<'a> {
         consumer: &dyn AssignedConsumer,
     ) -> ConsumerGroupHeartbeatRequest {
         let config = &self.shared.config;
-        let full = report.is_full;
+        let is_full = report.is_full;
         let millis = i32::try_from(config.rebalance_timeout_ms).unwrap_or(i32::MAX);
         ConsumerGroupHeartbeatRequest {
             group_id: Str::copy(&config.group_id),
             member_id: self.member_id.clone(),
             member_epoch: self.epoch,
             instance_id: config.group_instance_id.as_deref().map(Str::copy),
-            rebalance_timeout_ms: if full { millis } else { -1 },
+            rebalance_timeout_ms: if is_full { millis } else { -1 },
             subscribed_topic_names: report.topics,
-            server_assignor: full.then(|| consumer.assignor()),
+            server_assignor: is_full.then(|| consumer.assignor()),
             topic_partitions: report.owned.map(partitions),
             ..Default::default()
         }
@@ -246,7 +247,7 @@ pub(super) async fn leave(shared: &Shared) {
         return;
     }
     let is_static = shared.config.group_instance_id.is_some();
-    let is_returning = is_static && !shared.permanently.load(Ordering::Relaxed);
+    let is_returning = is_static && !shared.is_leaving_permanently.load(Ordering::Relaxed);
     let epoch = if is_returning { STATIC_LEAVE_EPOCH } else { LEAVE_EPOCH };
     if let Err(error) = send_leave(shared, identity.member_id, epoch).await {
         tracing::debug!(group = shared.config.group_id, %error, "leaving");

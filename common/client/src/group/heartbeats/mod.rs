@@ -127,15 +127,15 @@ async fn run_membership(
 ) -> End {
     let mut member = Member::default();
     let mut heartbeater = Heartbeater::new(shared, member_id, is_returning);
-    let mut next = Instant::now();
+    let mut next_heartbeat = Instant::now();
     let mut revocation: Option<BoxFuture<'_, ()>> = None;
     let mut names = Names::new();
     let mut requested_at: Option<Instant> = None;
     // Some of the topics have no known name yet.
-    let mut unnamed = false;
+    let mut has_unresolved_topics = false;
     loop {
         let topics = consumer.topics();
-        let is_due = next <= Instant::now();
+        let is_due = next_heartbeat <= Instant::now();
         match member.step(&topics, consumer.is_incremental(), std::time::Instant::now()) {
             step if is_due || step == Step::SendHeartbeat && !heartbeater.has_failed() => {
                 let result = tokio::select! {
@@ -151,29 +151,31 @@ async fn run_membership(
                     requested_at = Some(Instant::now());
                     tokio::spawn(session::discover(Arc::clone(shared), SESSION_TIMEOUT));
                 }
-                next = Instant::now() + heartbeater.next_delay(&member);
-                unnamed = false;
+                next_heartbeat = Instant::now() + heartbeater.next_delay(&member);
+                has_unresolved_topics = false;
                 continue;
             }
             Step::Revoke if revocation.is_none() => {
                 let retained = with_names(member.revoke_except(consumer.is_incremental()), &names);
                 revocation = Some(consumer.revoke_except(retained));
             }
-            Step::Deliver if !unnamed => {
+            Step::Deliver if !has_unresolved_topics => {
                 let names_of = names_of(shared, member.target(), &topics);
-                let found = tokio::select! {
+                let resolved = tokio::select! {
                     () = shared.stop.cancelled() => return End::Stopped,
                     // The lookup must not block heartbeats.
-                    found = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, names_of) => found.ok().flatten(),
+                    result = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, names_of) => {
+                        result.ok().flatten()
+                    }
                 };
-                match found {
-                    Some(found) => {
-                        names = found;
+                match resolved {
+                    Some(resolved) => {
+                        names = resolved;
                         consumer.assign_partitions(with_names(member.deliver(), &names));
                     }
                     None => {
-                        unnamed = true;
-                        next = next.min(Instant::now() + NAME_LOOKUP_BACKOFF);
+                        has_unresolved_topics = true;
+                        next_heartbeat = next_heartbeat.min(Instant::now() + NAME_LOOKUP_BACKOFF);
                     }
                 }
                 continue;
@@ -187,7 +189,7 @@ async fn run_membership(
                 revocation = None;
                 member.complete_revocation();
             }
-            () = tokio::time::sleep_until(next) => {}
+            () = tokio::time::sleep_until(next_heartbeat) => {}
         }
     }
 }
@@ -199,8 +201,8 @@ async fn names_of(shared: &Shared, assignment: &Assignment, topics: &[Str]) -> O
     let client = &shared.coordinator.client;
     let find = || {
         let snapshot = client.snapshot();
-        let known = snapshot.topics.values().map(|topic| (topic.id, topic.name.clone()));
-        let names: Names = known.filter(|(id, _)| assignment.contains_key(id)).collect();
+        let cached = snapshot.topics.values().map(|topic| (topic.id, topic.name.clone()));
+        let names: Names = cached.filter(|(id, _)| assignment.contains_key(id)).collect();
         (names.len() == assignment.len()).then_some(names)
     };
     if let Some(names) = find() {

@@ -63,9 +63,9 @@ pub(in crate::producer) struct Transaction {
     failure: Option<TransactionError>,
     /// Partitions that the coordinator knows to be in the transaction.
     added: HashSet<TopicPartition>,
-    known: Registration,
+    registration: Registration,
     /// Whether the epoch must be bumped because earlier requests may still be in flight.
-    stale: bool,
+    needs_epoch_bump: bool,
 }
 
 impl Transaction {
@@ -77,8 +77,8 @@ impl Transaction {
             state: State::New,
             failure: None,
             added: HashSet::new(),
-            known: Registration::No,
-            stale: false,
+            registration: Registration::No,
+            needs_epoch_bump: false,
         }
     }
 
@@ -99,7 +99,7 @@ impl Transaction {
     /// Sets the initial identity or a bumped epoch.
     pub(super) fn set_producer_id(&mut self, identity: ProducerIdAndEpoch, protocol: Protocol) {
         (self.identity, self.protocol) = (Some(identity), protocol);
-        (self.state, self.stale) = (State::Ready, false);
+        (self.state, self.needs_epoch_bump) = (State::Ready, false);
     }
 
     /// Begins a transaction with the cluster's current protocol.
@@ -116,7 +116,7 @@ impl Transaction {
         if self.state != State::Ready {
             return Err(self.out_of_order(call));
         }
-        if self.stale || protocol != self.protocol {
+        if self.needs_epoch_bump || protocol != self.protocol {
             return Ok(self.identity);
         }
         self.state = State::Open;
@@ -142,7 +142,7 @@ impl Transaction {
 
     /// Records that an add request is being sent.
     pub(super) fn on_add_sent(&mut self) {
-        self.known = self.known.max(Registration::Maybe);
+        self.registration = self.registration.max(Registration::Maybe);
     }
 
     pub(super) fn added(&mut self, partition: TopicPartition) {
@@ -152,7 +152,7 @@ impl Transaction {
 
     /// Records that the coordinator knows of the transaction, or will through a request.
     pub(in crate::producer) fn set_begun(&mut self) {
-        self.known = Registration::Yes;
+        self.registration = Registration::Yes;
     }
 
     /// Returns whether the transaction has stopped sending records.
@@ -173,11 +173,11 @@ impl Transaction {
     /// Records a failure. Only a fatal error replaces an earlier one.
     pub(in crate::producer) fn fail(&mut self, error: TransactionError) {
         let is_open = matches!(self.state, State::Open | State::Ending { commit: true });
-        let counts = match &self.failure {
+        let should_record = match &self.failure {
             Some(earlier) => error.is_fatal() && !earlier.is_fatal(),
             None => error.is_fatal() || (error.is_abortable() && is_open),
         };
-        if counts {
+        if should_record {
             tracing::warn!(transactional_id = self.transactional_id, %error, "transaction failed");
             self.failure = Some(error);
         }
@@ -210,21 +210,21 @@ impl Transaction {
         match &self.failure {
             Some(failure) if self.state == (State::Ending { commit: true }) => Err(failure.clone()),
             _ => {
-                let in_doubt = self.known == Registration::Maybe;
-                let known = self.identity.filter(|_| self.known != Registration::No);
-                Ok(known.map(|identity| PendingEnd { identity, in_doubt }))
+                let in_doubt = self.registration == Registration::Maybe;
+                let registered = self.identity.filter(|_| self.registration != Registration::No);
+                Ok(registered.map(|identity| PendingEnd { identity, in_doubt }))
             }
         }
     }
 
     /// Completes the transaction. `identity` is the next one's, if the coordinator returned it.
-    pub(super) fn ended(&mut self, identity: Option<ProducerIdAndEpoch>) {
-        let aborted = self.state == (State::Ending { commit: false });
-        self.stale = aborted && self.protocol == Protocol::V1;
+    pub(super) fn complete(&mut self, identity: Option<ProducerIdAndEpoch>) {
+        let is_aborted = self.state == (State::Ending { commit: false });
+        self.needs_epoch_bump = is_aborted && self.protocol == Protocol::V1;
         self.identity = identity.or(self.identity);
         self.state = State::Ready;
         self.failure = None;
-        self.known = Registration::No;
+        self.registration = Registration::No;
         self.added.clear();
     }
 

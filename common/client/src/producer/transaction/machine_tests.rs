@@ -54,7 +54,7 @@ fn unconfirmed_end_can_only_be_retried() {
         assert!(transaction.start_end("other", !commit).is_err());
         transaction.start_end("end", commit).unwrap();
         assert_eq!(transaction.pending_end().unwrap(), KNOWN);
-        transaction.ended(Some(RAISED));
+        transaction.complete(Some(RAISED));
         assert!(transaction.begin("begin", Protocol::V2).unwrap().is_none());
         assert_eq!(transaction.identity(), Some(RAISED));
     }
@@ -104,7 +104,7 @@ fn failed_record_requires_abort() {
     assert!(transaction.start_end("commit", true).unwrap_err().is_abortable());
     transaction.start_end("abort", false).unwrap();
     assert_eq!(transaction.pending_end().unwrap(), KNOWN);
-    transaction.ended(Some(RAISED));
+    transaction.complete(Some(RAISED));
     assert!(transaction.begin("begin", Protocol::V2).unwrap().is_none());
     assert!(transaction.check_open("send").is_ok());
 }
@@ -145,11 +145,11 @@ fn v1_adds_partitions_and_bumps_epoch_after_abort() {
     transaction.added(partition.clone());
     assert!(!transaction.must_add(&partition));
     transaction.start_end("commit", true).unwrap();
-    transaction.ended(None);
+    transaction.complete(None);
     assert!(transaction.begin("begin", Protocol::V1).unwrap().is_none());
     assert!(transaction.must_add(&partition), "in each transaction");
     transaction.start_end("abort", false).unwrap();
-    transaction.ended(None);
+    transaction.complete(None);
     assert_eq!(transaction.begin("begin", Protocol::V1).unwrap(), Some(FIRST));
     transaction.set_producer_id(RAISED, Protocol::V1);
     assert!(transaction.begin("begin", Protocol::V1).unwrap().is_none());

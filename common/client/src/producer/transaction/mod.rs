@@ -33,9 +33,9 @@ pub use error::{TransactionCause, TransactionError};
 pub(super) use machine::{Protocol, Transaction};
 
 /// Highest version of AddPartitionsToTxn that is for producers; later ones are for brokers.
-const ADD_PARTITIONS_BY_PRODUCER: i16 = 3;
+const LAST_CLIENT_ADD_PARTITIONS_VERSION: i16 = 3;
 /// Highest version of EndTxn that does not raise the producer's epoch.
-const END_WITHOUT_NEW_EPOCH: i16 = 4;
+const LAST_V1_END_TXN_VERSION: i16 = 4;
 
 /// Configuration of a transactional producer.
 #[derive(Debug, Clone)]
@@ -122,11 +122,11 @@ impl TransactionalProducer {
         let _guard = self.context.request_lock.lock().await;
         loop {
             let protocol = self.context.protocol(self.shared(), call).await?;
-            let Some(earlier) = self.with(|transaction| transaction.begin(call, protocol))? else {
+            let Some(previous) = self.with(|transaction| transaction.begin(call, protocol))? else {
                 return Ok(());
             };
             let identity =
-                self.context.init_producer_id(self.shared(), call, Some(earlier)).await?;
+                self.context.init_producer_id(self.shared(), call, Some(previous)).await?;
             self.with(|transaction| transaction.set_producer_id(identity, protocol));
         }
     }
@@ -203,10 +203,10 @@ impl TransactionalProducer {
         // Failures are recorded in the transaction state.
         let _ = self.producer.flush().await;
         let identity = match self.with(|transaction| transaction.pending_end())? {
-            Some(known) => self.context.end(self.shared(), call, known, commit).await?,
+            Some(pending_end) => self.context.end(self.shared(), call, pending_end, commit).await?,
             None => None,
         };
-        self.with(|transaction| transaction.ended(identity));
+        self.with(|transaction| transaction.complete(identity));
         Ok(())
     }
 
@@ -215,11 +215,11 @@ impl TransactionalProducer {
     pub async fn close(&self) -> Result<(), TransactionError> {
         let mut closed = Ok(());
         while let Some(commit) = self.with(|transaction| transaction.unfinished_outcome()) {
-            let ended = self.end("close", commit).await;
+            let result = self.end("close", commit).await;
             // Abort if the commit failed with an abortable error.
-            let continues = ended.as_ref().is_err_and(TransactionError::is_abortable);
-            closed = closed.and(ended);
-            if !continues {
+            let should_abort = result.as_ref().is_err_and(TransactionError::is_abortable);
+            closed = closed.and(result);
+            if !should_abort {
                 break;
             }
         }
@@ -278,15 +278,15 @@ impl Context {
         &self,
         shared: &Shared,
         method: &'static str,
-        earlier: Option<ProducerIdAndEpoch>,
+        previous: Option<ProducerIdAndEpoch>,
     ) -> Result<ProducerIdAndEpoch, TransactionError> {
-        let earlier = earlier.unwrap_or(ProducerIdAndEpoch { id: -1, epoch: -1 });
+        let previous = previous.unwrap_or(ProducerIdAndEpoch { id: -1, epoch: -1 });
         let request = InitProducerIdRequest {
             transactional_id: Some(self.transactional_id.clone()),
             transaction_timeout_ms: i32::try_from(self.config.transaction_timeout_ms)
                 .unwrap_or(i32::MAX),
-            producer_id: earlier.id,
-            producer_epoch: earlier.epoch,
+            producer_id: previous.id,
+            producer_epoch: previous.epoch,
             ..Default::default()
         };
         let coordinator_request = CoordinatorRequest {
@@ -327,7 +327,7 @@ impl Context {
             call: RequestKind::AddPartitions,
             method: "send",
             request: &request,
-            max_version: ADD_PARTITIONS_BY_PRODUCER,
+            max_version: LAST_CLIENT_ADD_PARTITIONS_VERSION,
             code: |response| {
                 let topics = response.results_by_topic_v3_and_below.iter();
                 let mut codes = topics.flat_map(|topic| &topic.results_by_partition);
@@ -361,7 +361,7 @@ impl Context {
             method,
             request: &request,
             max_version: match protocol {
-                Protocol::V1 => END_WITHOUT_NEW_EPOCH,
+                Protocol::V1 => LAST_V1_END_TXN_VERSION,
                 Protocol::V2 => i16::MAX,
             },
             code: match in_doubt {

@@ -19,7 +19,7 @@ use crate::types::by_topic;
 use crate::{ClientError, TopicPartition};
 
 /// Highest version of TxnOffsetCommit that does not add the group to the transaction.
-const COMMIT_WITHOUT_ADDING: i16 = 4;
+const LAST_V1_OFFSET_COMMIT_VERSION: i16 = 4;
 
 /// Guard that fails the transaction if the offsets are not added, even on cancellation.
 struct OffsetsGuard<'a> {
@@ -54,9 +54,9 @@ impl TransactionalProducer {
         }
         let unknown = ClientError::Incomplete("the offsets, which the caller did not wait for");
         let failure = Some(TransactionError::Abortable(unknown.into()));
-        let mut missing = OffsetsGuard { shared, context, failure };
+        let mut offsets_guard = OffsetsGuard { shared, context, failure };
         let result = context.commit_offsets(shared, call, offsets, group).await.map_err(abortable);
-        missing.failure = result.clone().err();
+        offsets_guard.failure = result.clone().err();
         result
     }
 }
@@ -95,7 +95,7 @@ impl Context {
             method,
             request: &request,
             max_version: match protocol {
-                Protocol::V1 => COMMIT_WITHOUT_ADDING,
+                Protocol::V1 => LAST_V1_OFFSET_COMMIT_VERSION,
                 Protocol::V2 => i16::MAX,
             },
             code: first_error,
@@ -115,7 +115,7 @@ impl Context {
         offsets: &[(TopicPartition, i64)],
         group: &GroupMetadata,
     ) -> TxnOffsetCommitRequest {
-        let named = offsets.iter().map(|(partition, offset)| {
+        let entries = offsets.iter().map(|(partition, offset)| {
             let committed = TxnOffsetCommitRequestPartition {
                 partition_index: partition.partition,
                 committed_offset: *offset,
@@ -133,17 +133,17 @@ impl Context {
             generation_id: group.generation,
             member_id: group.member_id.clone(),
             group_instance_id: group.instance_id.clone(),
-            topics: by_topic(named).into_iter().map(topic).collect(),
+            topics: by_topic(entries).into_iter().map(topic).collect(),
         }
     }
 
     fn group_coordinator(&self, shared: &Shared, group: &Str) -> Arc<Coordinator> {
-        let mut known = self.group.lock();
-        match &*known {
+        let mut cached = self.group.lock();
+        match &*cached {
             Some(coordinator) if coordinator.group == group.as_str() => Arc::clone(coordinator),
             _ => {
                 let coordinator = Arc::new(Coordinator::new(&shared.client, group));
-                Arc::clone(known.insert(coordinator))
+                Arc::clone(cached.insert(coordinator))
             }
         }
     }

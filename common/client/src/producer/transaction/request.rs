@@ -73,19 +73,19 @@ impl Context {
                 None if error.is_retriable() => ErrorAction::Retry,
                 None => ErrorAction::Fatal,
             };
-            let waited = match action {
+            let backoff_result = match action {
                 // The previous transaction is still completing.
                 ErrorAction::Retry if error.code() == Some(ErrorCode::CONCURRENT_TRANSACTIONS) => {
                     retry.short_backoff(error).await
                 }
                 ErrorAction::Retry => retry.backoff(error).await,
-                action => return Err(self.failed(shared, call, action, error)),
+                action => return Err(self.record_failure(shared, call, action, error)),
             };
-            waited.map_err(|last| unfinished(shared, method, last))?;
+            backoff_result.map_err(|last| unfinished(shared, method, last))?;
         }
     }
 
-    fn failed(
+    fn record_failure(
         &self,
         shared: &Shared,
         call: RequestKind,

@@ -40,7 +40,7 @@ impl Validator {
 
 impl JsonCodec for Validator {
     fn encode(&self, json: &str, out: &mut Vec<u8>) -> Result<(), FormatError> {
-        let check = Check { of: self, steps: ValueBudget::for_bytes(json.len()) };
+        let check = Validation { validator: self, steps: ValueBudget::for_bytes(json.len()) };
         check.value(self.documents.root(), &embedded::parse(json)?, 0)??;
         out.extend(json.as_bytes());
         Ok(())
@@ -67,12 +67,12 @@ fn all(mut results: impl Iterator<Item = ValidationResult>) -> ValidationResult 
     results.find(|result| !matches!(result, Ok(Ok(())))).unwrap_or(VALID)
 }
 
-struct Check<'a> {
-    of: &'a Validator,
+struct Validation<'a> {
+    validator: &'a Validator,
     steps: ValueBudget,
 }
 
-impl<'a> Check<'a> {
+impl<'a> Validation<'a> {
     fn value(&self, schema: Part<'a>, value: &Json, depth: usize) -> ValidationResult {
         check_depth(depth)?;
         self.steps.take(1)?;
@@ -98,15 +98,15 @@ impl<'a> Check<'a> {
         deadline::step()?;
         self.steps.take(rule.as_array().map_or(0, Vec::len) / ITEMS_PER_STEP)?;
         let check = |part| self.value(part, value, depth);
-        let fitting = || {
+        let count_matches = || {
             let count = |sum, part| Ok::<_, FormatError>(sum + usize::from(check(part)?.is_ok()));
             schema.list(keyword).into_iter().try_fold(0, count)
         };
-        let holds = match (keyword, value) {
-            ("$ref", _) => return self.of.documents.follow(schema)?.map_or(VALID, check),
+        let is_valid = match (keyword, value) {
+            ("$ref", _) => return self.validator.documents.follow(schema)?.map_or(VALID, check),
             ("allOf", _) => return all(schema.list(keyword).into_iter().map(check)),
-            ("anyOf", _) => fitting()? > 0,
-            ("oneOf", _) => fitting()? == 1,
+            ("anyOf", _) => count_matches()? > 0,
+            ("oneOf", _) => count_matches()? == 1,
             ("not", _) => check(schema.inner(rule))?.is_err(),
             ("if", _) => {
                 let next = if check(schema.inner(rule))?.is_ok() { "then" } else { "else" };
@@ -122,12 +122,12 @@ impl<'a> Check<'a> {
             (_, Json::Object(_)) => return self.object(schema, keyword, rule, value, depth),
             _ => true,
         };
-        if holds { VALID } else { violation(keyword) }
+        if is_valid { VALID } else { violation(keyword) }
     }
 
     fn matches(&self, pattern: &str, text: &str) -> Result<bool, FormatError> {
         self.steps.take(1)?;
-        self.of.patterns.matches(pattern, text, &self.steps)
+        self.validator.patterns.matches(pattern, text, &self.steps)
     }
 
     fn array(
@@ -139,14 +139,14 @@ impl<'a> Check<'a> {
         depth: usize,
     ) -> ValidationResult {
         let check = |rule, item| self.value(schema.inner(rule), item, depth);
-        let behind = |first: usize| all(items.iter().skip(first).map(|item| check(rule, item)));
-        let listed = |keyword| schema.json[keyword].as_array().map(Vec::len);
-        let holds = match (keyword, rule) {
+        let check_from = |first: usize| all(items.iter().skip(first).map(|item| check(rule, item)));
+        let list_len = |keyword| schema.json[keyword].as_array().map(Vec::len);
+        let is_valid = match (keyword, rule) {
             ("items" | "prefixItems", Json::Array(rules)) => {
                 return all(rules.iter().zip(items).map(|(rule, item)| check(rule, item)));
             }
-            ("items", _) => return behind(listed("prefixItems").unwrap_or(0)),
-            ("additionalItems", _) => return listed("items").map_or(VALID, behind),
+            ("items", _) => return check_from(list_len("prefixItems").unwrap_or(0)),
+            ("additionalItems", _) => return list_len("items").map_or(VALID, check_from),
             ("minItems" | "maxItems", _) => check_count(keyword, rule, items.len()),
             ("uniqueItems", Json::Bool(true)) => {
                 items.iter().collect::<HashSet<_>>().len() == items.len()
@@ -161,7 +161,7 @@ impl<'a> Check<'a> {
             }
             _ => true,
         };
-        if holds { VALID } else { violation(keyword) }
+        if is_valid { VALID } else { violation(keyword) }
     }
 
     fn object(
@@ -179,16 +179,17 @@ impl<'a> Check<'a> {
         };
         match keyword {
             "properties" => {
-                all(members().filter_map(|(name, it)| Some(check(rule.get(name)?, name, it))))
+                all(members()
+                    .filter_map(|(name, member)| Some(check(rule.get(name)?, name, member))))
             }
             "patternProperties" => all(rules().flat_map(|(pattern, rule)| {
-                members().map(move |(name, it)| match self.matches(pattern, name)? {
-                    true => check(rule, name, it),
+                members().map(move |(name, member)| match self.matches(pattern, name)? {
+                    true => check(rule, name, member),
                     false => VALID,
                 })
             })),
-            "additionalProperties" => all(members().map(|(name, it)| {
-                if self.is_declared(schema.json, name)? { VALID } else { check(rule, name, it) }
+            "additionalProperties" => all(members().map(|(name, member)| {
+                if self.is_declared(schema.json, name)? { VALID } else { check(rule, name, member) }
             })),
             "propertyNames" => {
                 all(members().map(|(name, _)| check(rule, name, &name.as_str().into())))

@@ -39,8 +39,8 @@ impl Patterns {
         text: &str,
         steps: &ValueBudget,
     ) -> Result<bool, FormatError> {
-        let kept = self.0.lock().get(pattern).cloned();
-        let pattern = kept.map_or_else(|| self.compile(pattern, steps), Ok)?;
+        let cached = self.0.lock().get(pattern).cloned();
+        let pattern = cached.map_or_else(|| self.compile(pattern, steps), Ok)?;
         deadline::reserve(pattern.states.saturating_mul(text.len()), MATCH_TIME)?;
         Ok(pattern.regex.is_match(text))
     }
@@ -52,9 +52,9 @@ impl Patterns {
         let regex = RegexBuilder::new(pattern).size_limit(MAX_COMPILED_BYTES).build();
         let regex = regex.map_err(|_| unsupported())?;
         let states = states(&regex_syntax::parse(pattern).map_err(|_| unsupported())?);
-        let (compiled, mut kept) = (Arc::new(Pattern { regex, states }), self.0.lock());
-        if kept.len() < CACHE_CAPACITY {
-            kept.insert(pattern.to_owned(), Arc::clone(&compiled));
+        let (compiled, mut cache) = (Arc::new(Pattern { regex, states }), self.0.lock());
+        if cache.len() < CACHE_CAPACITY {
+            cache.insert(pattern.to_owned(), Arc::clone(&compiled));
         }
         Ok(compiled)
     }
@@ -65,7 +65,9 @@ fn states(pattern: &Hir) -> usize {
     let inner = pattern.kind().subs().iter().map(states).fold(0, usize::saturating_add);
     match pattern.kind() {
         HirKind::Literal(literal) => literal.0.len(),
-        HirKind::Repetition(it) => inner.saturating_mul(it.max.unwrap_or(it.min).max(1) as usize),
+        HirKind::Repetition(repetition) => {
+            inner.saturating_mul(repetition.max.unwrap_or(repetition.min).max(1) as usize)
+        }
         _ => inner.max(1),
     }
 }

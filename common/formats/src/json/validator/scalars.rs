@@ -9,7 +9,7 @@ pub(super) fn is_allowed(keyword: &str, rule: &Json, value: &Json) -> bool {
     match (keyword, rule) {
         ("type", Json::Array(names)) => names.iter().any(|name| has_type(name, value)),
         ("type", name) => has_type(name, value),
-        ("enum", Json::Array(allowed)) => allowed.iter().any(|one| is_same(one, value)),
+        ("enum", Json::Array(allowed)) => allowed.iter().any(|candidate| is_same(candidate, value)),
         _ => is_same(rule, value),
     }
 }
@@ -27,18 +27,18 @@ fn has_type(name: &Json, value: &Json) -> bool {
     }
 }
 
-fn is_same(one: &Json, other: &Json) -> bool {
-    one == other || compare(one, other) == Some(Ordering::Equal)
+fn is_same(left: &Json, right: &Json) -> bool {
+    left == right || compare(left, right) == Some(Ordering::Equal)
 }
 
-fn whole(json: &Json) -> Option<i128> {
+fn as_integer(json: &Json) -> Option<i128> {
     json.as_number()?.as_i128()
 }
 
-fn compare(one: &Json, other: &Json) -> Option<Ordering> {
-    match whole(one).zip(whole(other)) {
-        Some((one, other)) => Some(one.cmp(&other)),
-        None => one.as_f64()?.partial_cmp(&other.as_f64()?),
+fn compare(left: &Json, right: &Json) -> Option<Ordering> {
+    match as_integer(left).zip(as_integer(right)) {
+        Some((left, right)) => Some(left.cmp(&right)),
+        None => left.as_f64()?.partial_cmp(&right.as_f64()?),
     }
 }
 
@@ -64,12 +64,12 @@ pub(super) fn check_number(schema: &Json, keyword: &str, rule: &Json, value: &Js
         "maximum" => order.is_le(),
         "exclusiveMinimum" => order.is_gt(),
         "exclusiveMaximum" => order.is_lt(),
-        "multipleOf" => match whole(value).zip(whole(rule)) {
+        "multipleOf" => match as_integer(value).zip(as_integer(rule)) {
             Some((value, unit)) => value.checked_rem(unit) == Some(0),
             None => value.as_f64().zip(rule.as_f64()).is_some_and(|(value, unit)| {
                 // 0.3 / 0.1 is not quite 3.
-                let times = value / unit;
-                (times - times.round()).abs() <= times.abs() * 4.0 * f64::EPSILON
+                let quotient = value / unit;
+                (quotient - quotient.round()).abs() <= quotient.abs() * 4.0 * f64::EPSILON
             }),
         },
         _ => true,

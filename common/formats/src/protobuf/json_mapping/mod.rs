@@ -23,7 +23,7 @@ const CLEARING_TIME: Duration = Duration::from_nanos(2);
 pub(crate) struct JsonMapping {
     file: FileDescriptor,
     /// Field count of the largest oneof.
-    widest_oneof: usize,
+    max_oneof_fields: usize,
 }
 
 impl JsonMapping {
@@ -32,9 +32,9 @@ impl JsonMapping {
         let widths = file
             .parent_pool()
             .all_messages()
-            .filter_map(|it| it.oneofs().map(|it| it.fields().len()).max());
-        let widest_oneof = widths.max().unwrap_or(0);
-        Ok(JsonMapping { file, widest_oneof })
+            .filter_map(|message| message.oneofs().map(|oneof| oneof.fields().len()).max());
+        let max_oneof_fields = widths.max().unwrap_or(0);
+        Ok(JsonMapping { file, max_oneof_fields })
     }
 }
 
@@ -51,7 +51,7 @@ impl JsonCodec for JsonMapping {
     fn decode(&self, payload: &Bytes, out: &mut Vec<u8>) -> Result<(), FormatError> {
         let mut rest = &payload[..];
         let descriptor = messages::at(&self.file, &messages::take_path(&mut rest)?)?;
-        deadline::reserve(rest.len().saturating_mul(self.widest_oneof), CLEARING_TIME)?;
+        deadline::reserve(rest.len().saturating_mul(self.max_oneof_fields), CLEARING_TIME)?;
         let message = DynamicMessage::decode(descriptor, rest).map_err(FormatError::data)?;
         write::message(&message, 0, out)
     }

@@ -8,7 +8,10 @@ use crate::varint;
 
 /// Sorts the entries of each map by their bytes. `message` was just encoded: its depth is limited,
 /// and each map is in one piece.
-pub(super) fn sort_maps(of: &MessageDescriptor, message: &mut [u8]) -> Result<(), FormatError> {
+pub(super) fn sort_maps(
+    descriptor: &MessageDescriptor,
+    message: &mut [u8],
+) -> Result<(), FormatError> {
     let (mut entries, mut at) = (Vec::new(), 0);
     while at < message.len() {
         let mut rest = &message[at..];
@@ -17,7 +20,7 @@ pub(super) fn sort_maps(of: &MessageDescriptor, message: &mut [u8]) -> Result<()
         skip_field(wire, number, &mut rest, DecodeContext::default()).map_err(FormatError::data)?;
         let end = message.len() - rest.len();
         if wire == WireType::LengthDelimited
-            && let Some(field) = of.get_field(number)
+            && let Some(field) = descriptor.get_field(number)
             && let Kind::Message(inner) = field.kind()
         {
             varint::take(&mut value)?;
@@ -27,8 +30,8 @@ pub(super) fn sort_maps(of: &MessageDescriptor, message: &mut [u8]) -> Result<()
         }
         at = end;
     }
-    for map in entries.chunk_by(|one, next| one.0 == next.0) {
-        let mut sorted: Vec<_> = map.iter().map(|(_, site)| &message[site.clone()]).collect();
+    for map in entries.chunk_by(|entry, next| entry.0 == next.0) {
+        let mut sorted: Vec<_> = map.iter().map(|(_, range)| &message[range.clone()]).collect();
         sorted.sort_unstable();
         let sorted = sorted.concat();
         message[map[0].1.start..][..sorted.len()].copy_from_slice(&sorted);

@@ -13,21 +13,27 @@ use crate::embedded::{float, integer};
 use crate::format::FormatError;
 use crate::limits::check_depth;
 
-type Read<T> = Result<T, FormatError>;
+type ReadResult<T> = Result<T, FormatError>;
 
-pub(super) fn message(of: &MessageDescriptor, json: &Json, depth: usize) -> Read<DynamicMessage> {
+pub(super) fn message(
+    descriptor: &MessageDescriptor,
+    json: &Json,
+    depth: usize,
+) -> ReadResult<DynamicMessage> {
     check_depth(depth)?;
     deadline::step()?;
-    let mut message = DynamicMessage::new(of.clone());
-    if let Some(fields) = well_known::fields(of, json)? {
+    let mut message = DynamicMessage::new(descriptor.clone());
+    if let Some(fields) = well_known::fields(descriptor, json)? {
         for (number, json) in fields {
-            let field = of.get_field(number).ok_or_else(|| expected(of.full_name()))?;
+            let field =
+                descriptor.get_field(number).ok_or_else(|| expected(descriptor.full_name()))?;
             set(&mut message, &field, &json, depth)?;
         }
         return Ok(message);
     }
-    for (name, json) in json.as_object().ok_or_else(|| expected(of.full_name()))? {
-        let field = of.get_field_by_json_name(name).or_else(|| of.get_field_by_name(name));
+    for (name, json) in json.as_object().ok_or_else(|| expected(descriptor.full_name()))? {
+        let field =
+            descriptor.get_field_by_json_name(name).or_else(|| descriptor.get_field_by_name(name));
         let field = field.ok_or_else(|| FormatError::data("the schema has no such field"));
         let set = field.and_then(|field| set(&mut message, &field, json, depth));
         set.map_err(|error| error.in_field(name))?;
@@ -35,7 +41,7 @@ pub(super) fn message(of: &MessageDescriptor, json: &Json, depth: usize) -> Read
     let is_missing = |field: &FieldDescriptor| {
         field.cardinality() == Cardinality::Required && !message.has_field(field)
     };
-    match of.fields().find(is_missing) {
+    match descriptor.fields().find(is_missing) {
         Some(field) => Err(FormatError::data("it is required").in_field(field.name())),
         None => Ok(message),
     }
@@ -46,7 +52,7 @@ fn set(
     field: &FieldDescriptor,
     json: &Json,
     depth: usize,
-) -> Read<()> {
+) -> ReadResult<()> {
     deadline::step()?;
     let kind = field.kind();
     let value = match (json, &kind) {
@@ -58,12 +64,12 @@ fn set(
                 let key = single(&keys, &Json::from(key.as_str()), depth)?.into_map_key();
                 Ok((key.ok_or_else(|| expected("key"))?, single(&values, json, depth)?))
             });
-            Value::Map(pairs.collect::<Read<_>>()?)
+            Value::Map(pairs.collect::<ReadResult<_>>()?)
         }
         _ if field.is_map() => return Err(expected("map")),
-        (Json::Array(items), _) if field.is_list() => {
-            Value::List(items.iter().map(|json| single(&kind, json, depth)).collect::<Read<_>>()?)
-        }
+        (Json::Array(items), _) if field.is_list() => Value::List(
+            items.iter().map(|json| single(&kind, json, depth)).collect::<ReadResult<_>>()?,
+        ),
         _ if field.is_list() => return Err(expected("array")),
         _ => single(&kind, json, depth)?,
     };
@@ -75,9 +81,11 @@ fn set(
     message.try_set_field(field, value).map_err(|_| expected(field.full_name()))
 }
 
-fn single(kind: &Kind, json: &Json, depth: usize) -> Read<Value> {
+fn single(kind: &Kind, json: &Json, depth: usize) -> ReadResult<Value> {
     let value = match kind {
-        Kind::Message(of) => return message(of, json, depth + 1).map(Value::Message),
+        Kind::Message(descriptor) => {
+            return message(descriptor, json, depth + 1).map(Value::Message);
+        }
         Kind::Double => float(json, f64::from).map(Value::F64),
         Kind::Float => float(json, |wide| wide as f32).map(Value::F32),
         Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 => integer(json).map(Value::I32),

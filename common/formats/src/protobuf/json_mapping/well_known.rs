@@ -20,8 +20,8 @@ enum WellKnown {
     FieldMask,
 }
 
-fn known(of: &MessageDescriptor) -> Result<Option<WellKnown>, FormatError> {
-    Ok(match of.full_name().strip_prefix("google.protobuf.").unwrap_or_default() {
+fn well_known_type(descriptor: &MessageDescriptor) -> Result<Option<WellKnown>, FormatError> {
+    Ok(match descriptor.full_name().strip_prefix("google.protobuf.").unwrap_or_default() {
         "DoubleValue" | "FloatValue" | "Int64Value" | "UInt64Value" | "Int32Value"
         | "UInt32Value" | "BoolValue" | "StringValue" | "BytesValue" | "Struct" | "ListValue" => {
             Some(WellKnown::Wrapper)
@@ -38,20 +38,20 @@ fn known(of: &MessageDescriptor) -> Result<Option<WellKnown>, FormatError> {
 /// Whether null is a value of the type, and not the absence of one.
 pub(super) fn has_null(kind: &Kind) -> bool {
     match kind {
-        Kind::Message(of) => of.full_name() == "google.protobuf.Value",
-        Kind::Enum(of) => of.full_name() == "google.protobuf.NullValue",
+        Kind::Message(descriptor) => descriptor.full_name() == "google.protobuf.Value",
+        Kind::Enum(descriptor) => descriptor.full_name() == "google.protobuf.NullValue",
         _ => false,
     }
 }
 
 /// Converts JSON to fields by number. Returns `None` for an ordinary message.
 pub(super) fn fields(
-    of: &MessageDescriptor,
+    descriptor: &MessageDescriptor,
     json: &Json,
 ) -> Result<Option<Vec<(u32, Json)>>, FormatError> {
-    let Some(known) = known(of)? else { return Ok(None) };
+    let Some(type_) = well_known_type(descriptor)? else { return Ok(None) };
     let time = |(seconds, nanos): (i64, i32)| vec![(1, json!(seconds)), (2, json!(nanos))];
-    let fields = match known {
+    let fields = match type_ {
         WellKnown::Wrapper => Some(vec![(1, json.clone())]),
         WellKnown::Value => {
             let number = match json {
@@ -70,7 +70,7 @@ pub(super) fn fields(
             vec![(1, text.split(',').filter(|path| !path.is_empty()).map(snake_case).collect())]
         }),
     };
-    fields.map(Some).ok_or_else(|| expected(of.full_name()))
+    fields.map(Some).ok_or_else(|| expected(descriptor.full_name()))
 }
 
 fn timestamp(text: &str) -> Option<(i64, i32)> {
@@ -97,7 +97,13 @@ fn snake_case(path: &str) -> String {
 fn camel_case(path: &str) -> String {
     let before = std::iter::once(' ').chain(path.chars());
     let letters = path.chars().zip(before).filter(|(letter, _)| *letter != '_');
-    letters.map(|(it, before)| if before == '_' { it.to_ascii_uppercase() } else { it }).collect()
+    letters
+        .map(
+            |(character, before)| {
+                if before == '_' { character.to_ascii_uppercase() } else { character }
+            },
+        )
+        .collect()
 }
 
 /// Writes nothing and returns `false` for an ordinary message.
@@ -106,14 +112,19 @@ pub(super) fn write(
     depth: usize,
     out: &mut Vec<u8>,
 ) -> Result<bool, FormatError> {
-    let of = message.descriptor();
-    let Some(known) = known(&of)? else { return Ok(false) };
-    let wrong = || expected(of.full_name());
-    let field = |number| message.get_field_by_number(number).ok_or_else(wrong);
-    let time = || field(1)?.as_i64().zip(field(2)?.as_i32()).ok_or_else(wrong);
-    match known {
+    let descriptor = message.descriptor();
+    let Some(type_) = well_known_type(&descriptor)? else { return Ok(false) };
+    let invalid = || expected(descriptor.full_name());
+    let field = |number| message.get_field_by_number(number).ok_or_else(invalid);
+    let time = || field(1)?.as_i64().zip(field(2)?.as_i32()).ok_or_else(invalid);
+    match type_ {
         WellKnown::Wrapper => {
-            write::value(&of.get_field(1).ok_or_else(wrong)?.kind(), &*field(1)?, depth, out)?;
+            write::value(
+                &descriptor.get_field(1).ok_or_else(invalid)?.kind(),
+                &*field(1)?,
+                depth,
+                out,
+            )?;
         }
         WellKnown::Value => match message.fields().next() {
             Some((field, value)) => write::value(&field.kind(), value, depth, out)?,
@@ -123,7 +134,7 @@ pub(super) fn write(
             let (seconds, nanos) = time()?;
             let whole =
                 Timestamp::from_second(seconds).ok().filter(|_| (0..NANOS).contains(&nanos));
-            let whole = whole.ok_or_else(wrong)?.to_string();
+            let whole = whole.ok_or_else(invalid)?.to_string();
             put(out, &format!("{}{}Z", whole.trim_end_matches('Z'), fraction(nanos)))?;
         }
         WellKnown::Duration => {
@@ -133,7 +144,8 @@ pub(super) fn write(
         }
         WellKnown::FieldMask => {
             let paths = field(1)?;
-            let paths = paths.as_list().ok_or_else(wrong)?.iter().filter_map(|it| it.as_str());
+            let paths =
+                paths.as_list().ok_or_else(invalid)?.iter().filter_map(|path| path.as_str());
             put(out, &paths.map(camel_case).collect::<Vec<_>>().join(","))?;
         }
     }

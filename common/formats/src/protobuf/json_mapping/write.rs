@@ -11,9 +11,9 @@ use crate::embedded::{check_length, put, put_float, put_list, put_name};
 use crate::format::FormatError;
 use crate::limits::check_depth;
 
-type Written = Result<(), FormatError>;
+type WriteResult = Result<(), FormatError>;
 
-pub(super) fn message(message: &DynamicMessage, depth: usize, out: &mut Vec<u8>) -> Written {
+pub(super) fn message(message: &DynamicMessage, depth: usize, out: &mut Vec<u8>) -> WriteResult {
     check_depth(depth)?;
     deadline::step()?;
     check_length(out)?;
@@ -21,7 +21,9 @@ pub(super) fn message(message: &DynamicMessage, depth: usize, out: &mut Vec<u8>)
         return Ok(());
     }
     let descriptor = message.descriptor();
-    let fields = descriptor.fields().filter(|it| !it.supports_presence() || message.has_field(it));
+    let fields = descriptor.fields().filter(|field_descriptor| {
+        !field_descriptor.supports_presence() || message.has_field(field_descriptor)
+    });
     put_list(out, *b"{}", fields, |field, out| {
         put_name(out, field.json_name())?;
         let written = value(&field.kind(), &message.get_field(&field), depth, out);
@@ -29,8 +31,13 @@ pub(super) fn message(message: &DynamicMessage, depth: usize, out: &mut Vec<u8>)
     })
 }
 
-pub(super) fn value(kind: &Kind, given: &Value, depth: usize, out: &mut Vec<u8>) -> Written {
-    match given {
+pub(super) fn value(
+    kind: &Kind,
+    field_value: &Value,
+    depth: usize,
+    out: &mut Vec<u8>,
+) -> WriteResult {
+    match field_value {
         Value::Bool(flag) => put(out, flag),
         Value::I32(number) => put(out, number),
         Value::U32(number) => put(out, number),
@@ -41,10 +48,12 @@ pub(super) fn value(kind: &Kind, given: &Value, depth: usize, out: &mut Vec<u8>)
         Value::String(text) => put(out, text),
         Value::Bytes(bytes) => put(out, &BASE64_STANDARD.encode(bytes)),
         Value::EnumNumber(_) if well_known::has_null(kind) => put(out, &()),
-        Value::EnumNumber(number) => match kind.as_enum().and_then(|it| it.get_value(*number)) {
-            Some(symbol) => put(out, symbol.name()).and_then(|()| check_length(out)),
-            None => put(out, number),
-        },
+        Value::EnumNumber(number) => {
+            match kind.as_enum().and_then(|descriptor| descriptor.get_value(*number)) {
+                Some(symbol) => put(out, symbol.name()).and_then(|()| check_length(out)),
+                None => put(out, number),
+            }
+        }
         Value::Message(inner) => message(inner, depth + 1, out),
         Value::List(items) => {
             put_list(out, *b"[]", items, |item, out| value(kind, item, depth, out))

@@ -62,12 +62,12 @@ impl Login {
         let hash = self.hash;
         let salted = last.get(hash, &self.password, &salt, iterations);
         let keys = Credential::of_salted(hash, &salted, &salt, iterations);
-        let unproved = format!("c=biws,r={nonce}");
-        let signed = format!("{},{challenge},{unproved}", self.first);
-        let signature = hash.hmac(&keys.stored_key, signed.as_bytes());
+        let without_proof = format!("c=biws,r={nonce}");
+        let auth_message = format!("{},{challenge},{without_proof}", self.first);
+        let signature = hash.hmac(&keys.stored_key, auth_message.as_bytes());
         let proof = encode(&xor(&client_key(hash, &salted), &signature));
-        let expected = ServerSignature(hash.hmac(&keys.server_key, signed.as_bytes()));
-        Ok((expected, format!("{unproved},p={proof}").into_bytes()))
+        let expected = ServerSignature(hash.hmac(&keys.server_key, auth_message.as_bytes()));
+        Ok((expected, format!("{without_proof},p={proof}").into_bytes()))
     }
 }
 

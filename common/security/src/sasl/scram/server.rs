@@ -70,8 +70,8 @@ impl ClientFirst {
         let nonce = format!("{}{random}", self.nonce);
         let (salt, iterations) = (encode(&credential.salt), credential.iterations);
         let message = format!("r={nonce},s={salt},i={iterations}");
-        let alike = others.into_iter().filter(|other| other.is_salted_like(&credential));
-        let mut credentials: Vec<_> = alike.collect();
+        let same_salt = others.into_iter().filter(|other| other.is_salted_like(&credential));
+        let mut credentials: Vec<_> = same_salt.collect();
         credentials.push(credential);
         Challenge { hash, first: self, nonce, message, credentials }
     }
@@ -86,9 +86,9 @@ impl Challenge {
     /// Checks the client's final message, and returns the server's.
     pub fn verify(self, message: &[u8]) -> Result<Vec<u8>, SaslError> {
         let Self { hash, first, .. } = &self;
-        let (unproved, proof) =
+        let (without_proof, proof) =
             text(message)?.rsplit_once(",p=").ok_or(SaslError::Malformed("it has no proof"))?;
-        let mut attributes = unproved.split(',');
+        let mut attributes = without_proof.split(',');
         if attribute(&mut attributes, "c=", "it has no header")? != encode(first.header.as_bytes())
         {
             return Err(SaslError::Malformed("its header is not that of the first message"));
@@ -102,13 +102,14 @@ impl Challenge {
         if proof.len() != hash.output_len() {
             return Err(SaslError::WrongPassword);
         }
-        let signed = format!("{},{},{unproved}", first.bare, self.message).into_bytes();
-        let is_proved = |credential: &&Credential| {
-            let client_key = xor(&proof, &hash.hmac(&credential.stored_key, &signed));
+        let auth_message = format!("{},{},{without_proof}", first.bare, self.message).into_bytes();
+        let matches_proof = |credential: &&Credential| {
+            let client_key = xor(&proof, &hash.hmac(&credential.stored_key, &auth_message));
             bool::from(hash.digest(&client_key).ct_eq(&credential.stored_key))
         };
-        let proved = self.credentials.iter().find(is_proved).ok_or(SaslError::WrongPassword)?;
-        Ok(format!("v={}", encode(&hash.hmac(&proved.server_key, &signed))).into_bytes())
+        let matched =
+            self.credentials.iter().find(matches_proof).ok_or(SaslError::WrongPassword)?;
+        Ok(format!("v={}", encode(&hash.hmac(&matched.server_key, &auth_message))).into_bytes())
     }
 }
 

@@ -19,10 +19,10 @@ pub(super) fn text(message: &[u8]) -> Result<&str, SaslError> {
 pub(super) fn attribute<'a>(
     attributes: &mut impl Iterator<Item = &'a str>,
     prefix: &str,
-    or_else: &'static str,
+    error_message: &'static str,
 ) -> Result<&'a str, SaslError> {
     let value = attributes.next().and_then(|next| next.strip_prefix(prefix));
-    value.filter(|value| !value.is_empty()).ok_or(SaslError::Malformed(or_else))
+    value.filter(|value| !value.is_empty()).ok_or(SaslError::Malformed(error_message))
 }
 
 pub(super) fn encode(bytes: &[u8]) -> String {
@@ -37,9 +37,9 @@ pub(super) fn escape(name: &str) -> String {
     name.replace('=', "=3D").replace(',', "=2C")
 }
 
-pub(super) fn unescape(written: &str) -> Result<String, SaslError> {
-    let name = written.replace("=2C", ",").replace("=3D", "=");
-    if escape(&name) != written || name.contains('\0') {
+pub(super) fn unescape(escaped: &str) -> Result<String, SaslError> {
+    let name = escaped.replace("=2C", ",").replace("=3D", "=");
+    if escape(&name) != escaped || name.contains('\0') {
         return Err(SaslError::Malformed("a name has a character that must be escaped"));
     }
     Ok(name)

@@ -108,8 +108,12 @@ impl<'a> Heartbeater<'a> {
     }
 }
 
-fn request(to: &Coordinator, member_id: Str, member_epoch: i32) -> StreamsGroupHeartbeatRequest {
-    let group_id = Str::copy(&to.group);
+fn request(
+    coordinator: &Coordinator,
+    member_id: Str,
+    member_epoch: i32,
+) -> StreamsGroupHeartbeatRequest {
+    let group_id = Str::copy(&coordinator.group);
     StreamsGroupHeartbeatRequest { group_id, member_id, member_epoch, ..Default::default() }
 }
 

@@ -94,20 +94,20 @@ async fn run_membership(
     let (mut member, mut heartbeater) =
         (Member::default(), Heartbeater::new(shared, streams_member));
     let mut revocation: Option<BoxFuture<'_, ()>> = None;
-    let (mut next, mut requested_at) = (Instant::now(), None::<Instant>);
+    let (mut next_heartbeat, mut requested_at) = (Instant::now(), None::<Instant>);
     // Input partition counts are cached per epoch, since a new epoch may mean that a topic grew.
-    let (mut counts, mut counted_in) = (Counts::new(), heartbeater.epoch());
-    let mut may_count = true;
+    let (mut counts, mut counts_epoch) = (Counts::new(), heartbeater.epoch());
+    let mut may_fetch_counts = true;
     loop {
         let now = Instant::now();
         let step = member.step(&[], true, now);
         let must_deliver = match member.target().is_empty() {
             true => step == Step::Deliver && !heartbeater.is_delayed(),
             false => {
-                step == Step::Deliver || (step == Step::Wait && counted_in != heartbeater.epoch())
+                step == Step::Deliver || (step == Step::Wait && counts_epoch != heartbeater.epoch())
             }
         };
-        if next <= now || (step == Step::SendHeartbeat && !heartbeater.has_failed()) {
+        if next_heartbeat <= now || (step == Step::SendHeartbeat && !heartbeater.has_failed()) {
             if let Some(end) = heartbeater.send(&mut member, consumer).await {
                 return end;
             }
@@ -117,17 +117,20 @@ async fn run_membership(
                 requested_at = Some(now);
                 tokio::spawn(session::discover(Arc::clone(shared), SESSION_TIMEOUT));
             }
-            (next, may_count) = (Instant::now() + heartbeater.next_delay(&member), true);
+            (next_heartbeat, may_fetch_counts) =
+                (Instant::now() + heartbeater.next_delay(&member), true);
         } else if step == Step::Revoke && revocation.is_none() {
             let retained =
                 tasks::partitions(member.revoke_except(true), &streams_member.topology, &counts);
             revocation = Some(consumer.revoke_except(retained));
-        } else if must_deliver && may_count && revocation.is_none() {
-            let Some(found) = count(shared, &streams_member.topology, member.target()).await else {
-                (next, may_count) = (next.min(Instant::now() + NAME_LOOKUP_BACKOFF), false);
+        } else if must_deliver && may_fetch_counts && revocation.is_none() {
+            let Some(new_counts) = count(shared, &streams_member.topology, member.target()).await
+            else {
+                (next_heartbeat, may_fetch_counts) =
+                    (next_heartbeat.min(Instant::now() + NAME_LOOKUP_BACKOFF), false);
                 continue;
             };
-            (counts, counted_in) = (found, heartbeater.epoch());
+            (counts, counts_epoch) = (new_counts, heartbeater.epoch());
             let delivered = member.deliver();
             *shared.standby_tasks.lock() = tasks::standby(delivered);
             consumer.assign_partitions(tasks::partitions(
@@ -141,7 +144,7 @@ async fn run_membership(
                     revocation = None;
                     member.complete_revocation();
                 }
-                () = tokio::time::sleep_until(next.into()) => {}
+                () = tokio::time::sleep_until(next_heartbeat.into()) => {}
             }
         }
     }
@@ -152,8 +155,8 @@ async fn count(shared: &Shared, topology: &Topology, tasks: &Tasks) -> Option<Co
     let topics: Vec<Str> = topology.subtopologies.iter().flat_map(tasks::inputs).cloned().collect();
     let fetched = shared.coordinator.client.fetch_metadata(Some(&topics), false);
     // The lookup must not block heartbeats.
-    let found = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, fetched).await.ok()?.ok()?;
-    let counted = found
+    let results = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, fetched).await.ok()?.ok()?;
+    let counted = results
         .into_iter()
         .map(|(name, topic)| Some((name, i32::try_from(topic.ok()?.partitions.len()).ok()?)));
     let counts = counted.collect::<Option<Counts>>()?;

@@ -76,8 +76,9 @@ fn input_partitions(
 ) -> Vec<TopicPartition> {
     let topics =
         topology.subtopologies.iter().filter(|entry| entry.subtopology_id == *id).flat_map(inputs);
-    let wide = topics.filter(|topic| counts.get(*topic).is_some_and(|count| number < *count));
-    wide.map(|topic| TopicPartition::new(topic.clone(), number)).collect()
+    let with_partition =
+        topics.filter(|topic| counts.get(*topic).is_some_and(|count| number < *count));
+    with_partition.map(|topic| TopicPartition::new(topic.clone(), number)).collect()
 }
 
 /// Returns the input partitions of the active tasks.
