@@ -97,7 +97,7 @@ impl<'r> Pool<'r> {
 }
 
 /// Returns the fields `brokers` and `pools`, and the pod settings that all pools share. `kafka` is
-/// the place of `spec.kafka`.
+/// the location of `spec.kafka`.
 pub(crate) fn layout(
     pools: &[Pool<'_>],
     defaults: &Defaults,

@@ -1,10 +1,4 @@
-//! Access control: ACLs, credentials and quotas.
-//!
-//! Access control lists.
-//!
-//! The SCRAM credentials of users.
-//!
-//! Quotas of users, client ids and addresses.
+//! Administration of ACLs, SCRAM credentials and client quotas.
 
 use std::collections::BTreeMap;
 

@@ -61,12 +61,12 @@ struct Shared {
     correlation: AtomicI32,
     waiting: Mutex<InFlightRequests>,
     throttle: Throttle,
-    /// Without one, requests may always be written.
+    /// Without a lease, requests may always be written.
     lease: OnceLock<Lease>,
     closed: CancellationToken,
 }
 
-/// Pending requests, or `Err` once the connection is closed.
+/// Pending requests by correlation id, and the close reason once the connection is closed.
 #[derive(Debug)]
 struct InFlightRequests {
     responders: HashMap<i32, oneshot::Sender<Bytes>>,

@@ -172,7 +172,7 @@ impl Cursor {
         }
     }
 
-    /// Starts position validation if needed. Returns the ticket and the last record's leader epoch.
+    /// Starts validation if needed. Returns the fetch context and the last record's leader epoch.
     pub(super) fn begin_validation(
         &mut self,
         id: &TopicPartition,

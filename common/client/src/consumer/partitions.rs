@@ -47,7 +47,7 @@ pub(super) struct Partitions {
 }
 
 impl Partitions {
-    /// Replaces the partitions; those that stay keep their positions when `keep_positions`.
+    /// Replaces the partitions. With `keep_positions`, retained ones keep their positions.
     pub(super) fn set(&mut self, ids: &[TopicPartition], keep_positions: bool) {
         let mut old = std::mem::take(&mut self.all);
         for id in ids {
@@ -83,14 +83,14 @@ impl Partitions {
         self.all.iter().find(|p| p.id == *id)
     }
 
-    /// Returns the ticket's partition, unless its cursor has been reset.
+    /// Returns the partition of `context`, unless its cursor has been reset.
     fn partition_for(&mut self, context: &FetchContext) -> Option<&mut Partition> {
         let is_current =
             |p: &&mut Partition| p.id == context.partition && p.cursor.version() == context.version;
         self.all.iter_mut().find(is_current)
     }
 
-    /// Returns the ticket's cursor, unless it has been reset.
+    /// Returns the cursor of `context`, unless it has been reset.
     fn cursor_for(&mut self, context: &FetchContext) -> Option<&mut Cursor> {
         self.partition_for(context).map(|partition| &mut partition.cursor)
     }

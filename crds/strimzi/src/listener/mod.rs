@@ -38,7 +38,7 @@ fn is_anonymous_plaintext(listener: &Fields<'_>) -> bool {
         && !listener.has("authentication")
 }
 
-/// Translates the listeners at `place` of the Kafka named `cluster`.
+/// Translates the listeners at `location` of the Kafka named `cluster`.
 pub(crate) fn translate(
     originals: Vec<Fields<'_>>,
     cluster: &str,
