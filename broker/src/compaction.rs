@@ -24,23 +24,23 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
                 rate.and_then(|rate| rate.parse().ok()).unwrap_or(f64::MAX)
             };
             let now = (services.clock.now_ms(), services.clock.monotonic_ms());
-            let compacted = compactor.compact_next(
+            let has_compacted = compactor.compact_next(
                 &services.partitions,
                 usize::try_from(buffer_bytes).unwrap_or(usize::MAX),
                 &rate,
                 now,
                 &|| stop.is_cancelled(),
             );
-            (compactor, compacted)
+            (compactor, has_compacted)
         };
-        let (returned, compacted) =
+        let (returned, has_compacted) =
             tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| {
                 tracing::error!(%error, "compaction failed; restarting it");
                 Default::default()
             });
         compactor = returned;
         logs.metrics.uncompacted_partitions.set(compactor.failed() as i64);
-        if !compacted {
+        if !has_compacted {
             let pause = Duration::from_millis(setting(&logs, "log.cleaner.backoff.ms").max(1));
             shutdown.run_until_cancelled(tokio::time::sleep(pause)).await;
         }

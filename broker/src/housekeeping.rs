@@ -48,8 +48,8 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
         };
         let logs = Arc::clone(&logs);
         // These tasks scan all partitions and mostly do file I/O, so use a blocking thread.
-        let done = tokio::task::spawn_blocking(move || work.run(&logs)).await;
-        if let Err(error) = done {
+        let result = tokio::task::spawn_blocking(move || work.run(&logs)).await;
+        if let Err(error) = result {
             tracing::error!(%error, "housekeeping failed; will retry");
         }
     }

@@ -139,7 +139,7 @@ impl Peers {
         {
             link.reset_attempts();
             if let Some(previous) = &previous {
-                link.leave(previous);
+                link.disconnect_from(previous);
             }
         }
     }
@@ -165,7 +165,7 @@ impl Peers {
         let inner = &mut *self.inner.lock();
         inner.addresses.failed(node, address);
         if let Some(link) = inner.links.get(&(node, channel)) {
-            link.leave(address);
+            link.disconnect_from(address);
         }
     }
 

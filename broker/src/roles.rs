@@ -49,9 +49,12 @@ impl Roles {
     }
 
     pub(crate) fn parse(text: &str) -> Self {
-        let has = |role: &str| text.split(',').any(|item| item.trim() == role);
-        let none = text.trim().is_empty();
-        Self { broker: none || has("broker"), controller: none || has("controller") }
+        let has_role = |role: &str| text.split(',').any(|item| item.trim() == role);
+        let is_unset = text.trim().is_empty();
+        Self {
+            broker: is_unset || has_role("broker"),
+            controller: is_unset || has_role("controller"),
+        }
     }
 
     /// Validates the voters for this node. `servers` is whether bootstrap servers are configured.
@@ -62,7 +65,7 @@ impl Roles {
         self,
         node_id: i32,
         voters: &StaticVoters,
-        servers: bool,
+        has_servers: bool,
     ) -> Result<(), RolesError> {
         if self.controller {
             return Ok(());
@@ -70,7 +73,7 @@ impl Roles {
         if voters.addresses().iter().any(|(id, ..)| *id == node_id) {
             return Err(RolesError::BrokerVotes(node_id));
         }
-        if voters.addresses().is_empty() && !servers {
+        if voters.addresses().is_empty() && !has_servers {
             return Err(RolesError::NoControllers);
         }
         Ok(())

@@ -54,11 +54,14 @@ impl StaticVoters {
 
     /// Returns the voters. Other nodes' directory ids are unknown until first contact.
     pub(crate) fn voters(&self, node_id: i32, directory_id: Uuid) -> Vec<Voter> {
-        let own = |id: i32| if id == node_id { directory_id } else { Uuid::ZERO };
+        let directory_for = |id: i32| if id == node_id { directory_id } else { Uuid::ZERO };
         if self.nodes.is_empty() {
             return vec![Voter { id: node_id, directory_id }];
         }
-        self.nodes.iter().map(|(id, ..)| Voter { id: *id, directory_id: own(*id) }).collect()
+        self.nodes
+            .iter()
+            .map(|(id, ..)| Voter { id: *id, directory_id: directory_for(*id) })
+            .collect()
     }
 
     pub(crate) fn addresses(&self) -> &[(i32, String, u16)] {

@@ -106,12 +106,12 @@ impl Offsets {
 
     /// Returns the partitions whose offsets have expired.
     pub fn expired(&self, expiry: Expiry<'_>) -> Vec<(Str, i32)> {
-        let needed = |topic: &Str| match expiry.subscribed {
+        let is_subscribed = |topic: &Str| match expiry.subscribed {
             Subscribed::None => false,
             Subscribed::Topics(topics) => topics.contains(topic),
             Subscribed::All => true,
         };
-        let over = |committed: &CommittedOffset| match committed.expire_ms {
+        let is_expired = |committed: &CommittedOffset| match committed.expire_ms {
             Some(expire_ms) => expiry.now_ms >= expire_ms,
             None => {
                 let from = expiry.empty_since_ms.unwrap_or(committed.commit_ms);
@@ -120,9 +120,9 @@ impl Offsets {
         };
         self.topics
             .iter()
-            .filter(|(topic, _)| !needed(topic))
+            .filter(|(topic, _)| !is_subscribed(topic))
             .flat_map(|(topic, partitions)| partitions.iter().map(move |(p, c)| (topic, *p, c)))
-            .filter(|(_, _, committed)| over(committed))
+            .filter(|(_, _, committed)| is_expired(committed))
             .map(|(topic, partition, _)| (topic.clone(), partition))
             .collect()
     }

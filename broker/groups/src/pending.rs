@@ -19,7 +19,7 @@ impl Pending {
     }
 
     /// Marks a request as complete. Call this on both success and failure.
-    pub(crate) fn answered(&mut self, id: &str) {
+    pub(crate) fn complete(&mut self, id: &str) {
         if let Some(waiting) = self.waiting.get_mut(id) {
             *waiting -= 1;
             if *waiting == 0 {

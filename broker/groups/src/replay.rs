@@ -15,7 +15,7 @@ use crate::record::{self, Entry};
 use crate::shard::{Cell, Shard};
 use crate::streams::{Streams, StreamsGroup};
 use crate::transactional::{EndedTransaction, RunningTransactions};
-use crate::uncommitted::{Logged, TransactionalOffset};
+use crate::uncommitted::{LogEntry, TransactionalOffset};
 
 /// A shard that is being loaded.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub struct Replay {
     groups: HashMap<Str, GroupMetadataValue>,
     consumers: HashMap<Str, Option<ConsumerGroup>>,
     streams: HashMap<Str, Option<StreamsGroup>>,
-    uncommitted: Vec<(i64, Logged)>,
+    uncommitted: Vec<(i64, LogEntry)>,
 }
 
 /// An error replaying a partition.
@@ -44,7 +44,7 @@ impl Replay {
     /// [`ReplayError`] if a record is unreadable. Earlier records remain applied.
     pub fn batch(&mut self, batch: &Batch) -> Result<(), ReplayError> {
         for entry in entries(batch) {
-            self.take(entry?.1);
+            self.apply_logged(entry?.1);
         }
         Ok(())
     }
@@ -55,7 +55,7 @@ impl Replay {
         let mut skipped = Vec::new();
         for entry in entries(batch) {
             match entry {
-                Ok((log_offset, entry)) if log_offset < committed_end => self.take(entry),
+                Ok((log_offset, entry)) if log_offset < committed_end => self.apply_logged(entry),
                 Ok(uncommitted) => self.uncommitted.push(uncommitted),
                 Err(error) => skipped.push(error),
             }
@@ -63,17 +63,17 @@ impl Replay {
         skipped
     }
 
-    pub(crate) fn take(&mut self, entry: Logged) {
+    pub(crate) fn apply_logged(&mut self, entry: LogEntry) {
         match entry {
-            Logged::Entry(entry) => self.apply(entry),
-            Logged::Consumer(id, change) => {
+            LogEntry::Entry(entry) => self.apply(entry),
+            LogEntry::Consumer(id, change) => {
                 ConsumerGroup::apply(self.consumers.entry(id).or_default(), &change);
             }
-            Logged::Streams(id, change) => {
+            LogEntry::Streams(id, change) => {
                 StreamsGroup::apply(self.streams.entry(id).or_default(), &change);
             }
-            Logged::Transactional(offset) => self.running.put(offset),
-            Logged::Ended(ended) => {
+            LogEntry::Transactional(offset) => self.running.put(offset),
+            LogEntry::Ended(ended) => {
                 let taken = self.running.end(&ended);
                 for (group, topic, partition, committed) in
                     taken.into_iter().filter(|_| ended.is_commit)
@@ -142,10 +142,10 @@ impl Replay {
         }
         shard.running = self.running;
         for (log_offset, entry) in self.uncommitted {
-            if let Logged::Entry(Entry::Offset { group: id, .. })
-            | Logged::Consumer(id, _)
-            | Logged::Streams(id, _)
-            | Logged::Transactional(TransactionalOffset { group: id, .. }) = &entry
+            if let LogEntry::Entry(Entry::Offset { group: id, .. })
+            | LogEntry::Consumer(id, _)
+            | LogEntry::Streams(id, _)
+            | LogEntry::Transactional(TransactionalOffset { group: id, .. }) = &entry
             {
                 shard.cells.entry(id.clone()).or_insert_with(|| new(id));
             }
@@ -156,7 +156,7 @@ impl Replay {
 }
 
 /// Decodes a batch into entries with their log offsets.
-fn entries(batch: &Batch) -> impl Iterator<Item = Result<(i64, Logged), ReplayError>> {
+fn entries(batch: &Batch) -> impl Iterator<Item = Result<(i64, LogEntry), ReplayError>> {
     let (records, error) = match batch.records() {
         Ok(records) => (Some(records), None),
         Err(error) => (None, Some(Err(ReplayError::Batch(error)))),
@@ -173,7 +173,7 @@ fn entries(batch: &Batch) -> impl Iterator<Item = Result<(i64, Logged), ReplayEr
         let entry = if is_control {
             marker(key, offset, producer_id).transpose()?
         } else {
-            Logged::read((key, record.value.as_ref()), offset, transaction)
+            LogEntry::read((key, record.value.as_ref()), offset, transaction)
         };
         let entry = entry.map(|entry| (offset, entry));
         Some(entry.map_err(|source| ReplayError::Record { offset, source }))
@@ -186,9 +186,9 @@ fn marker(
     key: &Bytes,
     marker_offset: i64,
     producer_id: i64,
-) -> Result<Option<Logged>, DecodeError> {
+) -> Result<Option<LogEntry>, DecodeError> {
     let ended =
-        |is_commit| Logged::Ended(EndedTransaction { marker_offset, producer_id, is_commit });
+        |is_commit| LogEntry::Ended(EndedTransaction { marker_offset, producer_id, is_commit });
     Ok(record::decode_marker(key)?.map(ended))
 }
 

@@ -14,7 +14,7 @@ use crate::offsets::CommittedOffset;
 use crate::record::{self, Entry, KeyValue};
 use crate::streams::StreamsGroup;
 use crate::transactional::{EndedTransaction, RunningTransactions};
-use crate::uncommitted::{Logged, OffsetKey, TransactionalOffset, Uncommitted};
+use crate::uncommitted::{LogEntry, OffsetKey, TransactionalOffset, Uncommitted};
 
 pub use crate::replay::{Replay, ReplayError};
 pub use cell::Cell;
@@ -78,7 +78,7 @@ impl<W> Shard<W> {
     ) {
         for (log_offset, (key, value)) in (base_offset..).zip(records) {
             // Decode the records so that they are applied exactly as in a replay.
-            if let Ok(entry) = Logged::read((key, value.as_ref()), log_offset, transaction) {
+            if let Ok(entry) = LogEntry::read((key, value.as_ref()), log_offset, transaction) {
                 self.appended_entry(log_offset, entry, decided);
             }
         }
@@ -87,7 +87,7 @@ impl<W> Shard<W> {
     pub(crate) fn appended_entry(
         &mut self,
         log_offset: i64,
-        entry: Logged,
+        entry: LogEntry,
         decided: Option<Protocol>,
     ) {
         if let Some(cell) = entry.group().and_then(|group| self.cells.get_mut(group)) {
@@ -100,53 +100,55 @@ impl<W> Shard<W> {
     /// Rolls back consumer or streams group changes that are not in the log.
     pub(crate) fn undo(&mut self, id: &str) {
         let Some(cell) = self.cells.get_mut(id) else { return };
-        cell.consumer.iter_mut().for_each(|of| of.latest.clone_from(&of.committed));
-        cell.streams.iter_mut().for_each(|of| of.latest.clone_from(&of.committed));
-        self.uncommitted.of_group(id).for_each(|entry| cell.apply(entry, None));
-        cell.consumer.take_if(|consumer| consumer.is_gone());
-        cell.streams.take_if(|streams| streams.is_gone());
+        cell.consumer
+            .iter_mut()
+            .for_each(|consumer| consumer.latest.clone_from(&consumer.committed));
+        cell.streams.iter_mut().for_each(|streams| streams.latest.clone_from(&streams.committed));
+        self.uncommitted.for_group(id).for_each(|entry| cell.apply(entry, None));
+        cell.consumer.take_if(|consumer| consumer.is_absent());
+        cell.streams.take_if(|streams| streams.is_absent());
     }
 
     /// Advances the high watermark to `end_offset`.
     pub fn committed(&mut self, end_offset: i64, now: Now) {
         while let Some(entry) = self.uncommitted.pop_before(end_offset) {
-            if let Logged::Ended(ended) = &entry {
+            if let LogEntry::Ended(ended) = &entry {
                 self.end(ended);
             }
             let Some(cell) = entry.group().and_then(|id| self.cells.get_mut(id)) else { continue };
             cell.commits_in_flight = cell.commits_in_flight.saturating_sub(1);
             match entry {
-                Logged::Entry(Entry::Offset {
+                LogEntry::Entry(Entry::Offset {
                     topic,
                     partition,
                     committed: Some(committed),
                     ..
                 }) => cell.offsets.put(&topic, partition, committed),
-                Logged::Entry(Entry::Offset { group, topic, partition, committed: None }) => {
+                LogEntry::Entry(Entry::Offset { group, topic, partition, committed: None }) => {
                     cell.offsets.remove(&topic, partition);
                     self.running.forget((&*group, &*topic, partition));
                 }
-                Logged::Transactional(offset) => self.running.put(offset),
-                Logged::Entry(Entry::Group { group, value: None }) => {
+                LogEntry::Transactional(offset) => self.running.put(offset),
+                LogEntry::Entry(Entry::Group { group, value: None }) => {
                     self.remove_unused(&group, now);
                 }
-                Logged::Consumer(id, change) => {
+                LogEntry::Consumer(id, change) => {
                     let consumer = cell.consumer.get_or_insert_default();
                     ConsumerGroup::apply(&mut consumer.committed, &change);
-                    if consumer.is_gone() {
+                    if consumer.is_absent() {
                         cell.consumer = None;
                         self.remove_unused(&id, now);
                     }
                 }
-                Logged::Streams(id, change) => {
+                LogEntry::Streams(id, change) => {
                     let streams = cell.streams.get_or_insert_default();
                     StreamsGroup::apply(&mut streams.committed, &change);
-                    if streams.is_gone() {
+                    if streams.is_absent() {
                         cell.streams = None;
                         self.remove_unused(&id, now);
                     }
                 }
-                Logged::Entry(Entry::Group { .. } | Entry::Other(_)) | Logged::Ended(_) => {}
+                LogEntry::Entry(Entry::Group { .. } | Entry::Other(_)) | LogEntry::Ended(_) => {}
             }
         }
     }
@@ -199,8 +201,8 @@ impl<W> Shard<W> {
     /// # Errors
     /// As [`Shard::sweep`].
     pub fn forget_topics(&mut self, topics: &[(Str, Uuid)]) -> Result<Vec<KeyValue>, EncodeError> {
-        self.forget(|topic, of| {
-            topics.iter().any(|(name, id)| **name == *topic && of.is_of(Some(id)))
+        self.forget(|topic, offset| {
+            topics.iter().any(|(name, id)| **name == *topic && offset.is_of(Some(id)))
         })
     }
 
@@ -212,7 +214,7 @@ impl<W> Shard<W> {
         &mut self,
         exists: impl Fn(&Uuid) -> bool,
     ) -> Result<Vec<KeyValue>, EncodeError> {
-        self.forget(|_, of| !of.topic_id.is_zero() && !exists(&of.topic_id))
+        self.forget(|_, offset| !offset.topic_id.is_zero() && !exists(&offset.topic_id))
     }
 
     fn forget(
@@ -222,22 +224,23 @@ impl<W> Shard<W> {
         let (newest, transactional) = (self.uncommitted.newest(), self.transactional());
         // A tombstone also deletes pending transactional offsets.
         let is_kept = |key: OffsetKey<'_>| {
-            let of = transactional.get(&key).into_iter().flatten();
-            of.copied().any(|written| !is_deleted(key.1, written))
+            let offsets = transactional.get(&key).into_iter().flatten();
+            offsets.copied().any(|written| !is_deleted(key.1, written))
         };
         let mut deleted: BTreeSet<OffsetKey<'_>> = BTreeSet::new();
         for (id, cell) in &self.cells {
             for (topic, partitions) in cell.offsets.iter() {
-                let keys = partitions.iter().filter(|(_, known)| is_deleted(topic, known));
+                let keys = partitions.iter().filter(|(_, offset)| is_deleted(topic, offset));
                 let keys = keys.map(|(partition, _)| (&**id, &**topic, *partition));
                 deleted.extend(keys.filter(|key| !newest.contains_key(key)));
             }
         }
         let written = newest.iter().filter_map(|(key, written)| Some((key, (*written)?)));
-        deleted.extend(written.filter(|(key, of)| is_deleted(key.1, of)).map(|(key, _)| *key));
+        deleted
+            .extend(written.filter(|(key, offset)| is_deleted(key.1, offset)).map(|(key, _)| *key));
         deleted.extend(transactional.keys().filter(|key| {
-            let shown = self.cells.get(key.0).and_then(|cell| cell.offsets.get(key.1, key.2));
-            shown.is_none() && !newest.contains_key(*key)
+            let visible = self.cells.get(key.0).and_then(|cell| cell.offsets.get(key.1, key.2));
+            visible.is_none() && !newest.contains_key(*key)
         }));
         let tombstone = |(id, topic, partition): OffsetKey<'_>| {
             record::offset_record(&Str::copy(id), &Str::copy(topic), partition, None)
@@ -293,11 +296,13 @@ impl<W> Shard<W> {
 
     /// Returns the group's partitions with offsets from a transaction that may have ended.
     pub(crate) fn ending_offsets(&self, group_id: &str) -> BTreeSet<(Str, i32)> {
-        let committing = |id| self.uncommitted.ended().any(|e| e.producer_id == id && e.is_commit);
+        let is_committing =
+            |id| self.uncommitted.ended().any(|e| e.producer_id == id && e.is_commit);
         let running = self.running.iter().map(|(producer, key, _)| (producer, key));
-        let appended = self.uncommitted.transactional().map(|of| (of.producer_id, of.key()));
+        let appended =
+            self.uncommitted.transactional().map(|offset| (offset.producer_id, offset.key()));
         let ending =
-            running.chain(appended).filter(|(id, key)| key.0 == group_id && committing(*id));
+            running.chain(appended).filter(|(id, key)| key.0 == group_id && is_committing(*id));
         ending.map(|(_, (_, topic, partition))| (Str::copy(topic), partition)).collect()
     }
 

@@ -33,15 +33,19 @@ impl Group {
     /// Returns whether the member must still revoke partitions and rejoin before they can be
     /// reassigned (KIP-429).
     pub(crate) fn must_revoke_partitions(&self, member_id: &str) -> bool {
-        let owes = |(reported, assignment): (ConsumerProtocolSubscription, &Bytes)| {
+        let has_unrevoked = |(reported, assignment): (ConsumerProtocolSubscription, &Bytes)| {
             let assigned = assignment_of(assignment)?.assigned_partitions;
-            let has = |topic: &Str, partition: &i32| {
-                assigned.iter().any(|of| of.topic == *topic && of.partitions.contains(partition))
+            let is_assigned = |topic: &Str, partition: &i32| {
+                assigned
+                    .iter()
+                    .any(|entry| entry.topic == *topic && entry.partitions.contains(partition))
             };
             let mut owned = reported.owned_partitions.iter();
-            Some(owned.any(|of| of.partitions.iter().any(|partition| !has(&of.topic, partition))))
+            Some(owned.any(|entry| {
+                entry.partitions.iter().any(|partition| !is_assigned(&entry.topic, partition))
+            }))
         };
-        self.owned_and_assigned(member_id).and_then(owes).unwrap_or(false)
+        self.owned_and_assigned(member_id).and_then(has_unrevoked).unwrap_or(false)
     }
 
     /// Returns a consumer's subscription and assignment from its last join.

@@ -94,7 +94,7 @@ impl Due {
 
     /// Returns the members to remove. The revocation timeout applies only to those still revoking.
     pub(crate) fn expired(self, is_revoking: impl Fn(&Str) -> bool) -> BTreeSet<Str> {
-        let counts = |(id, timer): &(Str, Timer)| *timer != Timer::Revocation || is_revoking(id);
-        self.missed.into_iter().filter(counts).map(|(id, _)| id).collect()
+        let applies = |(id, timer): &(Str, Timer)| *timer != Timer::Revocation || is_revoking(id);
+        self.missed.into_iter().filter(applies).map(|(id, _)| id).collect()
     }
 }

@@ -65,7 +65,7 @@ impl RunningTransactions {
         for (group, offsets) in transaction {
             for (topic, partitions) in offsets.iter() {
                 let before =
-                    partitions.iter().filter(|(_, of)| of.log_offset < ended.marker_offset);
+                    partitions.iter().filter(|(_, offset)| offset.log_offset < ended.marker_offset);
                 keys.extend(
                     before.map(|(partition, _)| (group.clone(), topic.clone(), *partition)),
                 );

@@ -11,7 +11,7 @@ use crate::transactional::EndedTransaction;
 
 /// A decoded log record.
 #[derive(Debug)]
-pub(crate) enum Logged {
+pub(crate) enum LogEntry {
     /// An offset or classic group record.
     Entry(Entry),
     Consumer(Str, Change),
@@ -36,7 +36,7 @@ impl TransactionalOffset {
     }
 }
 
-impl Logged {
+impl LogEntry {
     /// Decodes a record, given its producer id if transactional. Only offsets are deferred until
     /// the transaction ends.
     pub(crate) fn read(
@@ -83,39 +83,39 @@ impl Logged {
 #[derive(Debug, Default)]
 pub(crate) struct Uncommitted {
     /// By offset in the log.
-    entries: VecDeque<(i64, Logged)>,
+    entries: VecDeque<(i64, LogEntry)>,
 }
 
 /// Group, topic and partition that an offset is committed for.
 pub(crate) type OffsetKey<'a> = (&'a str, &'a str, i32);
 
 impl Uncommitted {
-    pub(crate) fn push(&mut self, log_offset: i64, entry: Logged) {
+    pub(crate) fn push(&mut self, log_offset: i64, entry: LogEntry) {
         self.entries.push_back((log_offset, entry));
     }
 
     /// Pops the oldest entry if it is before `end_offset`.
-    pub(crate) fn pop_before(&mut self, end_offset: i64) -> Option<Logged> {
+    pub(crate) fn pop_before(&mut self, end_offset: i64) -> Option<LogEntry> {
         let oldest = self.entries.pop_front_if(|(log_offset, _)| *log_offset < end_offset);
         oldest.map(|(_, entry)| entry)
     }
 
     /// Returns a group's entries, oldest first.
-    pub(crate) fn of_group(&self, id: &str) -> impl Iterator<Item = &Logged> {
+    pub(crate) fn for_group(&self, id: &str) -> impl Iterator<Item = &LogEntry> {
         let all = self.entries.iter().map(|(_, entry)| entry);
         all.filter(move |entry| entry.group().is_some_and(|group| *group == *id))
     }
 
     pub(crate) fn transactional(&self) -> impl Iterator<Item = &TransactionalOffset> {
         self.entries.iter().filter_map(|(_, entry)| match entry {
-            Logged::Transactional(offset) => Some(offset),
+            LogEntry::Transactional(offset) => Some(offset),
             _ => None,
         })
     }
 
     pub(crate) fn ended(&self) -> impl Iterator<Item = &EndedTransaction> {
         self.entries.iter().filter_map(|(_, entry)| match entry {
-            Logged::Ended(ended) => Some(ended),
+            LogEntry::Ended(ended) => Some(ended),
             _ => None,
         })
     }
@@ -124,7 +124,7 @@ impl Uncommitted {
     pub(crate) fn newest(&self) -> HashMap<OffsetKey<'_>, Option<&CommittedOffset>> {
         let mut newest = HashMap::new();
         for (_, entry) in &self.entries {
-            if let Logged::Entry(Entry::Offset { group, topic, partition, committed }) = entry {
+            if let LogEntry::Entry(Entry::Offset { group, topic, partition, committed }) = entry {
                 newest.insert((group.as_str(), topic.as_str(), *partition), committed.as_ref());
             }
         }

@@ -34,13 +34,13 @@ pub const SUPPORTED: &[Feature] = &[
 /// version registered the broker, `known` is empty and only mandatory features are assumed.
 pub(crate) fn is_any_unknown(
     finalized: &BTreeMap<String, i16>,
-    known: &BTreeMap<String, i16>,
+    max_levels: &BTreeMap<String, i16>,
 ) -> bool {
-    let is_known = |(name, level): (&String, &i16)| match known.get(name) {
+    let is_supported = |(name, level): (&String, &i16)| match max_levels.get(name) {
         Some(highest) => highest >= level,
-        None => known.is_empty() && supported(name).is_some_and(|feature| !feature.may_be_off),
+        None => max_levels.is_empty() && supported(name).is_some_and(|feature| !feature.may_be_off),
     };
-    !finalized.iter().all(is_known)
+    !finalized.iter().all(is_supported)
 }
 
 /// Looks up a supported feature by name.

@@ -9,7 +9,7 @@ use std::fmt;
 use std::sync::Arc;
 
 /// Maximum entries per page.
-const PAGE: usize = 128;
+const PAGE_SIZE: usize = 128;
 
 /// Sorted by key, and never empty.
 type Page<K, V> = Arc<Vec<(K, V)>>;
@@ -34,7 +34,7 @@ impl<K, V> PagedMap<K, V> {
 
     /// Iterates over the values in key order.
     pub fn values(&self) -> impl ExactSizeIterator<Item = &V> {
-        Counted { items: self.entries().map(|(_, value)| value), left: self.len }
+        Counted { items: self.entries().map(|(_, value)| value), remaining: self.len }
     }
 
     /// Returns the value for `key`.
@@ -96,8 +96,8 @@ impl<K: Ord + Clone, V: Clone> PagedMap<K, V> {
                 self.len += 1;
             }
         }
-        if entries.len() > PAGE {
-            let upper = entries.split_off(PAGE / 2);
+        if entries.len() > PAGE_SIZE {
+            let upper = entries.split_off(PAGE_SIZE / 2);
             entries.shrink_to_fit();
             self.pages.insert(page + 1, Arc::new(upper));
         }
@@ -112,10 +112,14 @@ impl<K: Ord + Clone, V: Clone> PagedMap<K, V> {
         let at = found.ok()?;
         let (_, value) = Arc::make_mut(&mut self.pages[page]).remove(at);
         self.len -= 1;
-        let left = self.pages[page].len();
-        if left == 0 {
+        let remaining = self.pages[page].len();
+        if remaining == 0 {
             self.pages.remove(page);
-        } else if self.pages.get(page + 1).is_some_and(|next| left + next.len() <= PAGE / 2) {
+        } else if self
+            .pages
+            .get(page + 1)
+            .is_some_and(|next| remaining + next.len() <= PAGE_SIZE / 2)
+        {
             let next = self.pages.remove(page + 1);
             Arc::make_mut(&mut self.pages[page]).extend_from_slice(&next);
         }
@@ -144,19 +148,19 @@ impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for PagedMap<K, V> {
 /// An iterator with a known length.
 struct Counted<I> {
     items: I,
-    left: usize,
+    remaining: usize,
 }
 
 impl<I: Iterator> Iterator for Counted<I> {
     type Item = I::Item;
 
     fn next(&mut self) -> Option<I::Item> {
-        self.left = self.left.saturating_sub(1);
+        self.remaining = self.remaining.saturating_sub(1);
         self.items.next()
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
-        (self.left, Some(self.left))
+        (self.remaining, Some(self.remaining))
     }
 }
 

@@ -30,16 +30,16 @@ pub struct Places {
     /// Addresses announced by the nodes themselves.
     announced: HashMap<i32, Address>,
     /// Confirmed addresses that differ from the metadata or configuration.
-    found: HashMap<i32, Address>,
+    confirmed: HashMap<i32, Address>,
 }
 
 impl Places {
     /// Returns a node's candidate addresses, most likely first.
     pub fn all(&self, node: i32) -> Vec<Address> {
         let mut all: Vec<Address> = Vec::new();
-        let expected = [&self.found, &self.announced, &self.registered];
+        let expected = [&self.confirmed, &self.announced, &self.registered];
         for source in expected.into_iter().chain([&self.configured, &self.hinted]) {
-            all.extend(source.get(&node).filter(|place| !all.contains(place)).cloned());
+            all.extend(source.get(&node).filter(|address| !all.contains(address)).cloned());
         }
         all
     }
@@ -61,14 +61,14 @@ impl Places {
 
     /// Returns the address for requests whose responses do not identify the responder.
     pub fn likeliest(&self, node: i32) -> Option<&Address> {
-        let known = self.found.get(&node).or_else(|| self.expected(node));
+        let known = self.confirmed.get(&node).or_else(|| self.expected(node));
         known.or_else(|| self.announced.get(&node)).or_else(|| self.hinted.get(&node))
     }
 
     /// Returns the registered and configured addresses of all nodes except `own`.
     pub fn of_others(&self, own: i32) -> Vec<Address> {
         let all = self.registered.iter().chain(&self.configured);
-        all.filter(|(node, _)| **node != own).map(|(_, place)| place.clone()).collect()
+        all.filter(|(node, _)| **node != own).map(|(_, address)| address.clone()).collect()
     }
 
     /// Returns a broker's registered address.
@@ -88,64 +88,64 @@ impl Places {
     /// Replaces the registered addresses. A new registration supersedes a discovered address.
     pub fn register(&mut self, nodes: HashMap<i32, Address>) {
         let before = std::mem::replace(&mut self.registered, nodes);
-        for of in [&mut self.found, &mut self.announced] {
-            of.retain(|node, _| self.registered.get(node) == before.get(node));
+        for addresses in [&mut self.confirmed, &mut self.announced] {
+            addresses.retain(|node, _| self.registered.get(node) == before.get(node));
         }
     }
 
     /// Records an address reported by another node, for up to 1,000 nodes.
-    pub fn suggest(&mut self, node: i32, place: Address) {
+    pub fn suggest(&mut self, node: i32, address: Address) {
         if has_capacity(&self.hinted, node) {
-            self.hinted.insert(node, place);
+            self.hinted.insert(node, address);
         }
     }
 
     /// Whether [`Places::announce`] would change nothing.
-    pub fn is_announced(&self, node: i32, place: &Address) -> bool {
-        self.announced.get(&node) == Some(place) || !has_capacity(&self.announced, node)
+    pub fn is_announced(&self, node: i32, address: &Address) -> bool {
+        self.announced.get(&node) == Some(address) || !has_capacity(&self.announced, node)
     }
 
     /// Records a node's self-reported address, for up to 1,000 nodes. Returns the previous one if
     /// it changed.
-    pub fn announce(&mut self, node: i32, place: Address) -> Option<Address> {
-        if self.is_announced(node, &place) {
+    pub fn announce(&mut self, node: i32, address: Address) -> Option<Address> {
+        if self.is_announced(node, &address) {
             return None;
         }
-        let left = self.announced.insert(node, place);
-        if left.is_some() && self.found.get(&node) == left.as_ref() {
-            self.found.remove(&node);
+        let previous = self.announced.insert(node, address);
+        if previous.is_some() && self.confirmed.get(&node) == previous.as_ref() {
+            self.confirmed.remove(&node);
         }
-        left
+        previous
     }
 
     /// Records that the node responded at `place`.
-    pub fn answered(&mut self, node: i32, place: &Address) {
-        if self.is_expected(node, place) {
-            self.found.remove(&node);
+    pub fn answered(&mut self, node: i32, address: &Address) {
+        if self.is_expected(node, address) {
+            self.confirmed.remove(&node);
             self.hinted.remove(&node);
         } else {
-            self.found.insert(node, place.clone());
+            self.confirmed.insert(node, address.clone());
         }
     }
 
     /// Whether [`Places::answered`] would change nothing.
-    pub fn is_known(&self, node: i32, place: &Address) -> bool {
-        match self.found.get(&node) {
-            Some(found) => found == place,
-            None => self.is_expected(node, place) && !self.hinted.contains_key(&node),
+    pub fn is_known(&self, node: i32, address: &Address) -> bool {
+        match self.confirmed.get(&node) {
+            Some(confirmed) => confirmed == address,
+            None => self.is_expected(node, address) && !self.hinted.contains_key(&node),
         }
     }
 
     /// Returns whether `place` ranks first even without being confirmed.
-    fn is_expected(&self, node: i32, place: &Address) -> bool {
-        let elsewhere = self.announced.get(&node).is_some_and(|announced| announced != place);
-        self.expected(node) == Some(place) && !elsewhere
+    fn is_expected(&self, node: i32, address: &Address) -> bool {
+        let has_moved = self.announced.get(&node).is_some_and(|announced| announced != address);
+        self.expected(node) == Some(address) && !has_moved
     }
 
     /// Records that the node is unreachable at `place`.
-    pub fn failed(&mut self, node: i32, place: &Address) {
-        if self.found.get(&node) == Some(place) {
-            self.found.remove(&node);
+    pub fn failed(&mut self, node: i32, address: &Address) {
+        if self.confirmed.get(&node) == Some(address) {
+            self.confirmed.remove(&node);
         }
     }
 }

@@ -85,7 +85,7 @@ impl Replica {
         leader.now_ms = leader.now_ms.max(now_ms);
         let follower = leader.follower(fetch.id).ok_or(ServeError::NotReplica)?;
         let start_moved = follower.log_start != fetch.log_start_offset;
-        follower.take(fetch, &registered, matching_end, (end, now_ms));
+        follower.record_fetch(fetch, &registered, matching_end, (end, now_ms));
         let Some(matching_end) = matching_end else {
             return Ok(Noted { start_moved, ..Noted::default() });
         };
@@ -103,8 +103,9 @@ impl Replica {
     /// Returns the end of the matching prefix, or `None` if the follower must truncate or reset.
     fn matching_end(&self, fetch: &FollowerFetch) -> Option<i64> {
         let in_range = (self.log.start_offset()..=self.log.end_offset()).contains(&fetch.offset);
-        let same = in_range && self.divergence(fetch.last_fetched_epoch, fetch.offset).is_none();
-        same.then_some(fetch.offset)
+        let is_matching =
+            in_range && self.divergence(fetch.last_fetched_epoch, fetch.offset).is_none();
+        is_matching.then_some(fetch.offset)
     }
 
     /// Records the high watermark sent to a follower.
@@ -120,9 +121,9 @@ impl Replica {
     /// non-leaders.
     pub fn read_replicas(&self, offset: i64) -> Vec<(i32, i64)> {
         let Role::Leader(leader) = &self.role else { return Vec::new() };
-        let in_sync = |id: i32| self.assignment.isr.contains(&id);
-        let able = leader.followers.iter().filter(|f| f.end >= offset && in_sync(f.id));
-        able.map(|follower| (follower.id, follower.end)).collect()
+        let is_in_sync = |id: i32| self.assignment.isr.contains(&id);
+        let candidates = leader.followers.iter().filter(|f| f.end >= offset && is_in_sync(f.id));
+        candidates.map(|follower| (follower.id, follower.end)).collect()
     }
 
     /// Returns where a fetcher's log diverges, if it does. `last_fetched_epoch` is -1 if not

@@ -147,7 +147,7 @@ pub(crate) enum LastComplete {
 
 impl LastComplete {
     /// Returns the initial state for a log written by a previous process.
-    pub(crate) fn of_log(written_before_ms: Option<i64>) -> Self {
+    pub(crate) fn for_log(written_before_ms: Option<i64>) -> Self {
         written_before_ms.map_or(Self::CatchingUp(i64::MAX), Self::Opened)
     }
 }
@@ -224,22 +224,24 @@ impl Replica {
         if self.has_missed_deletions(header, wall_ms) {
             return Err(TakeError::MissedDeletions { start: response.log_start_offset });
         }
-        let got = header.base_offset;
-        let spans_end = got < end && header.next_offset() > end;
-        let is_fresh = self.log.size() == 0 && self.log.recovery_point() <= got;
+        let base_offset = header.base_offset;
+        let spans_end = base_offset < end && header.next_offset() > end;
+        let is_fresh = self.log.size() == 0 && self.log.recovery_point() <= base_offset;
         let committed = self.high_watermark.offset;
         if spans_end && is_fresh {
             // The leader's log starts mid-batch (DeleteRecords), so start with that whole batch
             // too.
-            self.log.reset_to(got, wall_ms).map_err(AppendError::Disk)?;
+            self.log.reset_to(base_offset, wall_ms).map_err(AppendError::Disk)?;
             self.durable = self.log.end();
             // The append may still fail.
-            self.high_watermark = self.log.bound(committed.min(got));
+            self.high_watermark = self.log.bound(committed.min(base_offset));
         } else if spans_end && response.log_start_offset >= end {
             return Err(TakeError::BeforeStart { start: response.log_start_offset });
-        } else if got < end || (got > end && !self.rules.compacted) || header.last_offset_delta < 0
+        } else if base_offset < end
+            || (base_offset > end && !self.rules.compacted)
+            || header.last_offset_delta < 0
         {
-            return Err(TakeError::Gap { got, expected: end });
+            return Err(TakeError::Gap { got: base_offset, expected: end });
         }
         let last = self.log.epochs().latest().unwrap_or(-1);
         let epoch = header.partition_leader_epoch;
@@ -262,15 +264,15 @@ impl Replica {
     pub fn diverged(&self, position: &FetchPosition, diverging: Divergence) -> Option<Truncation> {
         self.is_current(position).then(|| {
             let end = self.log.end_offset();
-            let known = self.log.epochs().end_offset_for(diverging.epoch, end);
-            let offset = match known {
+            let local = self.log.epochs().end_offset_for(diverging.epoch, end);
+            let offset = match local {
                 _ if diverging.epoch < 0 => diverging.end_offset,
                 // A shared epoch has identical records up to the shorter end.
-                Some((epoch, own_end)) if epoch == diverging.epoch => {
-                    own_end.min(diverging.end_offset)
+                Some((epoch, local_epoch_end)) if epoch == diverging.epoch => {
+                    local_epoch_end.min(diverging.end_offset)
                 }
                 // Unknown epoch: truncate to the end of the last epoch that may be shared.
-                Some((_, own_end)) => own_end,
+                Some((_, local_epoch_end)) => local_epoch_end,
                 None => diverging.end_offset,
             };
             planted!(CommittedNeverTruncated, offset => offset.max(self.high_watermark.offset));
@@ -289,9 +291,13 @@ impl Replica {
     /// Plans a truncation for a `position` outside the leader's log, which starts at
     /// `leader_start`.
     pub fn out_of_range(&self, position: &FetchPosition, leader_start: i64) -> Option<Truncation> {
-        let valid = self.is_current(position) && leader_start >= 0;
+        let is_valid = self.is_current(position) && leader_start >= 0;
         let (leader_epoch, end) = (position.leader_epoch, position.offset);
-        valid.then_some(Truncation { leader_epoch, end, kind: TruncationKind::Reset(leader_start) })
+        is_valid.then_some(Truncation {
+            leader_epoch,
+            end,
+            kind: TruncationKind::Reset(leader_start),
+        })
     }
 
     /// Lowers the recovery point to the truncation offset. The caller must persist it before

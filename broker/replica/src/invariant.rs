@@ -25,8 +25,8 @@ impl Replica {
     /// Checks that this replica leads, and has not truncated its log during its epoch.
     pub(crate) fn check_leader_append(&mut self) -> bool {
         let (epoch, end) = (self.assignment.leader_epoch, self.log.end_offset());
-        let leads = matches!(&self.role, Role::Leader(leader) if leader.epoch_start <= end);
-        invariant!(self.log, leads, "an append at {end} is outside leader epoch {epoch}")
+        let is_leader = matches!(&self.role, Role::Leader(leader) if leader.epoch_start <= end);
+        invariant!(self.log, is_leader, "an append at {end} is outside leader epoch {epoch}")
             && self.check_offsets()
     }
 

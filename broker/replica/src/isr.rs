@@ -56,13 +56,13 @@ impl Replica {
         let needed = self.high_watermark.offset;
         let Role::Leader(leader) = &mut self.role else { return None };
         leader.now_ms = leader.now_ms.max(now_ms);
-        if leader.proposed {
+        if leader.has_pending_proposal {
             return None;
         }
         let needed = needed.max(leader.epoch_start);
         planted!(JoinBeforeCaughtUp, needed => 0);
         let (isr, rules) = (&self.assignment.isr, &self.rules);
-        let is_in = |follower: &&FollowerState| {
+        let belongs_in_isr = |follower: &&FollowerState| {
             if isr.contains(&follower.id) {
                 !follower.is_lagging(end, now_ms, rules)
             } else {
@@ -73,10 +73,10 @@ impl Replica {
             }
         };
         let next: Vec<_> = std::iter::once((self.node_id, -1))
-            .chain(leader.followers.iter().filter(is_in).map(|f| (f.id, f.broker_epoch)))
+            .chain(leader.followers.iter().filter(belongs_in_isr).map(|f| (f.id, f.broker_epoch)))
             .collect();
-        let same = next.len() == isr.len() && next.iter().all(|(id, _)| isr.contains(id));
-        if same {
+        let is_unchanged = next.len() == isr.len() && next.iter().all(|(id, _)| isr.contains(id));
+        if is_unchanged {
             return None;
         }
         let added = next.iter().map(|(id, _)| *id).filter(|id| !isr.contains(id));
@@ -85,7 +85,7 @@ impl Replica {
                 leader.pending_isr.push(id);
             }
         }
-        leader.proposed = true;
+        leader.has_pending_proposal = true;
         Some(IsrProposal {
             isr: next,
             leader_epoch: self.assignment.leader_epoch,
@@ -111,11 +111,11 @@ impl Replica {
             let replicas = Arc::clone(&self.assignment.replicas);
             let isr = isr.as_slice().into();
             let next = Assignment { leader, leader_epoch, partition_epoch, replicas, isr };
-            let known = &self.assignment;
-            let eligible = if next.partition_epoch == known.partition_epoch {
+            let current = &self.assignment;
+            let eligible = if next.partition_epoch == current.partition_epoch {
                 self.eligible
             } else {
-                self.eligible.after_response(&known.isr, &next.isr)
+                self.eligible.after_response(&current.isr, &next.isr)
             };
             let changed = self.apply_assignment(next, eligible, now_ms);
             // The same state again: the controller found nothing to change.
@@ -126,13 +126,13 @@ impl Replica {
             };
         }
         let max_lag_ms = self.rules.max_lag_ms;
-        let known = outcome == IsrOutcome::Refused;
+        let is_rejected = outcome == IsrOutcome::Refused;
         let Role::Leader(leader) = &mut self.role else { return Changed::default() };
         if self.assignment.partition_epoch != proposal.partition_epoch {
             return Changed::default();
         }
-        leader.proposed = false;
-        if !known {
+        leader.has_pending_proposal = false;
+        if !is_rejected {
             leader.unknown_outcome_since.get_or_insert(now_ms);
         } else if leader
             .unknown_outcome_since
@@ -195,9 +195,9 @@ impl Replica {
 
     /// Returns the minimum log start offset of the leader and the followers selected by `counts`,
     /// or `None` on non-leaders.
-    pub fn low_watermark(&self, counts: impl Fn(i32) -> bool) -> Option<i64> {
+    pub fn low_watermark(&self, is_included: impl Fn(i32) -> bool) -> Option<i64> {
         let Role::Leader(leader) = &self.role else { return None };
-        let followers = leader.followers.iter().filter(|follower| counts(follower.id));
+        let followers = leader.followers.iter().filter(|follower| is_included(follower.id));
         let starts = followers.map(|follower| follower.log_start);
         Some(starts.fold(self.log.start_offset(), i64::min))
     }
@@ -219,25 +219,32 @@ impl Replica {
         if !self.meets_min_isr() || self.may_have_elr() {
             return false;
         }
-        let own = self.local_end();
+        let local_end = self.local_end();
         let end = self.log.end_offset();
         let now_ms = leader.now_ms;
-        let mut min_end = own.offset;
-        for follower in leader.followers.iter().filter(|follower| follower.end < own.offset) {
-            let counts = isr.contains(&follower.id)
+        let mut min_end = local_end.offset;
+        for follower in leader.followers.iter().filter(|follower| follower.end < local_end.offset) {
+            let is_counted = isr.contains(&follower.id)
                 || leader.pending_isr.contains(&follower.id)
                 || follower.is_joining(end, now_ms, rules);
-            planted!(MaximalIsrIgnored, counts => isr.contains(&follower.id));
-            planted!(EarlyIsrShrink, counts => counts && !follower.is_lagging(end, now_ms, rules));
-            if counts {
+            planted!(MaximalIsrIgnored, is_counted => isr.contains(&follower.id));
+            planted!(
+                EarlyIsrShrink,
+                is_counted => is_counted && !follower.is_lagging(end, now_ms, rules)
+            );
+            if is_counted {
                 min_end = min_end.min(follower.end);
             }
         }
-        planted!(CommitWithoutFollowers, min_end = own.offset);
+        planted!(CommitWithoutFollowers, min_end = local_end.offset);
         if min_end <= self.high_watermark.offset || !self.check_commit(min_end) {
             return false;
         }
-        self.set_high_watermark(if min_end == own.offset { own } else { self.log.bound(min_end) });
+        self.set_high_watermark(if min_end == local_end.offset {
+            local_end
+        } else {
+            self.log.bound(min_end)
+        });
         true
     }
 
@@ -255,11 +262,11 @@ impl Replica {
 
     /// Adopts the leader's high watermark, capped at the local log.
     pub(crate) fn adopt_high_watermark(&mut self, leader_high_watermark: i64) -> bool {
-        let known = leader_high_watermark.min(self.log.end_offset());
-        if known <= self.high_watermark.offset {
+        let offset = leader_high_watermark.min(self.log.end_offset());
+        if offset <= self.high_watermark.offset {
             return false;
         }
-        self.set_high_watermark(self.log.bound(known));
+        self.set_high_watermark(self.log.bound(offset));
         true
     }
 }

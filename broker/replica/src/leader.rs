@@ -44,7 +44,7 @@ impl FollowerState {
     /// disk may be gone.
     ///
     /// `held` is the end of the prefix known to match the leader's log, which ends at `leader_end`.
-    pub(crate) fn take(
+    pub(crate) fn record_fetch(
         &mut self,
         fetch: &FollowerFetch,
         registered: &Registration,
@@ -58,7 +58,7 @@ impl FollowerState {
         self.eligible = registered.in_service
             && (fetch.broker_epoch < 0 || fetch.broker_epoch == registered.epoch);
         match matching_end {
-            Some(offset) => self.fetched(offset, leader_end, now_ms),
+            Some(offset) => self.record_fetch_offset(offset, leader_end, now_ms),
             None => (self.end, self.leader_end_at_fetch) = (-1, -1),
         }
     }
@@ -67,7 +67,7 @@ impl FollowerState {
     ///
     /// A follower that reaches the log end of its previous fetch was caught up at that time, as in
     /// Kafka's `Replica.updateFetchState`. Under constant load it never reaches the current end.
-    fn fetched(&mut self, offset: i64, leader_end: i64, now_ms: i64) {
+    fn record_fetch_offset(&mut self, offset: i64, leader_end: i64, now_ms: i64) {
         if offset >= leader_end {
             self.caught_up_ms = self.caught_up_ms.max(now_ms);
         } else if self.leader_end_at_fetch >= 0 && offset >= self.leader_end_at_fetch {
@@ -104,7 +104,7 @@ pub(crate) struct Leader {
     /// Replicas added by a pending proposal, which count as in sync.
     pub(crate) pending_isr: Vec<i32>,
     /// Whether a proposal is in flight.
-    pub(crate) proposed: bool,
+    pub(crate) has_pending_proposal: bool,
     /// When a proposal's outcome became unknown.
     pub(crate) unknown_outcome_since: Option<i64>,
 }
@@ -116,7 +116,7 @@ impl Leader {
             now_ms,
             followers: Vec::new(),
             pending_isr: Vec::new(),
-            proposed: false,
+            has_pending_proposal: false,
             unknown_outcome_since: None,
         }
     }
@@ -153,7 +153,7 @@ impl Leader {
     /// Marks all proposals as resolved.
     pub(crate) fn resolve_proposal(&mut self) {
         self.pending_isr.clear();
-        self.proposed = false;
+        self.has_pending_proposal = false;
         self.unknown_outcome_since = None;
     }
 
@@ -169,7 +169,7 @@ impl Leader {
             follower.eligible &= assignment.isr.contains(&follower.id);
         }
         for id in assignment.replicas.iter().chain(&*assignment.isr).copied() {
-            if is_follower(id) && !self.followers.iter().any(|known| known.id == id) {
+            if is_follower(id) && !self.followers.iter().any(|follower| follower.id == id) {
                 let in_sync = assignment.isr.contains(&id);
                 self.followers.push(FollowerState::new(id, in_sync, now_ms));
             }

@@ -122,7 +122,7 @@ impl Replica {
         log.producers_mut().committed(committed.offset);
         let unassigned =
             Assignment { leader: -1, leader_epoch: -1, partition_epoch: -1, ..assignment.clone() };
-        let last_complete = LastComplete::of_log(log.written_before_ms());
+        let last_complete = LastComplete::for_log(log.written_before_ms());
         let mut replica = Self {
             node_id,
             log,
@@ -199,29 +199,30 @@ impl Replica {
         eligible: ElrState,
         now_ms: i64,
     ) -> Changed {
-        let known = &self.assignment;
+        let current = &self.assignment;
         if self.removed
-            || next.partition_epoch < known.partition_epoch
-            || next.leader_epoch < known.leader_epoch
+            || next.partition_epoch < current.partition_epoch
+            || next.leader_epoch < current.leader_epoch
         {
             return Changed::default();
         }
-        let new_epoch = next.leader_epoch != known.leader_epoch || next.leader != known.leader;
-        let decided = next.partition_epoch != known.partition_epoch;
+        let is_new_epoch =
+            next.leader_epoch != current.leader_epoch || next.leader != current.leader;
+        let is_new_partition_epoch = next.partition_epoch != current.partition_epoch;
         // Another node may have led in a skipped epoch and truncated the followers.
-        let skipped = next.leader_epoch > known.leader_epoch.saturating_add(1);
-        planted!(ProgressKeptAcrossEpochs, skipped => false);
-        let led = self.is_leader();
+        let has_skipped_epoch = next.leader_epoch > current.leader_epoch.saturating_add(1);
+        planted!(ProgressKeptAcrossEpochs, has_skipped_epoch => false);
+        let was_leader = self.is_leader();
         self.assignment = next;
         self.eligible = eligible;
-        let (leads, follows) = self.assigned_role();
-        if leads {
-            if skipped {
+        let (is_leader, is_follower) = self.assigned_role();
+        if is_leader {
+            if has_skipped_epoch {
                 self.role = Role::Idle;
             }
-            self.become_leader(new_epoch || !led, decided, now_ms);
-        } else if follows {
-            if !self.is_follower() || new_epoch {
+            self.become_leader(is_new_epoch || !was_leader, is_new_partition_epoch, now_ms);
+        } else if is_follower {
+            if !self.is_follower() || is_new_epoch {
                 // Epochs under which this node led and wrote nothing would look like a divergence.
                 self.log.drop_empty_epochs();
                 planted!(TruncateToWatermark, _ = self.truncate_to(self.high_watermark.offset, 0));
@@ -232,8 +233,8 @@ impl Replica {
         }
         Changed {
             committed: self.advance_high_watermark(),
-            lost: led && !leads,
-            role: new_epoch || led != leads,
+            lost: was_leader && !is_leader,
+            role: is_new_epoch || was_leader != is_leader,
             grown: false,
         }
     }
@@ -241,22 +242,22 @@ impl Replica {
     /// Whether this node leads, and whether it follows.
     fn assigned_role(&self) -> (bool, bool) {
         let Assignment { leader, replicas, .. } = &self.assignment;
-        let leads = *leader == self.node_id;
-        (leads, !leads && *leader >= 0 && replicas.contains(&self.node_id))
+        let is_leader = *leader == self.node_id;
+        (is_leader, !is_leader && *leader >= 0 && replicas.contains(&self.node_id))
     }
 
-    fn become_leader(&mut self, new_epoch: bool, decided: bool, now_ms: i64) {
+    fn become_leader(&mut self, is_new_epoch: bool, is_new_partition_epoch: bool, now_ms: i64) {
         let end = self.log.end_offset();
         if let Role::Leader(leader) = &mut self.role {
-            if new_epoch {
+            if is_new_epoch {
                 leader.begin_next_epoch(end, &self.assignment, now_ms);
-            } else if decided {
+            } else if is_new_partition_epoch {
                 leader.resolve_proposal();
             }
         } else {
             self.role = Role::Leader(Leader::new(end, now_ms));
         }
-        if new_epoch {
+        if is_new_epoch {
             self.log.begin_epoch(self.assignment.leader_epoch);
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -321,8 +322,8 @@ impl Replica {
         self.serve(-1)?;
         // A non-empty ELR means the ISR is below the controller's minimum. While the ELR is
         // unknown, records can wait.
-        let enough = self.meets_min_isr() && self.eligible != ElrState::NonEmpty;
-        if acks == -1 && !enough { Err(ServeError::NotEnoughReplicas) } else { Ok(()) }
+        let has_min_isr = self.meets_min_isr() && self.eligible != ElrState::NonEmpty;
+        if acks == -1 && !has_min_isr { Err(ServeError::NotEnoughReplicas) } else { Ok(()) }
     }
 
     /// Validates a follower fetch without recording it. Returns the registration that applies.
@@ -405,9 +406,9 @@ impl Replica {
         // Move positions at the old segment's end to the new segment. On an idle log nothing else
         // would, and the high watermark's segment is never compacted.
         let end = self.log.end();
-        for known in [&mut self.durable, &mut self.high_watermark] {
-            if known.offset == end.offset {
-                *known = end;
+        for position in [&mut self.durable, &mut self.high_watermark] {
+            if position.offset == end.offset {
+                *position = end;
             }
         }
         Ok(())

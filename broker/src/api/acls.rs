@@ -26,20 +26,20 @@ pub(super) fn acl_error(error: AclError) -> ApiError {
 }
 
 pub(super) fn parse_code<T>(
-    what: &str,
+    field: &str,
     code: i8,
     from_code: fn(i8) -> Option<T>,
 ) -> Result<T, ApiError> {
-    from_code(code).ok_or_else(|| invalid(format!("{code} is not a valid ACL {what}")))
+    from_code(code).ok_or_else(|| invalid(format!("{code} is not a valid ACL {field}")))
 }
 
 pub(super) fn parse_filter(wire: &DeleteAclsFilter) -> Result<AclFilter, ApiError> {
     fn or_any<T>(
-        what: &str,
+        field: &str,
         code: i8,
         from_code: fn(i8) -> Option<T>,
     ) -> Result<Option<T>, ApiError> {
-        (code != ANY).then(|| parse_code(what, code, from_code)).transpose()
+        (code != ANY).then(|| parse_code(field, code, from_code)).transpose()
     }
     let mut filter = AclFilter::any();
     filter.resource_type = or_any("resource type", wire.resource_type_filter, ResourceType::of)?;

@@ -33,12 +33,13 @@ pub(crate) async fn handle(
         Ok(outcomes) => {
             let mut outcomes = outcomes.into_iter();
             let responses = request.topics.iter().map(|topic| {
-                let each = topic.partitions.iter().zip(&mut outcomes);
-                let partitions = each.map(|(partition, outcome)| ReassignablePartitionResponse {
-                    partition_index: partition.partition_index,
-                    error_code: outcome.as_ref().map_or_else(|e| e.code().0, |()| 0),
-                    error_message: outcome.err().map(|e| Str::from(e.to_string())),
-                });
+                let results = topic.partitions.iter().zip(&mut outcomes);
+                let partitions =
+                    results.map(|(partition, outcome)| ReassignablePartitionResponse {
+                        partition_index: partition.partition_index,
+                        error_code: outcome.as_ref().map_or_else(|e| e.code().0, |()| 0),
+                        error_message: outcome.err().map(|e| Str::from(e.to_string())),
+                    });
                 ReassignableTopicResponse {
                     name: topic.name.clone(),
                     partitions: partitions.collect(),

@@ -27,28 +27,28 @@ pub(crate) async fn handle(
 ) -> DeleteRecordsResponse {
     let view = broker.partitions.view();
     let deadline = Instant::now() + timeout(request.timeout_ms);
-    let mut changed = false;
+    let mut has_changed = false;
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
         let hosted = view.by_name(&topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         let partitions = topic.partitions.iter().map(|requested| {
-            let moved = hosted
+            let new_start = hosted
                 .and_then(|topic| topic.partition(requested.partition_index))
                 .and_then(|partition| {
                     let start = partition.delete_records(requested.offset)?;
-                    changed = true;
+                    has_changed = true;
                     Ok(start)
                 });
             DeleteRecordsPartitionResult {
                 partition_index: requested.partition_index,
-                low_watermark: moved.unwrap_or(-1),
-                error_code: moved.err().unwrap_or(ErrorCode::NONE).0,
+                low_watermark: new_start.unwrap_or(-1),
+                error_code: new_start.err().unwrap_or(ErrorCode::NONE).0,
             }
         });
         let partitions = partitions.collect();
         topics.push(DeleteRecordsTopicResult { partitions, name: topic.name });
     }
-    if changed && !checkpoint_log_start_offsets(broker).await {
+    if has_changed && !checkpoint_log_start_offsets(broker).await {
         let partitions = topics.iter_mut().flat_map(|topic| &mut topic.partitions);
         for partition in partitions.filter(|p| p.error_code == ErrorCode::NONE.0) {
             partition.error_code = ErrorCode::KAFKA_STORAGE_ERROR.0;

@@ -197,9 +197,9 @@ impl Described {
     }
 
     fn into_result(self, synonyms: bool, docs: bool) -> DescribeConfigsResourceResult {
-        let hidden = self.def.is_sensitive();
+        let is_hidden = self.def.is_sensitive();
         let displayed = |value: Option<String>| {
-            value.filter(|_| !hidden).map(|value| self.def.canonical(&value).into())
+            value.filter(|_| !is_hidden).map(|value| self.def.canonical(&value).into())
         };
         let source = self.entries.first().map_or(Source::Default, |entry| entry.source);
         // As in Kafka, synonyms without a value are omitted.
@@ -209,7 +209,7 @@ impl Described {
             value: displayed(self.value),
             read_only: self.def.update == Update::ReadOnly,
             config_source: source as i8,
-            is_sensitive: hidden,
+            is_sensitive: is_hidden,
             synonyms: entries
                 .map(|entry| DescribeConfigsSynonym {
                     name: Str::from(entry.name),

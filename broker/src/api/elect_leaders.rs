@@ -20,11 +20,11 @@ pub(crate) async fn handle(
     version: i16,
 ) -> ElectLeadersResponse {
     let partitions = request.topic_partitions.map(|topics| {
-        let each = topics.into_iter().flat_map(|topic| {
+        let partitions = topics.into_iter().flat_map(|topic| {
             let name = topic.topic.to_string();
             topic.partitions.into_iter().map(move |partition| (name.clone(), partition))
         });
-        each.collect()
+        partitions.collect()
     });
     let unclean = version >= WITH_TYPE && request.election_type == UNCLEAN;
     match controller.submit(ElectLeaders { unclean, partitions }).await {

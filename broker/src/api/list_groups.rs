@@ -14,13 +14,13 @@ pub(crate) async fn handle(
     _version: i16,
 ) -> ListGroupsResponse {
     let (error, groups) = coordinator.list();
-    let passes = |filter: &[Str], value: &str| {
+    let matches_filter = |filter: &[Str], value: &str| {
         filter.is_empty() || filter.iter().any(|item| item.trim().eq_ignore_ascii_case(value))
     };
     let groups = groups
         .into_iter()
-        .filter(|group| passes(&request.states_filter, group.state))
-        .filter(|group| passes(&request.types_filter, group.kind))
+        .filter(|group| matches_filter(&request.states_filter, group.state))
+        .filter(|group| matches_filter(&request.types_filter, group.kind))
         .map(|group| ListedGroup {
             group_id: group.group_id,
             protocol_type: group.protocol_type,

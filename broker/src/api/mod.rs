@@ -91,8 +91,8 @@ fn missing_topic(name: &str) -> ErrorCode {
 }
 
 /// Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for old clients.
-fn as_fenced(code: ErrorCode, knows_fenced: bool) -> ErrorCode {
-    if code == ErrorCode::PRODUCER_FENCED && !knows_fenced {
+fn as_fenced(code: ErrorCode, supports_producer_fenced: bool) -> ErrorCode {
+    if code == ErrorCode::PRODUCER_FENCED && !supports_producer_fenced {
         ErrorCode::INVALID_PRODUCER_EPOCH
     } else {
         code

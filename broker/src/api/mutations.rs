@@ -69,11 +69,11 @@ pub(crate) async fn create_partitions(
     let checked = handle(CreatePartitionsRequest { validate_only: true, ..request.clone() }).await;
     let image = broker.image();
     let valid = checked.results.into_iter().filter(|topic| topic.error_code == 0);
-    let present: HashMap<Str, usize> = valid
+    let current_counts: HashMap<Str, usize> = valid
         .filter_map(|topic| Some((topic.name.clone(), image.topic(&topic.name)?.partitions.len())))
         .collect();
     let rejected = budget.take_rejected(&mut request.topics, |topic| {
-        usize::try_from(topic.count).ok()?.checked_sub(*present.get(&topic.name)?)
+        usize::try_from(topic.count).ok()?.checked_sub(*current_counts.get(&topic.name)?)
     });
     let mut response = handle(request).await;
     response.results.extend(rejected.into_iter().map(|topic| CreatePartitionsTopicResult {

@@ -125,8 +125,8 @@ impl PendingResponse {
         let partitions =
             self.response.responses.iter_mut().flat_map(|t| &mut t.partition_responses);
         for (part, partition) in partitions.enumerate() {
-            let appended = partition.error_code == ErrorCode::NONE.0;
-            if let Some(code) = outcome.failure(part).filter(|_| appended) {
+            let is_appended = partition.error_code == ErrorCode::NONE.0;
+            if let Some(code) = outcome.failure(part).filter(|_| is_appended) {
                 partition.error_code = code.0;
                 partition.base_offset = -1;
             }

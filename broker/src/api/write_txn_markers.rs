@@ -58,13 +58,14 @@ async fn write_to(
     }
     // Otherwise retries would write duplicate markers while the groups are loading.
     broker.groups.check_ready(partition)?;
-    let owned = Arc::clone(broker);
+    let shared_broker = Arc::clone(broker);
     // A disconnect cancels the request, but the groups must still learn of an appended marker.
     let written = broker.transactions.finish(async move {
-        let offset = owned.partitions.write_marker(OFFSETS_TOPIC, partition, marker).await?;
+        let offset =
+            shared_broker.partitions.write_marker(OFFSETS_TOPIC, partition, marker).await?;
         let Marker { producer_id, is_commit, .. } = marker;
         let ended = EndedTransaction { marker_offset: offset, producer_id, is_commit };
-        owned.groups.complete_transaction(partition, &ended)
+        shared_broker.groups.complete_transaction(partition, &ended)
     });
     written.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER))
 }

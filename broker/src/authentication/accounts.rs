@@ -30,12 +30,11 @@ impl<'a> AccountLookup<'a> {
     }
 
     /// Returns whether all those credentials are still current.
-    pub(super) fn confirms(&self, earlier: &Unconfirmed) -> bool {
-        let now = self.scram(earlier.hash, &earlier.name, earlier.is_token);
-        earlier
-            .credentials
-            .iter()
-            .all(|credential| *credential == now.credential || now.others.contains(credential))
+    pub(super) fn confirms(&self, unconfirmed: &Unconfirmed) -> bool {
+        let current = self.scram(unconfirmed.hash, &unconfirmed.name, unconfirmed.is_token);
+        unconfirmed.credentials.iter().all(|credential| {
+            *credential == current.credential || current.others.contains(credential)
+        })
     }
 
     fn user(&self, hash: Hash, name: &str) -> Option<ScramAccount> {
@@ -48,7 +47,8 @@ impl<'a> AccountLookup<'a> {
         let stored = newer.map_or(&**image.credentials(), |(credentials, _)| credentials);
         let initial = || {
             let initial = self.auth.sasl.initial_credentials(&self.auth.cluster.id);
-            let found = initial.iter().find(|(user, entry, _)| user == name && *entry == hash);
+            let found =
+                initial.iter().find(|(user, user_hash, _)| user == name && *user_hash == hash);
             found.filter(|_| !stored.has_initial_users()).map(|(_, _, credential)| credential)
         };
         let credential = stored.get(name, hash).or_else(initial).cloned();
@@ -76,7 +76,7 @@ impl<'a> AccountLookup<'a> {
         let token = image
             .tokens()
             .get(id)
-            .filter(|entry| !entry.has_expired(self.auth.cluster.clock.now_ms()))?;
+            .filter(|token| !token.has_expired(self.auth.cluster.clock.now_ms()))?;
         let credential = self.decoy(hash, id).with_password(hash, &key.password(id));
         let (principal, expires_ms) = (token.owner.clone(), Some(token.expires_ms));
         let proved = Proved { principal, is_delegated: true, expires_ms };

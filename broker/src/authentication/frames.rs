@@ -26,11 +26,11 @@ pub(crate) fn intercept(
     frame: &Bytes,
 ) -> Option<Reply> {
     let login = session.login()?;
-    let number = |at: usize| Some(i16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
-    let api = number(0).and_then(|key| ApiKey::try_from(key).ok());
+    let read_i16 = |at: usize| Some(i16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
+    let api = read_i16(0).and_then(|key| ApiKey::try_from(key).ok());
     let (route, is_unconfirmed) = {
         let mut login = login.lock();
-        let route = login.route(api, number(2).unwrap_or(-1), auth.cluster.clock.monotonic_ms());
+        let route = login.route(api, read_i16(2).unwrap_or(-1), auth.cluster.clock.monotonic_ms());
         (route, login.unconfirmed.is_some())
     };
     if route == Route::Dispatch && !is_unconfirmed {
@@ -85,7 +85,7 @@ fn confirm(step: &SaslStep) -> Result<(), CloseReason> {
     }
     let accounts = AccountLookup::new(&step.auth, step.listener()?);
     match step.login.lock().unconfirmed.take() {
-        Some(earlier) if !accounts.confirms(&earlier) => {
+        Some(unconfirmed) if !accounts.confirms(&unconfirmed) => {
             Err(CloseReason::Authentication("the user's credential has changed"))
         }
         _ => Ok(()),

@@ -52,7 +52,7 @@ fn add_sections(properties: &mut Properties, text: &str) -> Result<(), String> {
         // A listener's section hides all of the general one, so each mechanism gets an entry.
         for mechanism in Mechanism::ALL {
             let key = format!("{prefix}{}.sasl.jaas.config", mechanism.name().to_ascii_lowercase());
-            if !properties.keys().any(|set| set.eq_ignore_ascii_case(&key)) {
+            if !properties.keys().any(|existing| existing.eq_ignore_ascii_case(&key)) {
                 properties.insert(key, merged(&entries, login_module(mechanism)).to_text());
             }
         }

@@ -76,8 +76,8 @@ impl KeySource {
         let token = Token::in_message(message)?;
         let mut cached = self.cached.subscribe();
         let (keys, fetched_at) = {
-            let now = cached.borrow_and_update();
-            (now.keys.clone(), now.fetched_at)
+            let current = cached.borrow_and_update();
+            (current.keys.clone(), current.fetched_at)
         };
         if let Some(keys) = keys {
             keys.lacks_key_of(&token).then(|| self.refresh_needed.notify_one())?;

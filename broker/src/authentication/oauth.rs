@@ -45,11 +45,11 @@ impl Validator {
             }
             return Ok(Self::Signed(expected, Arc::new(KeySource::new(url, settings, &options)?)));
         }
-        let is_named = match settings.text(HANDLER) {
+        let is_explicit = match settings.text(HANDLER) {
             Some(class) => class.ends_with("UnsecuredValidatorCallbackHandler"),
             None => options.keys().any(|key| key.starts_with("unsecured")),
         };
-        if !is_named || expected.issuer.is_some() || !expected.audiences.is_empty() {
+        if !is_explicit || expected.issuer.is_some() || !expected.audiences.is_empty() {
             return Err(format!("OAUTHBEARER needs {URL}, to check the signatures of tokens"));
         }
         tracing::warn!(

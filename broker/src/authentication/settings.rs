@@ -144,9 +144,9 @@ impl<'a> Settings<'a> {
     /// Returns the configured or default value, or `None` if empty.
     pub(super) fn text(&self, key: &str) -> Option<&'a str> {
         let prefixed = self.properties.get(&format!("{}{key}", self.prefix));
-        let set = prefixed.or_else(|| self.properties.get(key)).map(|value| value.trim());
+        let configured = prefixed.or_else(|| self.properties.get(key)).map(|value| value.trim());
         let default = || broker_configs().find(|def| def.name == key)?.default;
-        set.or_else(default).filter(|value| !value.is_empty())
+        configured.or_else(default).filter(|value| !value.is_empty())
     }
 
     /// Returns a numeric value, clamping negatives to 0.

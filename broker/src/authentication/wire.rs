@@ -60,9 +60,9 @@ pub(super) fn error_response(
     login: &SaslSession,
 ) -> Encoded {
     let message = error.message.unwrap_or_else(|| {
-        let again = if login.proved().is_some() { "re-" } else { "" };
+        let prefix = if login.proved().is_some() { "re-" } else { "" };
         let mechanism = login.mechanism().map_or("", Mechanism::name);
-        format!("Authentication failed during {again}authentication due to invalid credentials with SASL mechanism {mechanism}")
+        format!("Authentication failed during {prefix}authentication due to invalid credentials with SASL mechanism {mechanism}")
     });
     let response = SaslAuthenticateResponse {
         error_code: ErrorCode::SASL_AUTHENTICATION_FAILED.0,

@@ -26,8 +26,8 @@ pub(crate) async fn forward(
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let leader = cluster.quorum.leader().node_id;
-        let expired = Instant::now() >= deadline;
-        if expired || leader == Some(cluster.node_id) {
+        let is_expired = Instant::now() >= deadline;
+        if is_expired || leader == Some(cluster.node_id) {
             return cluster.handle_frame_locally(&ctx.identity, frame).await;
         }
         if let Some(node) = leader {

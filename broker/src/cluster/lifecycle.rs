@@ -235,10 +235,10 @@ impl Lifecycle {
 
     /// Sends heartbeats until the registration becomes invalid.
     async fn heartbeat_loop(&self) {
-        let mut writes = self.partitions.directories().changes();
+        let mut dir_changes = self.partitions.directories().changes();
         loop {
-            writes.mark_unchanged();
-            let sent = Instant::now();
+            dir_changes.mark_unchanged();
+            let sent_at = Instant::now();
             let mut interval = self.heartbeat_interval;
             match self.heartbeat(false).await {
                 Ok(response) if response.error_code == ErrorCode::NONE.0 => {
@@ -258,10 +258,10 @@ impl Lifecycle {
                 Err(error) => tracing::warn!("heartbeat failed: {error}"),
             }
             tokio::select! {
-                () = tokio::time::sleep_until(sent + interval) => {}
+                () = tokio::time::sleep_until(sent_at + interval) => {}
                 // Report an unwritable disk immediately, since it blocks requests that wait for
                 // this replica.
-                Ok(()) = writes.changed() => {}
+                Ok(()) = dir_changes.changed() => {}
             }
         }
     }
@@ -270,9 +270,10 @@ impl Lifecycle {
     /// leaderships.
     async fn start_serving(&self) {
         let id = self.cluster.node_id;
-        let unfenced =
+        let is_unfenced =
             |image: &MetadataImage| image.broker(id).is_some_and(|broker| !broker.fenced);
-        if timeout(REQUEST_TIMEOUT, self.cluster.image.wait_for_applied(unfenced)).await.is_err() {
+        if timeout(REQUEST_TIMEOUT, self.cluster.image.wait_for_applied(is_unfenced)).await.is_err()
+        {
             return;
         }
         self.serving.store(true, Ordering::Release);
@@ -365,17 +366,17 @@ fn is_registration_invalid(error_code: i16) -> bool {
 /// Waits for an image that has the registration or shows it removed, since images can be skipped.
 /// If removed, the first heartbeat is rejected and the broker re-registers.
 async fn wait_for_registration(images: &ImageCell, broker_id: i32, epoch: i64) {
-    let registered =
+    let is_registered =
         |image: &MetadataImage| image.broker(broker_id).is_some_and(|broker| broker.epoch >= epoch);
     // The epoch is at most the offset after the registration record.
-    let unregistered = |image: &MetadataImage| {
+    let is_unregistered = |image: &MetadataImage| {
         let is_past_registration =
             i64::try_from(image.offset()).is_ok_and(|offset| offset >= epoch);
         is_past_registration && image.broker(broker_id).is_none()
     };
     tokio::select! {
-        () = images.wait_for_applied(registered) => {}
-        () = images.wait_for(unregistered) => {}
+        () = images.wait_for_applied(is_registered) => {}
+        () = images.wait_for(is_unregistered) => {}
     }
 }
 

@@ -33,7 +33,7 @@ impl Messenger {
         &self,
         to: i32,
         request: Request,
-        then: impl FnOnce(Result<Response, NoAnswer>) + Send + 'static,
+        on_complete: impl FnOnce(Result<Response, NoAnswer>) + Send + 'static,
     ) {
         // Votes must not queue behind a parked fetch.
         let (channel, timeout) =
@@ -52,7 +52,7 @@ impl Messenger {
         };
         let peers = Arc::clone(&self.peers);
         self.runtime.spawn(async move {
-            then(exchange(&peers, to, channel, &message, timeout).await);
+            on_complete(exchange(&peers, to, channel, &message, timeout).await);
         });
     }
 }

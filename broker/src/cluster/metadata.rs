@@ -131,9 +131,9 @@ impl MetadataApplier {
         logs_opened: bool,
     ) -> Result<(), DiskError> {
         if let Some(epoch) = registered {
-            let flushes = self.configs.broker_bool(image, "log.flush.before.ack");
-            planted!(UnflushedEpochRecorded, flushes => true);
-            self.epoch_file.note(epoch, flushes)?;
+            let flush_before_ack = self.configs.broker_bool(image, "log.flush.before.ack");
+            planted!(UnflushedEpochRecorded, flush_before_ack => true);
+            self.epoch_file.note(epoch, flush_before_ack)?;
         }
         if !logs_opened {
             self.partitions.rename_stray_logs(image)?;

@@ -22,14 +22,14 @@ pub(crate) async fn run(cluster: Arc<Cluster>, stop: CancellationToken) {
 
 async fn run_loop(cluster: &Cluster) {
     let configs = &cluster.configs;
-    let balance = configs.static_bool("auto.leader.rebalance.enable");
+    let should_balance = configs.static_bool("auto.leader.rebalance.enable");
     let seconds = configs.static_long("leader.imbalance.check.interval.seconds");
     let interval = Duration::from_secs(u64::try_from(seconds).unwrap_or(0).max(1));
-    let mut balanced = Instant::now();
+    let mut last_balanced_at = Instant::now();
     loop {
         sleep(FENCE_INTERVAL).await;
         if !cluster.quorum.leads() {
-            balanced = Instant::now();
+            last_balanced_at = Instant::now();
             continue;
         }
         let now_ms = cluster.clock.monotonic_ms();
@@ -40,9 +40,9 @@ async fn run_loop(cluster: &Cluster) {
         {
             tracing::warn!(brokers = ?fenced, "fenced brokers whose sessions expired");
         }
-        if balanced.elapsed() >= interval {
-            balanced = Instant::now();
-            let moved = if balance {
+        if last_balanced_at.elapsed() >= interval {
+            last_balanced_at = Instant::now();
+            let moved = if should_balance {
                 cluster.controller.submit_without_apply(BalanceLeaders).await
             } else {
                 cluster.controller.submit_without_apply(ElectMissingLeaders).await

@@ -183,7 +183,7 @@ impl QuorumThread {
     /// # Errors
     /// If the thread cannot be spawned.
     pub(crate) fn start(self, node_id: i32) -> std::io::Result<QuorumHandle> {
-        let (events, received) = mpsc::channel();
+        let (events, receiver) = mpsc::channel();
         let (leader, leader_changes) = watch::channel(QuorumLeader::default());
         let committed = Arc::new(AtomicU64::new(self.node.image().offset()));
         let running = QuorumLoop {
@@ -196,7 +196,7 @@ impl QuorumThread {
         };
         let thread = thread::Builder::new()
             .name("quorum".to_owned())
-            .spawn(move || running.run(&received))?;
+            .spawn(move || running.run(&receiver))?;
         let thread = Arc::new(Mutex::new(Some(thread)));
         Ok(QuorumHandle { node_id, events, leader: leader_changes, committed, thread })
     }
@@ -213,17 +213,17 @@ struct QuorumLoop {
 }
 
 impl QuorumLoop {
-    fn run(mut self, received: &mpsc::Receiver<Event>) {
+    fn run(mut self, receiver: &mpsc::Receiver<Event>) {
         self.parts.latest_image.set(Arc::clone(self.parts.node.image()));
         loop {
-            let until = self.parts.node.deadline_ms().saturating_sub(self.now_ms());
-            let until = Duration::from_millis(until).min(MAX_SLEEP);
+            let timeout = self.parts.node.deadline_ms().saturating_sub(self.now_ms());
+            let timeout = Duration::from_millis(timeout).min(MAX_SLEEP);
             let mut inputs = Vec::new();
-            match received.recv_timeout(until) {
+            match receiver.recv_timeout(timeout) {
                 Ok(event) => {
-                    let more = received.try_iter().take(MAX_BATCH);
+                    let more = receiver.try_iter().take(MAX_BATCH);
                     for event in std::iter::once(event).chain(more) {
-                        if self.take(event, &mut inputs).is_break() {
+                        if self.handle_event(event, &mut inputs).is_break() {
                             return;
                         }
                     }
@@ -251,7 +251,7 @@ impl QuorumLoop {
         self.parts.clock.monotonic_ms()
     }
 
-    fn take(&mut self, event: Event, inputs: &mut Vec<Input>) -> std::ops::ControlFlow<()> {
+    fn handle_event(&mut self, event: Event, inputs: &mut Vec<Input>) -> std::ops::ControlFlow<()> {
         match event {
             Event::Input(input) => inputs.push(input),
             Event::Message { from, request, reply } => {

@@ -56,8 +56,13 @@ impl StartupMode {
         Ok(if cluster_exists { Self::Join } else { configured })
     }
 
-    fn configured(may_bootstrap: bool, node_id: i32, voters: &StaticVoters, servers: bool) -> Self {
-        if !may_bootstrap || (servers && voters.addresses().is_empty()) {
+    fn configured(
+        may_bootstrap: bool,
+        node_id: i32,
+        voters: &StaticVoters,
+        has_servers: bool,
+    ) -> Self {
+        if !may_bootstrap || (has_servers && voters.addresses().is_empty()) {
             Self::Join
         } else if voters.is_sole_voter(node_id) {
             Self::BootstrapStandalone

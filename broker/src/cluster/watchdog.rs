@@ -60,23 +60,23 @@ async fn run_loop(cluster: &Cluster) {
             }
         }
         let image = cluster.image();
-        let leads = cluster.quorum.leads();
+        let is_leader = cluster.quorum.leads();
         watched.retain(|(id, epoch), watch| {
             let is_active = image.broker(*id).is_some_and(|b| b.epoch == *epoch && !b.fenced);
-            if !(is_active && leads) {
+            if !(is_active && is_leader) {
                 watch.abort();
             }
-            is_active && leads
+            is_active && is_leader
         });
-        for broker in image.brokers().filter(|b| leads && !b.fenced) {
+        for broker in image.brokers().filter(|b| is_leader && !b.fenced) {
             let registration = (broker.id, broker.epoch);
             if broker.id == cluster.node_id || watched.contains_key(&registration) {
                 continue;
             }
             let (host, port) = (broker.host.to_string(), broker.port);
-            let reached = cluster.peers.has_connected(broker.id);
+            let was_reachable = cluster.peers.has_connected(broker.id);
             let watch = watches.spawn(async move {
-                let is_suspect = wait_for_refused_reconnect(&host, port, reached).await;
+                let is_suspect = wait_for_refused_reconnect(&host, port, was_reachable).await;
                 Disconnect { registration, host, port, is_suspect }
             });
             watched.insert(registration, watch);
@@ -86,7 +86,7 @@ async fn run_loop(cluster: &Cluster) {
 
 /// Waits for a disconnect and returns whether the reconnect is rejected. `reached` is whether the
 /// address was ever reachable.
-async fn wait_for_refused_reconnect(host: &str, port: u16, reached: bool) -> bool {
+async fn wait_for_refused_reconnect(host: &str, port: u16, was_reachable: bool) -> bool {
     match timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(mut stream)) => {
             // A broker sends nothing unprompted, so the read returns only on close.
@@ -96,7 +96,7 @@ async fn wait_for_refused_reconnect(host: &str, port: u16, reached: bool) -> boo
             }
         }
         // It died before this controller became active, and may have been the previous controller.
-        Ok(Err(error)) if reached && error.kind() == ErrorKind::ConnectionRefused => {}
+        Ok(Err(error)) if was_reachable && error.kind() == ErrorKind::ConnectionRefused => {}
         _ => {
             sleep(CONNECT_TIMEOUT).await;
             return false;

@@ -60,10 +60,10 @@ pub(crate) fn check(key: &str, op: &ConfigOp) -> Result<(), ConfigError> {
     if def.kind != List && !matches!(op, ConfigOp::Set(_)) {
         return Err(invalid("only a list supports APPEND and SUBTRACT".to_owned()));
     }
-    let selects = |item: &str| {
+    let is_valid_selector = |item: &str| {
         item.split_once('=').is_some_and(|(selector, _)| SELECTORS.contains(&selector.trim()))
     };
-    if key == "match" && !list_items(value).all(selects) {
+    if key == "match" && !list_items(value).all(is_valid_selector) {
         return Err(invalid(format!(
             "expected selector=regex with one of {}",
             SELECTORS.join(", ")

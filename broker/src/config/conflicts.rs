@@ -22,15 +22,15 @@ pub(super) fn in_properties(configs: &Configs) -> Vec<String> {
         (value > max_value)
             .then(|| format!("{key} ({value}) is above {limit} ({max_value}): {reason}"))
     };
-    let same = |key, limit, reason| above((key, long(key)), (limit, long(limit)), reason);
+    let key_above = |key, limit, reason| above((key, long(key)), (limit, long(limit)), reason);
     let (heartbeat, session) = ("broker.heartbeat.interval.ms", "broker.session.timeout.ms");
-    let found = [
-        same(
+    let conflicts = [
+        key_above(
             "replica.fetch.wait.max.ms",
             "replica.lag.time.max.ms",
             "followers of idle partitions repeatedly drop out of the ISR",
         ),
-        same(
+        key_above(
             "log.cleaner.min.compaction.lag.ms",
             "log.cleaner.max.compaction.lag.ms",
             "records are compacted later than the maximum lag requires",
@@ -45,7 +45,7 @@ pub(super) fn in_properties(configs: &Configs) -> Vec<String> {
     let no_limit = no_limit.then(|| {
         format!("{PER_IP}=0 without {OVERRIDES} sets no limit: Kafka would not start with it")
     });
-    found.into_iter().flatten().chain(no_limit).collect()
+    conflicts.into_iter().flatten().chain(no_limit).collect()
 }
 
 #[cfg(test)]

@@ -168,7 +168,7 @@ impl Valid {
             Valid::NonEmpty if value.trim().is_empty() => {
                 Err("String must be non-empty".to_owned())
             }
-            Valid::ThrottledReplicas if !throttled_replicas(value) => Err(
+            Valid::ThrottledReplicas if !is_throttled_replicas(value) => Err(
                 "must be the literal '*' or a list of replicas in the form [partitionId]:[brokerId],…"
                     .to_owned(),
             ),
@@ -190,11 +190,11 @@ fn is_host_count(item: &str) -> bool {
     })
 }
 
-fn throttled_replicas(value: &str) -> bool {
-    let replica = |item: &str| {
+fn is_throttled_replicas(value: &str) -> bool {
+    let is_replica = |item: &str| {
         item.split_once(':').is_some_and(|(partition, broker)| {
             partition.parse::<u32>().is_ok() && broker.parse::<u32>().is_ok()
         })
     };
-    value.trim() == "*" || list_items(value).all(replica)
+    value.trim() == "*" || list_items(value).all(is_replica)
 }

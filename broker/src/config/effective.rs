@@ -116,8 +116,8 @@ impl Configs {
 
     /// A broker config's value; `None` when nothing is set and there is no default.
     pub(crate) fn broker(&self, image: &MetadataImage, key: &str) -> Option<String> {
-        let set = Layer::ALL.into_iter().find_map(|layer| self.layer(image, layer, key));
-        let value = set.or_else(|| broker_config(key).and_then(|def| def.default));
+        let configured = Layer::ALL.into_iter().find_map(|layer| self.layer(image, layer, key));
+        let value = configured.or_else(|| broker_config(key).and_then(|def| def.default));
         value.map(str::to_owned)
     }
 

@@ -88,9 +88,9 @@ pub(super) struct Reservation {
 impl Reservation {
     /// Reserves `capacity` bytes. Must be polled with the same value until ready.
     pub(super) fn poll_reserve(&mut self, cx: &mut Context<'_>, capacity: usize) -> Poll<()> {
-        let more = capacity.saturating_sub(self.bytes);
-        if more > 0 && self.excess.is_none() {
-            match (ready!(self.poll_grant(cx, more)), &mut self.permit_held) {
+        let additional = capacity.saturating_sub(self.bytes);
+        if additional > 0 && self.excess.is_none() {
+            match (ready!(self.poll_grant(cx, additional)), &mut self.permit_held) {
                 (Some(Grant::Bytes(permit)), Some(permit_held)) => permit_held.merge(permit),
                 (Some(Grant::Bytes(permit)), None) => self.permit_held = Some(permit),
                 (Some(Grant::Excess(permit)), _) => self.excess = Some(permit),
@@ -98,15 +98,15 @@ impl Reservation {
                 (None, _) => {}
             }
         }
-        self.bytes += more;
-        self.pool.metrics.receiving_bytes.inc_by(more as i64);
+        self.bytes += additional;
+        self.pool.metrics.receiving_bytes.inc_by(additional as i64);
         Poll::Ready(())
     }
 
-    fn poll_grant(&mut self, cx: &mut Context<'_>, more: usize) -> Poll<Option<Grant>> {
-        let (pool, more) = (&self.pool, u32::try_from(more).unwrap_or(u32::MAX));
+    fn poll_grant(&mut self, cx: &mut Context<'_>, additional: usize) -> Poll<Option<Grant>> {
+        let (pool, additional) = (&self.pool, u32::try_from(additional).unwrap_or(u32::MAX));
         if self.waiting.is_none()
-            && let Ok(permit) = Arc::clone(&pool.bytes).try_acquire_many_owned(more)
+            && let Ok(permit) = Arc::clone(&pool.bytes).try_acquire_many_owned(additional)
         {
             return Poll::Ready(Some(Grant::Bytes(permit)));
         }
@@ -116,7 +116,7 @@ impl Reservation {
             Box::pin(async move {
                 tokio::select! {
                     biased;
-                    permit = bytes.acquire_many_owned(more) => permit.ok().map(Grant::Bytes),
+                    permit = bytes.acquire_many_owned(additional) => permit.ok().map(Grant::Bytes),
                     permit = excess.acquire_owned() => permit.ok().map(Grant::Excess),
                 }
             })

@@ -60,15 +60,15 @@ impl Deadlines {
         self.idle_since = None;
         self.frame_bytes += bytes;
         if self.frame_bytes >= FRAME_STEP_BYTES {
-            self.frame_ended();
+            self.on_frame_complete();
         }
     }
 
-    pub(super) fn frame_ended(&mut self) {
+    pub(super) fn on_frame_complete(&mut self) {
         (self.frame_since, self.frame_bytes) = (None, 0);
     }
 
-    pub(super) fn wrote(&mut self) {
+    pub(super) fn on_write(&mut self) {
         (self.idle_since, self.unread_since) = (None, None);
     }
 
@@ -86,17 +86,17 @@ impl Deadlines {
         // Others may come to need a frame's memory.
         let mut next =
             now + if waits.for_frame { CONTENDED_FRAME_TIMEOUT } else { IDLE_CHECK_INTERVAL };
-        let mut is_done = |end: Option<Instant>| {
+        let mut is_expired = |end: Option<Instant>| {
             next = end.map_or(next, |end| next.min(end));
             end.is_some_and(|end| end <= now)
         };
-        if is_done(self.authentication_deadline) {
+        if is_expired(self.authentication_deadline) {
             Err(CloseReason::AuthenticationTimeout)
-        } else if is_done(frame.map(|since| since + frame_limit)) {
+        } else if is_expired(frame.map(|since| since + frame_limit)) {
             Err(CloseReason::StalledFrame)
-        } else if is_done(reader.map(|since| since + self.max_idle.min(MAX_UNREAD_TIME))) {
+        } else if is_expired(reader.map(|since| since + self.max_idle.min(MAX_UNREAD_TIME))) {
             Err(CloseReason::SlowReader)
-        } else if is_done(idle.and_then(|since| since.checked_add(self.max_idle))) {
+        } else if is_expired(idle.and_then(|since| since.checked_add(self.max_idle))) {
             Err(CloseReason::Idle)
         } else {
             Ok(next)
@@ -133,6 +133,6 @@ mod tests {
 
         let reader = Waits { for_reader: true, ..nothing };
         assert!(matches!(end(reader, |deadlines| deadlines.read(1)), Some((600, SlowReader))));
-        assert!(end(reader, Deadlines::wrote).is_none());
+        assert!(end(reader, Deadlines::on_write).is_none());
     }
 }

@@ -77,11 +77,11 @@ impl Frames {
 
     /// Whether [`Frames::next`] would give a frame or an error.
     pub(super) fn has_next(&self) -> bool {
-        self.next_len().map_or(true, |len| len.is_some() && self.unfinished().is_none())
+        self.next_len().map_or(true, |len| len.is_some() && self.incomplete_frame_size().is_none())
     }
 
     /// Returns the total size of the next frame if it is incomplete.
-    pub(super) fn unfinished(&self) -> Option<usize> {
+    pub(super) fn incomplete_frame_size(&self) -> Option<usize> {
         let total = LENGTH_BYTES + self.next_len().ok()??;
         (total > self.buffer.len()).then_some(total)
     }
@@ -90,7 +90,7 @@ impl Frames {
     pub(crate) fn next_capacity(&self) -> usize {
         let (len, capacity) = (self.buffer.len(), self.buffer.capacity());
         let read = (2 * self.typical_read).clamp(MIN_READ_BYTES, MAX_READ_BYTES);
-        let Some(total) = self.unfinished() else {
+        let Some(total) = self.incomplete_frame_size() else {
             return if capacity - len >= read / 2 { capacity } else { len + read };
         };
         let trusted = (2 * self.largest_frame).clamp(MIN_TRUSTED_BYTES, MAX_TRUSTED_BYTES);

@@ -34,7 +34,10 @@ impl Input {
         self.is_reading = false;
         let mut capacity = self.frames.next_capacity();
         // A frame that has a share is finished in any case: others may be waiting for it.
-        let large = self.frames.unfinished().filter(|_| !is_blocked || self.reservation.is_some());
+        let large = self
+            .frames
+            .incomplete_frame_size()
+            .filter(|_| !is_blocked || self.reservation.is_some());
         match large {
             Some(total) if capacity > SMALL_BYTES => {
                 ready!(
@@ -48,7 +51,7 @@ impl Input {
         }
         self.is_reading = !is_blocked || self.reservation.is_some();
         let read = ready!(self.frames.poll_read(cx, stream, capacity));
-        if self.frames.unfinished().is_none() {
+        if self.frames.incomplete_frame_size().is_none() {
             self.reservation = None;
         }
         Poll::Ready(read)
@@ -63,12 +66,12 @@ impl Input {
     }
 
     /// Whether it is up to the client to send the rest of a frame.
-    pub(super) fn waits_for_client(&self) -> bool {
+    pub(super) fn is_waiting_for_client(&self) -> bool {
         self.is_reading && self.frames.buffered() > 0
     }
 
     /// Whether a frame waits for the budget.
-    pub(super) fn waits_for_memory(&self) -> bool {
+    pub(super) fn is_waiting_for_memory(&self) -> bool {
         !self.is_reading && self.reservation.is_some()
     }
 

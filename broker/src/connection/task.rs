@@ -76,13 +76,13 @@ impl<'a, S: Service> Connection<'a, S> {
             let unwritten = self.replies.output.unwritten();
             _ = self.replies.output.poll_write(cx, &mut self.stream)?;
             if self.replies.output.unwritten() < unwritten {
-                self.deadlines.wrote();
+                self.deadlines.on_write();
             }
             self.apply_session_changes();
             if !self.is_blocked() && self.input.frames.has_next() {
                 continue;
             }
-            if let Some(reason) = self.end() {
+            if let Some(reason) = self.take_close_reason() {
                 return Poll::Ready(Err(reason));
             }
             if self.poll_read(cx)?.is_pending() {
@@ -97,7 +97,7 @@ impl<'a, S: Service> Connection<'a, S> {
             // Yield, so that a busy client cannot monopolize a worker.
             ready!(coop::poll_proceed(cx)).made_progress();
             let Some(frame) = self.input.frames.next()? else { break };
-            self.deadlines.frame_ended();
+            self.deadlines.on_frame_complete();
             self.replies.push(self.service.call(&mut self.session, frame))?;
             self.apply_session_changes();
         }
@@ -129,7 +129,7 @@ impl<'a, S: Service> Connection<'a, S> {
     }
 
     /// Why the connection ends now, if it does.
-    fn end(&mut self) -> Option<CloseReason> {
+    fn take_close_reason(&mut self) -> Option<CloseReason> {
         let replies = &self.replies;
         let is_done = match &self.closing {
             // Acknowledge appended batches before closing: the producer would retry, and a
@@ -177,10 +177,12 @@ impl<'a, S: Service> Connection<'a, S> {
     fn check_deadlines(&mut self) -> Result<Instant, CloseReason> {
         let is_paused = self.paused_until.is_some();
         let waits = Waits {
-            for_frame: self.input.waits_for_client(),
+            for_frame: self.input.is_waiting_for_client(),
             is_memory_contended: self.input.is_memory_contended(),
             for_reader: !self.replies.output.is_empty(),
-            for_broker: is_paused || self.replies.has_pending() || self.input.waits_for_memory(),
+            for_broker: is_paused
+                || self.replies.has_pending()
+                || self.input.is_waiting_for_memory(),
         };
         let now = Instant::now();
         let next = self.deadlines.check(now, waits)?;

@@ -84,30 +84,30 @@ fn receive(
     if !api.is_enabled_for(broker, call.identity) {
         return Err(call.unsupported_api());
     }
-    let forwards = api.is_forwarded() && !broker.cluster.quorum.leads() && !call.is_local();
-    let waits = !broker.lifecycle.is_serving() && !api.is_inter_node();
-    if forwards && !call.key.versions().contains(&call.header.api_version) {
+    let should_forward = api.is_forwarded() && !broker.cluster.quorum.leads() && !call.is_local();
+    let should_wait = !broker.lifecycle.is_serving() && !api.is_inter_node();
+    if should_forward && !call.key.versions().contains(&call.header.api_version) {
         return Err(call.unsupported_api());
     }
-    let awaits_acls =
+    let needs_acls =
         api.needs_authorization() && !broker.authorization.can_authorize(call.identity);
-    let unconfirmed = if api.is_inter_node() && !forwards {
+    let unconfirmed = if api.is_inter_node() && !should_forward {
         None
     } else {
         crate::authentication::unconfirmed(&broker.authenticator, session)
     };
-    if !waits && !forwards && !awaits_acls && unconfirmed.is_none() {
+    if !should_wait && !should_forward && !needs_acls && unconfirmed.is_none() {
         return api.handle(call);
     }
     let (broker, ctx) = (Arc::clone(broker), call.context());
     Ok(Reply::Exclusive(Box::pin(async move {
-        if waits || forwards {
+        if should_wait || should_forward {
             broker.lifecycle.serving().await;
         }
         if let Some(confirmed) = unconfirmed {
             confirmed.await?;
         }
-        if forwards {
+        if should_forward {
             return forward::forward(&broker.cluster, &ctx, frame).await;
         }
         handle_frame_locally(&broker, &ctx.identity, frame).await

@@ -28,7 +28,7 @@ pub(crate) struct Session {
 }
 
 /// Whether two fetches are of the same follower in the same registration.
-fn is_same(one: &Reader, other: &Reader) -> bool {
+fn is_same_registration(one: &Reader, other: &Reader) -> bool {
     let registration = |reader: &Reader| match reader {
         Reader::Follower { broker_epoch, registered, .. } => Some((*broker_epoch, *registered)),
         Reader::Consumer { .. } | Reader::Local => None,
@@ -81,7 +81,7 @@ impl Sessions {
         }
         let unknown = ErrorCode::FETCH_SESSION_ID_NOT_FOUND;
         let session = Arc::clone(sessions.get(&request.session_id).ok_or(unknown)?);
-        if !is_same(&session.reader.lock(), &reader) {
+        if !is_same_registration(&session.reader.lock(), &reader) {
             sessions.remove(&request.session_id);
             return Err(unknown);
         }

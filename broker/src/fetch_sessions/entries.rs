@@ -63,10 +63,10 @@ impl State {
         follower_updated: bool,
     ) -> Option<u32> {
         // A replica that was removed and re-added is a different instance.
-        let stale = |slot: &u32| {
+        let is_stale = |slot: &u32| {
             self.entries.get(slot).is_some_and(|e| !Arc::ptr_eq(&e.partition, partition))
         };
-        if self.slots.get(&key).is_some_and(stale) {
+        if self.slots.get(&key).is_some_and(is_stale) {
             self.forget(&key);
         }
         let slot = *self.slots.entry(key).or_insert(self.next_slot);

@@ -186,12 +186,12 @@ impl Ord for Deadline {
 impl Timer {
     /// Wakes a group of this partition at a time of the monotonic clock.
     pub(super) fn add(&self, slot: &Arc<Slot>, group_id: Str, at_ms: u64) {
-        let due = Deadline { at_ms, slot: Arc::downgrade(slot), group_id };
+        let deadline = Deadline { at_ms, slot: Arc::downgrade(slot), group_id };
         let mut queue = self.queue.lock();
-        let earliest = queue.peek().is_none_or(|Reverse(first)| due.at_ms < first.at_ms);
-        queue.push(Reverse(due));
+        let is_earliest = queue.peek().is_none_or(|Reverse(first)| deadline.at_ms < first.at_ms);
+        queue.push(Reverse(deadline));
         drop(queue);
-        if earliest {
+        if is_earliest {
             self.changed.notify_one();
         }
     }
@@ -204,7 +204,7 @@ impl Timer {
             Some(Reverse(first)) if first.at_ms > now_ms => {
                 Err(Some(Duration::from_millis(first.at_ms - now_ms)))
             }
-            Some(_) => queue.pop().map(|Reverse(due)| due).ok_or(None),
+            Some(_) => queue.pop().map(|Reverse(deadline)| deadline).ok_or(None),
         }
     }
 }
@@ -469,7 +469,7 @@ impl Inner {
     pub(super) async fn wake_groups(self: Arc<Self>) {
         loop {
             match self.timer.next(self.now().monotonic_ms) {
-                Ok(due) => self.wake(&due),
+                Ok(deadline) => self.wake(&deadline),
                 Err(wait) => {
                     let wait = wait.unwrap_or(Duration::from_secs(3600));
                     tokio::select! {
@@ -481,10 +481,10 @@ impl Inner {
         }
     }
 
-    fn wake(self: &Arc<Self>, due: &Deadline) {
-        let Some(slot) = due.slot.upgrade() else { return };
+    fn wake(self: &Arc<Self>, deadline: &Deadline) {
+        let Some(slot) = deadline.slot.upgrade() else { return };
         let SlotState::Ready(coordinator) = &mut *slot.state.lock() else { return };
-        let outputs = coordinator.wake(&due.group_id, due.at_ms, self.now());
+        let outputs = coordinator.wake(&deadline.group_id, deadline.at_ms, self.now());
         self.execute(&slot, coordinator, outputs);
     }
 

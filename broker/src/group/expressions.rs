@@ -39,7 +39,7 @@ impl RegexResolver {
         expression: &Str,
         f: impl FnOnce(&str) -> R + Send + 'static,
     ) -> Option<R> {
-        let _one = self.threads.acquire().await.ok()?;
+        let _permit = self.threads.acquire().await.ok()?;
         let expression = Str::copy(expression);
         tokio::task::spawn_blocking(move || f(&expression)).await.ok()
     }

@@ -89,8 +89,10 @@ fn settings_from(configs: &Configs, image: &MetadataImage) -> Settings {
 }
 
 /// Returns whether the topic id and partition count are unchanged.
-fn is_same(&(before, now): &TopicChange<'_>) -> bool {
-    before.zip(now).is_some_and(|(before, now)| before.partitions.len() == now.partitions.len())
+fn is_same(&(before, after): &TopicChange<'_>) -> bool {
+    before
+        .zip(after)
+        .is_some_and(|(before, after)| before.partitions.len() == after.partitions.len())
 }
 
 impl Topics for ImageTopics {

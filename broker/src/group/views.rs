@@ -98,15 +98,15 @@ fn listing(cell: &Cell) -> GroupListing {
 }
 
 fn describe(group: &Group) -> GroupDescription {
-    let stable = group.state() == State::Stable;
-    let protocol = group.protocol_name().filter(|_| stable).cloned().unwrap_or_default();
+    let is_stable = group.state() == State::Stable;
+    let protocol = group.protocol_name().filter(|_| is_stable).cloned().unwrap_or_default();
     let member = |m: &Member| MemberDescription {
         member_id: m.id.clone(),
         instance_id: m.instance_id.clone(),
         client_id: m.client_id.clone(),
         client_host: m.client_host.clone(),
         metadata: m.metadata(&protocol).cloned().unwrap_or_default(),
-        assignment: if stable { m.assignment.clone() } else { Bytes::new() },
+        assignment: if is_stable { m.assignment.clone() } else { Bytes::new() },
     };
     GroupDescription {
         state: group.state().name(),

@@ -122,9 +122,9 @@ impl<C> Slots<C> {
 
     /// Whether each partition has a leader, here or elsewhere, that clients can ask.
     pub(crate) fn all_have_leaders(&self, image: &MetadataImage) -> bool {
-        let serves = |leader| image.broker(leader).is_some_and(|broker| !broker.fenced);
+        let is_serving = |leader| image.broker(leader).is_some_and(|broker| !broker.fenced);
         let mut partitions = image.topic(self.topic).into_iter().flat_map(|topic| topic.iter());
-        partitions.all(|(_, partition)| serves(partition.leader))
+        partitions.all(|(_, partition)| is_serving(partition.leader))
     }
 
     /// Returns whether every partition has finished its first load attempt.

@@ -76,8 +76,9 @@ impl Positions {
     /// Keeps groups with members first, so that abandoned groups cannot displace them, and then the
     /// largest lags.
     fn truncate(&mut self, limit: usize) {
-        self.kept
-            .sort_by_key(|it| Reverse((it.has_members, it.remaining.end - it.remaining.start)));
+        self.kept.sort_by_key(|position| {
+            Reverse((position.has_members, position.remaining.end - position.remaining.start))
+        });
         self.omitted += self.kept.len().saturating_sub(limit);
         self.kept.truncate(limit);
     }
@@ -109,7 +110,7 @@ async fn collect_local(sources: &Sources, positions: &Mutex<Positions>) {
     for group in sources.groups.list().1 {
         let topics = sources.groups.fetch(&group.group_id, None, false).unwrap_or_default();
         for (topic, offsets) in topics {
-            let offsets = offsets.iter().map(|it| (it.partition, it.offset));
+            let offsets = offsets.iter().map(|partition| (partition.partition, partition.offset));
             positions.lock().add(sources, (&group.group_id, group.state), &topic, offsets);
         }
         tokio::task::yield_now().await;
@@ -135,8 +136,10 @@ async fn collect_remote(
         for (fetched, listed) in fetched.groups.iter().zip(listed) {
             let group = (&*fetched.group_id, &*listed.group_state);
             for topic in &fetched.topics {
-                let offsets =
-                    topic.partitions.iter().map(|it| (it.partition_index, it.committed_offset));
+                let offsets = topic
+                    .partitions
+                    .iter()
+                    .map(|partition| (partition.partition_index, partition.committed_offset));
                 positions.lock().add(sources, group, &topic.name, offsets);
             }
         }

@@ -41,12 +41,12 @@ impl<S: Service + Gate> Port<S> {
     /// Accepts until it is dropped; connections run in `tasks`, until `shutdown`.
     pub(super) async fn run(mut self, tasks: &TaskTracker, shutdown: &CancellationToken) {
         let protocol = self.context.protocol;
-        let authenticates = protocol.has_tls() || protocol.has_sasl();
+        let requires_authentication = protocol.has_tls() || protocol.has_sasl();
         for number in 0..u64::MAX {
             let (stream, peer) = self.accept().await;
             let Some((slots, wait)) = self.admit(peer).await else { continue };
             let close = shutdown.child_token();
-            let unauthenticated = authenticates
+            let unauthenticated = requires_authentication
                 .then(|| self.unauthenticated.add(number, close.clone(), Instant::now()));
             let context = Arc::clone(&self.context);
             tasks.spawn(async move {
@@ -86,8 +86,8 @@ impl<S: Service + Gate> Port<S> {
     /// Counts a connection and returns its delay, or `None` if a limit rejects it.
     async fn admit(&mut self, peer: SocketAddr) -> Option<([Slot; 2], Duration)> {
         let service = &self.context.service;
-        let allowed = service.connection_limits();
-        self.addresses.read(&allowed.overrides).await;
+        let limits = service.connection_limits();
+        self.addresses.read(&limits.overrides).await;
         let ip = peer.ip().to_canonical();
         let candidate = Peer {
             ip,
@@ -95,12 +95,12 @@ impl<S: Service + Gate> Port<S> {
             is_node: service.is_node(ip),
             is_protected: false,
         };
-        let max_connections = self.addresses.max_connections(ip, allowed.per_ip);
+        let max_connections = self.addresses.max_connections(ip, limits.per_ip);
         let broker_wide = Peer { max_connections, is_protected: self.is_protected, ..candidate };
         let admitted =
             self.listener_connections.0.admit(candidate, &self.listener_limits()).and_then(
                 |(slot, listener_wait)| {
-                    let (all, wait) = self.all.admit(broker_wide, &allowed)?;
+                    let (all, wait) = self.all.admit(broker_wide, &limits)?;
                     Ok(([slot, all], wait.max(listener_wait)))
                 },
             );

@@ -63,8 +63,8 @@ fn check_roles(layout: &Layout, roles: Roles) -> Result<(), String> {
             ));
         }
     }
-    let is_by_flags = !roles.broker && layout.listeners.is_empty();
-    match layout.controllers.first().filter(|_| roles.controller && !is_by_flags) {
+    let is_configured_by_flags = !roles.broker && layout.listeners.is_empty();
+    match layout.controllers.first().filter(|_| roles.controller && !is_configured_by_flags) {
         Some(name) if layout.entry(name).is_none() => {
             Err(format!("listeners does not have the controller listener, {name}"))
         }

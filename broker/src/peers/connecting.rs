@@ -30,7 +30,7 @@ type Secured = (Stream, Option<Duration>);
 pub(super) async fn connect_to_any(
     addresses: Vec<Address>,
     settings: &PeerSettings,
-    failed: impl Fn(&Address),
+    on_failure: impl Fn(&Address),
 ) -> Option<Result<(Address, Secured), PeerError>> {
     let mut addresses = addresses.into_iter();
     let first = addresses.next()?;
@@ -41,7 +41,7 @@ pub(super) async fn connect_to_any(
         match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, attempts.join_next()).await {
             Ok(Some(Ok((address, Ok(stream))))) => return Some(Ok((address, stream))),
             Ok(Some(Ok((address, Err(error))))) => {
-                failed(&address);
+                on_failure(&address);
                 if address == first {
                     first_error = Some(error);
                 }

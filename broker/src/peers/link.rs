@@ -77,7 +77,7 @@ impl Link {
     }
 
     /// Closes the connection after the wrong node responded. The next one tries another address.
-    pub(super) fn leave(&self, address: &Address) {
+    pub(super) fn disconnect_from(&self, address: &Address) {
         let current = self.current.lock();
         if let Some(connection) =
             current.as_ref().filter(|connection| *connection.address == *address)
@@ -119,11 +119,11 @@ impl Link {
         let state = &mut *self.state.lock().await;
         state.next_correlation_id = state.next_correlation_id.wrapping_add(1);
         let correlation_id = state.next_correlation_id;
-        let usable = |c: &Connection| {
+        let is_usable = |c: &Connection| {
             let is_due = c.renew_at.is_some_and(|at| at <= Instant::now());
             !c.requests.is_closed() && !c.end.is_cancelled() && !is_due
         };
-        if let Some(connection) = self.current.lock().clone().filter(usable) {
+        if let Some(connection) = self.current.lock().clone().filter(is_usable) {
             return Ok((connection, correlation_id));
         }
         if let Some(at) = state.retry_at {

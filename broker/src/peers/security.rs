@@ -31,11 +31,12 @@ impl LinkSecurity {
         let describe_error = |error: SettingsError| {
             format!("connections to the listener {name} of other nodes{hint}: {error}")
         };
-        let allows = listener.get("ssl.allow.plaintext");
-        let allows = allows.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        let allows_plaintext = listener.get("ssl.allow.plaintext");
+        let allows_plaintext =
+            allows_plaintext.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
         Self {
             client: client.map_err(describe_error),
-            allows_plaintext: allows && protocol == SecurityProtocol::Ssl,
+            allows_plaintext: allows_plaintext && protocol == SecurityProtocol::Ssl,
         }
     }
 }

@@ -54,7 +54,7 @@ pub(super) struct Fetcher {
     /// Signals each metadata image, which may change leader epochs.
     images: watch::Receiver<u64>,
     /// Signals changes in log directory writability.
-    writes: watch::Receiver<u64>,
+    dir_changes: watch::Receiver<u64>,
     session: Session,
     /// Partitions that may have changed since the last request. `None` means all.
     due: Option<Vec<Arc<Partition>>>,
@@ -101,7 +101,7 @@ impl Fetcher {
     ) -> Self {
         Self {
             images: replication.partitions.changes(),
-            writes: replication.partitions.directories().changes(),
+            dir_changes: replication.partitions.directories().changes(),
             replication,
             leader,
             number,
@@ -130,8 +130,8 @@ impl Fetcher {
             if self.partitions.has_changed().unwrap_or(true) {
                 self.due = None;
             }
-            if self.writes.has_changed().unwrap_or(false) {
-                self.writes.mark_unchanged();
+            if self.dir_changes.has_changed().unwrap_or(false) {
+                self.dir_changes.mark_unchanged();
                 self.failing.clear();
                 self.due = None;
             }
@@ -150,13 +150,13 @@ impl Fetcher {
                 tokio::select! {
                     changed = self.partitions.changed() => if changed.is_err() { return },
                     () = pause => {}
-                    Ok(()) = self.writes.changed() => self.failing.clear(),
+                    Ok(()) = self.dir_changes.changed() => self.failing.clear(),
                 }
                 continue;
             }
             let request = self.request(&plan);
             let is_initial = self.session.is_initial();
-            let outdated = async {
+            let assignment_changed = async {
                 let changed = changes.changed().await;
                 if is_initial && changed.is_ok() {
                     // This response will arrive sooner than a new request's would.
@@ -170,7 +170,7 @@ impl Fetcher {
                     Err(error) => self.on_request_error(&error).await,
                 },
                 // A new partition must not wait for the long poll or its connection.
-                changed = outdated => {
+                changed = assignment_changed => {
                     if changed.is_err() {
                         return;
                     }
@@ -191,7 +191,8 @@ impl Fetcher {
     async fn next_plan(&mut self, partitions: &Arc<[Arc<Partition>]>) -> FetchPlan {
         let mut plan = self.plan(partitions);
         while !plan.flushing.is_empty() {
-            if tokio::time::timeout(FLUSH_WAIT, self.flushed(&plan.flushing)).await.is_err() {
+            if tokio::time::timeout(FLUSH_WAIT, self.wait_for_flush(&plan.flushing)).await.is_err()
+            {
                 self.slow.extend(plan.flushing.iter().map(|partition| key_of(partition)));
             }
             plan = self.plan(partitions);
@@ -203,7 +204,7 @@ impl Fetcher {
     }
 
     /// Waits until none of `partitions` needs a flush.
-    async fn flushed(&self, partitions: &[Arc<Partition>]) {
+    async fn wait_for_flush(&self, partitions: &[Arc<Partition>]) {
         // Every flush wakes the fetcher once. Further wakeups are retries on a full disk.
         let mut wakeups_left = partitions.len() + MAX_FLUSH_ATTEMPTS;
         for partition in partitions {
@@ -255,11 +256,11 @@ impl Fetcher {
                             continue;
                         }
                     };
-                    let lags = !partition.is_in_sync();
-                    if lags {
+                    let is_lagging = !partition.is_in_sync();
+                    if is_lagging {
                         plan.lagging.push(Arc::clone(partition));
                     }
-                    if lags || !self.session.is_current(&key, partition, &position) {
+                    if is_lagging || !self.session.is_current(&key, partition, &position) {
                         let partition = Arc::clone(partition);
                         let max_bytes =
                             max_bytes.min(self.replication.settings.partition_max_bytes);
@@ -338,23 +339,23 @@ impl Fetcher {
         }
         let mut responses = Vec::new();
         let mut bytes = 0;
-        let mut syncs = false;
+        let mut needs_sync = false;
         for topic in response.responses {
             for data in topic.partitions {
                 let key = (topic.topic_id, data.partition_index);
                 bytes += data.records.len();
-                syncs |= may_truncate(&data);
+                needs_sync |= may_truncate(&data);
                 // Ignore partitions that were not requested.
                 if let Some((partition, position)) = self.session.take(&key, changes_log(&data)) {
                     self.count_throttled(&partition, data.records.len());
-                    syncs |= data.log_start_offset > position.log_start_offset;
+                    needs_sync |= data.log_start_offset > position.log_start_offset;
                     responses.push(PartitionResponse { partition, position, data });
                 }
             }
         }
         let now_ms = self.replication.clock.now_ms();
         // Truncations and new log starts sync, and large appends are slow.
-        let outcomes = if syncs || bytes > MAX_INLINE_BYTES {
+        let outcomes = if needs_sync || bytes > MAX_INLINE_BYTES {
             let work = move || apply_all(responses, now_ms);
             tokio::task::spawn_blocking(work).await.unwrap_or_default()
         } else {
@@ -367,7 +368,7 @@ impl Fetcher {
                 Ok(()) => {
                     self.failing.remove(&key);
                 }
-                Err(error) => self.failed(key, &partition, &error),
+                Err(error) => self.on_partition_error(key, &partition, &error),
             }
             if !due.contains(&key)
                 && let Some(due) = &mut self.due
@@ -388,8 +389,9 @@ impl Fetcher {
     /// Handles a top-level fetch error.
     async fn on_error_response(&mut self, code: ErrorCode) {
         self.reset();
-        let lost = [ErrorCode::FETCH_SESSION_ID_NOT_FOUND, ErrorCode::INVALID_FETCH_SESSION_EPOCH];
-        if lost.contains(&code) {
+        let session_errors =
+            [ErrorCode::FETCH_SESSION_ID_NOT_FOUND, ErrorCode::INVALID_FETCH_SESSION_EPOCH];
+        if session_errors.contains(&code) {
             // The leader restarted or saw a new registration of this broker.
             tracing::debug!(leader = self.leader, %code, "the leader lost the fetch session");
             return;
@@ -398,7 +400,12 @@ impl Fetcher {
         tokio::time::sleep(self.replication.settings.backoff).await;
     }
 
-    fn failed(&mut self, key: Key, partition: &Partition, error: &super::response::ApplyError) {
+    fn on_partition_error(
+        &mut self,
+        key: Key,
+        partition: &Partition,
+        error: &super::response::ApplyError,
+    ) {
         // It is added again after its backoff, regardless of the leader's session state.
         self.session.drop(&key);
         let (failures, until) = self.failing.entry(key).or_insert((0, Instant::now()));

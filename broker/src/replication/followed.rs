@@ -19,12 +19,12 @@ impl Followed {
     /// Applies a newer view. Returns whether any current or former follower is affected.
     pub(super) fn update(&mut self, view: Arc<PartitionsView>) -> bool {
         let mut is_affected = false;
-        for (before, now) in view.changes_since(&self.view) {
+        for (before, after) in view.changes_since(&self.view) {
             for partition in before.into_iter().flat_map(|topic| topic.online()) {
                 let key = (partition.topic_id, partition.index);
                 is_affected |= self.partitions.remove(&key).is_some();
             }
-            for partition in now.into_iter().flat_map(|topic| topic.online()) {
+            for partition in after.into_iter().flat_map(|topic| topic.online()) {
                 if let Some(leader) = partition.follows() {
                     let key = (partition.topic_id, partition.index);
                     self.partitions.insert(key, (leader, Arc::clone(partition)));

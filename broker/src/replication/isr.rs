@@ -40,24 +40,26 @@ pub(super) struct IsrManager {
 impl IsrManager {
     pub(super) async fn run(self, shutdown: CancellationToken) {
         let period = (self.settings.max_lag / 2).clamp(MIN_PERIOD, MAX_PERIOD);
-        let mut all = true;
+        let mut check_all = true;
         loop {
             self.send_resignations().await;
-            let (undecided, sent) = self.propose(all).await;
-            if all || sent {
+            let (needs_retry, has_sent) = self.propose(check_all).await;
+            if check_all || has_sent {
                 self.partitions.count_under_replicated();
             }
             let pause = async {
-                if undecided {
+                if needs_retry {
                     tokio::time::sleep(BACKOFF).await;
                 }
             };
             tokio::select! {
-                () = pause, if undecided => all = true,
-                () = self.partitions.isr_expansion_needed().notified(), if !undecided => all = false,
+                () = pause, if needs_retry => check_all = true,
+                () = self.partitions.isr_expansion_needed().notified(), if !needs_retry => {
+                    check_all = false;
+                }
                 // Handle changes that arose during the last batch.
-                () = tokio::task::yield_now(), if sent && !undecided => all = false,
-                () = tokio::time::sleep(period) => all = true,
+                () = tokio::task::yield_now(), if has_sent && !needs_retry => check_all = false,
+                () = tokio::time::sleep(period) => check_all = true,
                 () = shutdown.cancelled() => return,
             }
         }
@@ -80,16 +82,16 @@ impl IsrManager {
 
     /// Sends proposals for all partitions, or only those with caught-up followers. Returns whether
     /// any was unresolved and whether any was sent.
-    async fn propose(&self, all: bool) -> (bool, bool) {
+    async fn propose(&self, check_all: bool) -> (bool, bool) {
         let image = self.image.load();
         let now_ms = self.clock.monotonic_ms() as i64;
         let mut proposed: Vec<(Arc<Partition>, PartitionProposal)> = Vec::new();
         for partition in self.partitions.view().online() {
-            if !(all || partition.needs_isr_expansion()) {
+            if !(check_all || partition.needs_isr_expansion()) {
                 continue;
             }
-            let eligible = |id: i32, epoch: i64| is_eligible(&image, id, epoch);
-            if let Some(proposal) = partition.propose(now_ms, eligible) {
+            let can_join = |id: i32, epoch: i64| is_eligible(&image, id, epoch);
+            if let Some(proposal) = partition.propose(now_ms, can_join) {
                 let (topic_id, index) = (partition.topic_id, partition.index);
                 let proposal = PartitionProposal { topic_id, partition: index, proposal };
                 proposed.push((Arc::clone(partition), proposal));
@@ -102,16 +104,16 @@ impl IsrManager {
         let outcomes = self.changes.alter_partitions(proposals).await;
         let now_ms = self.clock.monotonic_ms() as i64;
         let missing = std::iter::repeat(IsrOutcome::Unknown);
-        let mut undecided = false;
+        let mut needs_retry = false;
         for ((partition, pending), outcome) in
             proposed.iter().zip(outcomes.into_iter().chain(missing))
         {
-            undecided |= !matches!(outcome, IsrOutcome::Decided { .. });
+            needs_retry |= !matches!(outcome, IsrOutcome::Decided { .. });
             let isr: BTreeMap<_, _> = pending.proposal.isr.iter().copied().collect();
             tracing::info!(%partition, ?isr, ?outcome, "proposed an ISR change");
             partition.on_isr_response(&pending.proposal, outcome, now_ms);
         }
-        (undecided, true)
+        (needs_retry, true)
     }
 }
 

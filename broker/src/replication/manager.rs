@@ -93,10 +93,10 @@ impl Replication {
             let partitions: Arc<[_]> = partitions.into();
             if let Some(sender) = fetchers.get(&source) {
                 sender.send_if_modified(|assigned| {
-                    let same = assigned.len() == partitions.len()
+                    let is_unchanged = assigned.len() == partitions.len()
                         && assigned.iter().zip(&*partitions).all(|(a, b)| Arc::ptr_eq(a, b));
                     *assigned = partitions;
-                    !same
+                    !is_unchanged
                 });
             } else {
                 let (sender, assigned) = watch::channel(partitions);

@@ -19,8 +19,8 @@ pub(crate) fn preferred_replica(
     rack: &str,
     candidates: impl FnOnce() -> Vec<(i32, i64)>,
 ) -> Option<i32> {
-    let own_rack = image.broker(leader)?.rack.as_deref()?;
-    if own_rack == rack {
+    let leader_rack = image.broker(leader)?.rack.as_deref()?;
+    if leader_rack == rack {
         return None;
     }
     let is_in_rack =

@@ -136,13 +136,13 @@ impl Session {
         if self.epoch == 0 {
             self.id = session_id;
         }
-        let kept = self.id != 0;
-        if kept {
+        let has_session = self.id != 0;
+        if has_session {
             self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         } else {
             self.sent.values_mut().for_each(|sent| sent.stale = true);
         }
-        kept
+        has_session
     }
 
     /// Returns a response entry's partition and requested position. `changes_log` sets `stale`.

@@ -38,7 +38,7 @@ impl Access {
         listener: &Listener,
         address: SocketAddr,
     ) -> Result<Access, SettingsError> {
-        let is = |key: &str, value: &str| {
+        let has_property = |key: &str, value: &str| {
             listener
                 .properties
                 .get(key)
@@ -52,7 +52,8 @@ impl Access {
             https: if has_tls { Some(https?) } else { https.ok() },
             guard: Guard::new(address, None),
             logins: Logins::default(),
-            allows_anonymous: !has_sasl && (!has_tls || is("ssl.allow.plaintext", "true")),
+            allows_anonymous: !has_sasl
+                && (!has_tls || has_property("ssl.allow.plaintext", "true")),
         })
     }
 

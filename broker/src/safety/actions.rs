@@ -137,8 +137,12 @@ pub(super) async fn resize_topic(
 
 /// Counts the moves that a resize waits for, including other topics' if they use up the limit. Zero
 /// would suggest that nothing can move.
-fn moves_to_await(own: usize, is_blocked: bool, all: usize) -> usize {
-    if own == 0 && !is_blocked && all >= MAX_MOVING { all } else { own }
+fn moves_to_await(topic_moves: usize, is_blocked: bool, total_moves: usize) -> usize {
+    if topic_moves == 0 && !is_blocked && total_moves >= MAX_MOVING {
+        total_moves
+    } else {
+        topic_moves
+    }
 }
 
 pub(super) async fn stop_moves(
@@ -148,10 +152,10 @@ pub(super) async fn stop_moves(
     confirm_active(safety).await?;
     let image = safety.cluster.image();
     let moves = image.topics().iter().flat_map(|topic| {
-        let off = topic.iter().filter(|(_, partition)| {
+        let leaving = topic.iter().filter(|(_, partition)| {
             partition.removing_replicas.iter().any(|id| brokers.contains(id))
         });
-        off.map(|(partition, _)| Reassignment {
+        leaving.map(|(partition, _)| Reassignment {
             topic: topic.name.to_string(),
             partition,
             replicas: None,

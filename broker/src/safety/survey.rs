@@ -80,8 +80,8 @@ fn report(
     for topic in dirs.into_iter().flat_map(|dir| dir.topics) {
         let Some(topic_image) = image.topic(&topic.name) else { continue };
         // A replica that moves within its broker counts once.
-        let present = topic.partitions.into_iter().filter(|partition| !partition.is_future_key);
-        sizes.extend(present.map(|partition| {
+        let current = topic.partitions.into_iter().filter(|partition| !partition.is_future_key);
+        sizes.extend(current.map(|partition| {
             let bytes = u64::try_from(partition.partition_size).unwrap_or(0);
             ((topic_image.id, partition.partition_index), bytes)
         }));
@@ -91,7 +91,7 @@ fn report(
 }
 
 fn rates(response: PartitionTrafficResponse) -> Vec<((protocol::Uuid, i32), Rate)> {
-    let each = response.topics.into_iter().flat_map(|topic| {
+    let rates = response.topics.into_iter().flat_map(|topic| {
         topic.partitions.into_iter().map(move |partition| {
             let rate = Rate {
                 bytes_in: u64::try_from(partition.bytes_in_per_second).unwrap_or(0),
@@ -100,7 +100,7 @@ fn rates(response: PartitionTrafficResponse) -> Vec<((protocol::Uuid, i32), Rate
             ((topic.topic_id, partition.partition_index), rate)
         })
     });
-    each.collect()
+    rates.collect()
 }
 
 #[cfg(test)]

@@ -89,12 +89,12 @@ impl Direction {
     }
 
     pub(crate) fn took(&self, limits: Limits, bytes: u64, now_ms: u64) {
-        let mut limited = false;
+        let mut is_throttled = false;
         for throttle in self.active(limits) {
             throttle.rate.lock().took(bytes, now_ms);
-            limited = true;
+            is_throttled = true;
         }
-        if limited {
+        if is_throttled {
             self.bytes.inc_by(bytes);
         }
         if limits.adding {

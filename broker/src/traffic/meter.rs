@@ -27,11 +27,11 @@ impl Meter {
         let Some(elapsed_ms) = now_ms.checked_sub(self.at_ms).filter(|elapsed| *elapsed > 0) else {
             return;
         };
-        let grown = count.saturating_sub(self.count) as f64;
-        let rate = grown * 1000.0 / elapsed_ms as f64;
-        let kept = 0.5_f64.powf(elapsed_ms as f64 / HALF_LIFE_MS as f64);
-        self.sum = self.sum * kept + rate * (1.0 - kept);
-        self.weight = self.weight * kept + (1.0 - kept);
+        let delta = count.saturating_sub(self.count) as f64;
+        let rate = delta * 1000.0 / elapsed_ms as f64;
+        let decay = 0.5_f64.powf(elapsed_ms as f64 / HALF_LIFE_MS as f64);
+        self.sum = self.sum * decay + rate * (1.0 - decay);
+        self.weight = self.weight * decay + (1.0 - decay);
         (self.count, self.at_ms) = (count, now_ms);
     }
 

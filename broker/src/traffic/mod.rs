@@ -52,9 +52,9 @@ impl PartitionTraffic {
 
     /// Updates the averages at monotonic time `now_ms`. `leads` is whether this replica is the
     /// leader.
-    pub(crate) fn sample(&self, leads: bool, now_ms: u64) {
+    pub(crate) fn sample(&self, is_leader: bool, now_ms: u64) {
         let meters = &mut *self.meters.lock();
-        if !leads {
+        if !is_leader {
             *meters = None;
             return;
         }

@@ -326,12 +326,12 @@ impl Inner {
         }
         let mut level = self.level.lock();
         // Another thread may have followed a later image meanwhile.
-        let cluster = version(&self.image());
-        if *level != cluster {
-            *level = cluster;
+        let cluster_version = version(&self.image());
+        if *level != cluster_version {
+            *level = cluster_version;
             for slot in self.slots.all() {
                 // A loading partition picks up the level when it is ready.
-                slot.with(|active| active.coordinator.finalize(cluster)).ok();
+                slot.with(|active| active.coordinator.finalize(cluster_version)).ok();
             }
         }
     }
@@ -355,9 +355,9 @@ impl Inner {
     /// Starts a coordinator from the loaded state.
     pub(super) fn serve(self: &Arc<Self>, slot: &Arc<Slot>, replay: Replay) {
         planted!(TransactionsNotLoaded, replay => Replay::default());
-        let (epoch, cluster) = (slot.leadership.epoch, version(&self.image()));
+        let (epoch, cluster_version) = (slot.leadership.epoch, version(&self.image()));
         let (mut coordinator, outputs) =
-            Coordinator::new(replay, epoch, cluster, self.settings, self.now());
+            Coordinator::new(replay, epoch, cluster_version, self.settings, self.now());
         let mut state = slot.state.lock();
         if matches!(*state, SlotState::Resigned) {
             return;

@@ -47,8 +47,8 @@ impl<T> NodeQueues<T> {
         let (mut keys, mut size, mut batch) = (HashSet::new(), 0, Vec::new());
         for item in mem::take(waiting) {
             let (key, partitions) = key_and_size(&item);
-            let fits = batch.is_empty() || size + partitions <= MAX_BATCH_PARTITIONS;
-            if fits && keys.insert(key) {
+            let has_capacity = batch.is_empty() || size + partitions <= MAX_BATCH_PARTITIONS;
+            if has_capacity && keys.insert(key) {
                 size += partitions;
                 batch.push(item);
             } else {

@@ -54,8 +54,8 @@ pub(crate) async fn verify<V: PartialEq>(
     context: ProducerContext<'_>,
     begin: impl Fn() -> (V, Vec<TopicPartition>),
 ) -> (V, Codes) {
-    let enabled = "transaction.partition.verification.enable";
-    if !context.adds_implicitly && !cluster.configs.broker_bool(&cluster.image(), enabled) {
+    let enable_key = "transaction.partition.verification.enable";
+    if !context.adds_implicitly && !cluster.configs.broker_bool(&cluster.image(), enable_key) {
         let (verification, partitions) = begin();
         return (
             verification,

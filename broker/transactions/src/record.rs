@@ -58,26 +58,26 @@ fn decode_value(value: &Bytes) -> Result<Transaction, EntryError> {
     let value = TransactionLogValue::decode(&mut d, version)?;
     let status = value.transaction_status;
     let mut partitions = BTreeSet::new();
-    for of in value.transaction_partitions.iter().flatten() {
-        let topic = Str::copy(&of.topic);
-        partitions.extend(of.partition_ids.iter().map(|index| (topic.clone(), *index)));
+    for entry in value.transaction_partitions.iter().flatten() {
+        let topic = Str::copy(&entry.topic);
+        partitions.extend(entry.partition_ids.iter().map(|index| (topic.clone(), *index)));
     }
     Ok(Transaction {
         producer: Producer { id: value.producer_id, epoch: value.producer_epoch },
-        previous_producer_id: known(value.previous_producer_id),
-        next_producer_id: known(value.next_producer_id),
+        previous_producer_id: non_negative(value.previous_producer_id),
+        next_producer_id: non_negative(value.next_producer_id),
         last_epoch: None,
         timeout_ms: value.transaction_timeout_ms,
         state: State::from_id(status).ok_or(EntryError::State(status))?,
         partitions,
-        started_ms: known(value.transaction_start_timestamp_ms),
+        started_ms: non_negative(value.transaction_start_timestamp_ms),
         updated_ms: value.transaction_last_update_timestamp_ms,
         version: TransactionVersion(value.client_transaction_version),
     })
 }
 
 /// Maps Kafka's -1 sentinel to `None`.
-fn known(value: i64) -> Option<i64> {
+fn non_negative(value: i64) -> Option<i64> {
     Some(value).filter(|value| *value >= 0)
 }
 
@@ -91,26 +91,27 @@ pub fn encode(
 ) -> Result<KeyValue, EncodeError> {
     let key = TransactionLogKey { transactional_id: transactional_id.clone() };
     let key = prefixed(TransactionLogKey::RECORD_TYPE, &key, 0)?;
-    let value = transaction.map(|of| prefixed(VALUE_VERSION, &value(of), VALUE_VERSION));
+    let value =
+        transaction.map(|transaction| prefixed(VALUE_VERSION, &value(transaction), VALUE_VERSION));
     Ok((key, value.transpose()?))
 }
 
-fn value(of: &Transaction) -> TransactionLogValue {
+fn value(transaction: &Transaction) -> TransactionLogValue {
     let partitions = || {
-        let topics = by_topic(&of.partitions).into_iter();
+        let topics = by_topic(&transaction.partitions).into_iter();
         topics.map(|(topic, partition_ids)| PartitionsSchema { topic, partition_ids }).collect()
     };
     TransactionLogValue {
-        producer_id: of.producer.id,
-        previous_producer_id: of.previous_producer_id.unwrap_or(-1),
-        next_producer_id: of.next_producer_id.unwrap_or(-1),
-        producer_epoch: of.producer.epoch,
-        transaction_timeout_ms: of.timeout_ms,
-        transaction_status: of.state.id(),
-        transaction_partitions: (of.state != State::Empty).then(partitions),
-        transaction_last_update_timestamp_ms: of.updated_ms,
-        transaction_start_timestamp_ms: of.started_ms.unwrap_or(-1),
-        client_transaction_version: of.version.0,
+        producer_id: transaction.producer.id,
+        previous_producer_id: transaction.previous_producer_id.unwrap_or(-1),
+        next_producer_id: transaction.next_producer_id.unwrap_or(-1),
+        producer_epoch: transaction.producer.epoch,
+        transaction_timeout_ms: transaction.timeout_ms,
+        transaction_status: transaction.state.id(),
+        transaction_partitions: (transaction.state != State::Empty).then(partitions),
+        transaction_last_update_timestamp_ms: transaction.updated_ms,
+        transaction_start_timestamp_ms: transaction.started_ms.unwrap_or(-1),
+        client_transaction_version: transaction.version.0,
         ..TransactionLogValue::default()
     }
 }

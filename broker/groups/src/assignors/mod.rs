@@ -83,13 +83,13 @@ impl Subject<'_> {
     /// Groups topics by their set of subscribers. Each subscribed topic is in one pool.
     fn pools(&self) -> Vec<Pool> {
         let mut members = vec![Vec::new(); self.subscriptions.len()];
-        for (place, member) in self.members.iter().enumerate() {
-            members[member.subscription].push(place);
+        for (index, member) in self.members.iter().enumerate() {
+            members[member.subscription].push(index);
         }
         let mut subscriptions = vec![Vec::new(); self.topics.len()];
-        for (place, topics) in self.subscriptions.iter().enumerate() {
-            if !members[place].is_empty() {
-                topics.iter().for_each(|topic| subscriptions[*topic].push(place));
+        for (index, topics) in self.subscriptions.iter().enumerate() {
+            if !members[index].is_empty() {
+                topics.iter().for_each(|topic| subscriptions[*topic].push(index));
             }
         }
         let mut topics: BTreeMap<Vec<usize>, Vec<usize>> = BTreeMap::new();
@@ -100,7 +100,7 @@ impl Subject<'_> {
         }
         let pool = |(subscriptions, topics): (Vec<usize>, Vec<usize>)| {
             let mut all: Vec<usize> =
-                subscriptions.iter().flat_map(|place| members[*place].iter().copied()).collect();
+                subscriptions.iter().flat_map(|index| members[*index].iter().copied()).collect();
             all.sort_unstable();
             Pool { topics, members: all }
         };

@@ -9,10 +9,10 @@ pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
         let mut members = pool.members;
         members.sort_by(|a, b| by_instance(&subject.members[*a], &subject.members[*b]));
         for (topic, partitions) in pool.topics.iter().map(|topic| subject.topics[*topic]) {
-            let (each, more) = (partitions / members.len(), partitions % members.len());
+            let (quota, extra) = (partitions / members.len(), partitions % members.len());
             let mut start = 0;
-            for (place, member) in members.iter().enumerate() {
-                let end = start + each + usize::from(place < more);
+            for (index, member) in members.iter().enumerate() {
+                let end = start + quota + usize::from(index < extra);
                 if start == end {
                     break;
                 }

@@ -19,7 +19,7 @@ struct Table {
 }
 
 pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
-    let mut table = Table::of_targets(subject);
+    let mut table = Table::from_targets(subject);
     let mut pools = subject.pools();
     // Start with the most constrained pools, where few members share many partitions.
     let partitions =
@@ -27,11 +27,11 @@ pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
     pools.sort_by_key(|pool| (Reverse(partitions(pool) / pool.members.len()), pool.members.len()));
     pools.iter().for_each(|pool| table.fill(pool));
     for _ in 0..MAX_ROUNDS {
-        let mut moved = false;
+        let mut has_moved = false;
         for pool in &pools {
-            moved |= table.balance(pool);
+            has_moved |= table.balance(pool);
         }
-        if !moved || pools.len() == 1 {
+        if !has_moved || pools.len() == 1 {
             break;
         }
     }
@@ -40,15 +40,15 @@ pub(super) fn assign(subject: &Subject<'_>) -> Vec<Partitions> {
 
 impl Table {
     /// Starts from the previous targets, without deleted or unsubscribed partitions.
-    fn of_targets(subject: &Subject<'_>) -> Self {
-        let places: BTreeMap<_, _> =
-            subject.topics.iter().enumerate().map(|(place, (id, _))| (*id, place)).collect();
+    fn from_targets(subject: &Subject<'_>) -> Self {
+        let indexes: BTreeMap<_, _> =
+            subject.topics.iter().enumerate().map(|(index, (id, _))| (*id, index)).collect();
         let mut owners: Vec<_> = subject.topics.iter().map(|(_, n)| vec![None; *n]).collect();
         let mut loads = vec![0; subject.members.len()];
         for (member, candidate) in subject.members.iter().enumerate() {
             let subscribed = &subject.subscriptions[candidate.subscription];
             for (topic, partitions) in candidate.target {
-                let Some(topic) = places.get(topic) else { continue };
+                let Some(topic) = indexes.get(topic) else { continue };
                 if subscribed.binary_search(topic).is_err() {
                     continue;
                 }
@@ -66,15 +66,15 @@ impl Table {
 
     /// Assigns each unowned partition to the least loaded member.
     fn fill(&mut self, pool: &Pool) {
-        let free = |topic: &usize| self.owners[*topic].iter().any(Option::is_none);
-        if !pool.topics.iter().any(free) {
+        let has_unowned = |topic: &usize| self.owners[*topic].iter().any(Option::is_none);
+        if !pool.topics.iter().any(has_unowned) {
             return;
         }
         let loads = pool.members.iter().map(|member| Reverse((self.loads[*member], *member)));
-        let mut least: BinaryHeap<_> = loads.collect();
+        let mut least_loaded: BinaryHeap<_> = loads.collect();
         for topic in &pool.topics {
             for owner in self.owners[*topic].iter_mut().filter(|owner| owner.is_none()) {
-                let Some(mut top) = least.peek_mut() else { return };
+                let Some(mut top) = least_loaded.peek_mut() else { return };
                 let Reverse((load, member)) = &mut *top;
                 *load += 1;
                 self.loads[*member] = *load;
@@ -98,40 +98,40 @@ impl Table {
             }
         }
         // A member is pushed again when its load changes. Its older entries become stale.
-        let mut most: BinaryHeap<_> =
+        let mut most_loaded: BinaryHeap<_> =
             owned.keys().map(|member| (self.loads[*member], Reverse(*member))).collect();
-        let mut least: BinaryHeap<_> =
+        let mut least_loaded: BinaryHeap<_> =
             pool.members.iter().map(|member| Reverse((self.loads[*member], *member))).collect();
-        let mut moved = false;
-        while let (Some((high, Reverse(giver))), Some(Reverse((low, taker)))) =
-            (most.peek().copied(), least.peek().copied())
+        let mut has_moved = false;
+        while let (Some((high, Reverse(source))), Some(Reverse((low, destination)))) =
+            (most_loaded.peek().copied(), least_loaded.peek().copied())
         {
-            if high != self.loads[giver] {
-                most.pop();
+            if high != self.loads[source] {
+                most_loaded.pop();
                 continue;
             }
-            if low != self.loads[taker] {
-                least.pop();
+            if low != self.loads[destination] {
+                least_loaded.pop();
                 continue;
             }
             if high < low + 2 {
                 break;
             }
-            most.pop();
-            let Some((topic, partition)) = owned.get_mut(&giver).and_then(Vec::pop) else {
+            most_loaded.pop();
+            let Some((topic, partition)) = owned.get_mut(&source).and_then(Vec::pop) else {
                 continue;
             };
-            least.pop();
-            self.owners[topic][partition] = Some(taker);
-            owned.entry(taker).or_default().push((topic, partition));
-            for (member, load) in [(giver, high - 1), (taker, low + 1)] {
+            least_loaded.pop();
+            self.owners[topic][partition] = Some(destination);
+            owned.entry(destination).or_default().push((topic, partition));
+            for (member, load) in [(source, high - 1), (destination, low + 1)] {
                 self.loads[member] = load;
-                most.push((load, Reverse(member)));
-                least.push(Reverse((load, member)));
+                most_loaded.push((load, Reverse(member)));
+                least_loaded.push(Reverse((load, member)));
             }
-            moved = true;
+            has_moved = true;
         }
-        moved
+        has_moved
     }
 
     fn partitions(&self, subject: &Subject<'_>) -> Vec<Partitions> {

@@ -22,7 +22,7 @@ use crate::record::encode;
 use crate::subscription::{CONSUMER, assignment_of, subscription_of};
 use crate::timers::Timer;
 
-const NOT_SUPPORTED: Rejection = Rejection(
+const INCONSISTENT_PROTOCOL: Rejection = Rejection(
     ErrorCode::INCONSISTENT_GROUP_PROTOCOL,
     "The member's protocols are incompatible with those of the existing members.",
 );
@@ -57,10 +57,10 @@ pub(crate) fn convert(
             return reject("The classic group uses a custom assignor.");
         }
         let assigned = assignment.assigned_partitions.iter();
-        let assigned = assigned.map(|of| (&*of.topic, &of.partitions[..]));
+        let assigned = assigned.map(|entry| (&*entry.topic, &entry.partitions[..]));
         let assigned = by_id(assigned, topics);
         let mut partitions =
-            assigned.iter().flat_map(|(topic, of)| of.iter().map(|p| (*topic, *p)));
+            assigned.iter().flat_map(|(topic, partitions)| partitions.iter().map(|p| (*topic, *p)));
         if !partitions.all(|partition| taken.insert(partition)) {
             return reject("The classic group's assignor gives a partition to several members.");
         }
@@ -76,16 +76,20 @@ pub(crate) fn convert(
             ..profile(&subscription)
         };
         converted.push((member.id.clone(), profile, assigned));
-        let had = subscription.owned_partitions.iter();
-        owned.push(by_id(had.map(|of| (&*of.topic, &of.partitions[..])), topics));
+        let previously_owned = subscription.owned_partitions.iter();
+        owned.push(by_id(
+            previously_owned.map(|entry| (&*entry.topic, &entry.partitions[..])),
+            topics,
+        ));
     }
     // A cooperative member (KIP-429) owns its revoked partitions until it rejoins.
-    for ((_, _, reads), had) in converted.iter_mut().zip(owned) {
-        for (topic, partition) in
-            had.into_iter().flat_map(|(id, of)| of.into_iter().map(move |p| (id, p)))
+    for ((_, _, assigned), previously_owned) in converted.iter_mut().zip(owned) {
+        for (topic, partition) in previously_owned
+            .into_iter()
+            .flat_map(|(id, partitions)| partitions.into_iter().map(move |p| (id, p)))
         {
             if taken.insert((topic, partition)) {
-                reads.entry(topic).or_default().insert(partition);
+                assigned.entry(topic).or_default().insert(partition);
             }
         }
     }
@@ -104,9 +108,11 @@ pub(super) fn by_id<'a>(
     partitions: impl Iterator<Item = (&'a str, &'a [i32])>,
     topics: &dyn Topics,
 ) -> Partitions {
-    let ids = partitions.filter(|(_, of)| !of.is_empty());
-    ids.filter_map(|(topic, of)| Some((topics.by_name(topic)?.id, of.iter().copied().collect())))
-        .collect()
+    let ids = partitions.filter(|(_, partitions)| !partitions.is_empty());
+    ids.filter_map(|(topic, partitions)| {
+        Some((topics.by_name(topic)?.id, partitions.iter().copied().collect()))
+    })
+    .collect()
 }
 
 /// Downgrades a consumer group that has only classic members. The members must rejoin.
@@ -121,12 +127,13 @@ pub(crate) fn revert(
         let classic = profile.classic.clone().unwrap_or_default();
         // Use the owned partitions, not the target. No other member of either protocol may get them
         // until this one rejoins.
-        let mut reads = Partitions::new();
+        let mut owned = Partitions::new();
         for (topic, partition) in member.progress.partitions() {
-            reads.entry(topic).or_default().insert(partition);
+            owned.entry(topic).or_default().insert(partition);
         }
-        let reads = reads.iter().map(|(topic, of)| (topic, of.iter().copied().collect()));
-        let assignment = assignment_for(&classic, reads, topics);
+        let owned =
+            owned.iter().map(|(topic, partitions)| (topic, partitions.iter().copied().collect()));
+        let assignment = assignment_for(&classic, owned, topics);
         let mut reverted = machine::Member::new(
             member_id.clone(),
             profile.instance_id.clone(),
@@ -146,7 +153,8 @@ pub(super) fn assignment_for<'a>(
     partitions: impl Iterator<Item = (&'a Uuid, Vec<i32>)>,
     topics: &dyn Topics,
 ) -> Bytes {
-    let named = partitions.filter_map(|(topic, of)| Some((topics.by_id(topic)?.name, of)));
+    let named =
+        partitions.filter_map(|(topic, partitions)| Some((topics.by_id(topic)?.name, partitions)));
     let named: BTreeMap<Str, Vec<i32>> = named.collect();
     let partition = |(topic, partitions)| TopicPartition { topic, partitions };
     let assigned_partitions = named.into_iter().map(partition).collect();
@@ -169,8 +177,9 @@ impl Edit<'_> {
         let is_allowed = self.context.configs.all.migration != Migration::Disabled
             && join.protocol_type == *CONSUMER
             && join.protocols.iter().any(is_common);
-        let protocol = join.protocols.first().filter(|_| is_allowed).ok_or(NOT_SUPPORTED)?;
-        let subscription = subscription_of(&protocol.1).ok_or(NOT_SUPPORTED)?;
+        let protocol =
+            join.protocols.first().filter(|_| is_allowed).ok_or(INCONSISTENT_PROTOCOL)?;
+        let subscription = subscription_of(&protocol.1).ok_or(INCONSISTENT_PROTOCOL)?;
         self.check_size(&join.member_id, join.instance_id.as_deref())?;
         let is_new = join.member_id.is_empty();
         let id = Str::copy(if is_new { &join.fresh_member_id } else { &join.member_id });
@@ -180,17 +189,17 @@ impl Edit<'_> {
             }
             None => {}
             Some(instance) if is_new => {
-                if let Some(before) =
-                    self.group.instance(instance).map(|(before, _)| before.clone())
+                if let Some(previous_id) =
+                    self.group.instance(instance).map(|(previous_id, _)| previous_id.clone())
                 {
-                    self.replace(&before, &id);
+                    self.replace(&previous_id, &id);
                 }
             }
             Some(instance) => {
                 self.find(&id, Some(instance))?;
             }
         }
-        let before = self.group.members.get(&id).map(|member| member.profile.clone());
+        let previous = self.group.members.get(&id).map(|member| member.profile.clone());
         let copy =
             |(name, metadata): &(Str, Bytes)| (Str::copy(name), Bytes::copy_from_slice(metadata));
         let joined = Profile {
@@ -204,16 +213,17 @@ impl Edit<'_> {
             }),
             ..profile(&subscription)
         };
-        let has_new_subscription = self.replace_profile(&id, before, joined);
+        let has_new_subscription = self.replace_profile(&id, previous, joined);
         self.update_target();
         let owned = subscription.owned_partitions.iter();
-        let owned = by_id(owned.map(|of| (&*of.topic, &of.partitions[..])), self.context.topics);
+        let owned =
+            by_id(owned.map(|entry| (&*entry.topic, &entry.partitions[..])), self.context.topics);
         self.reconcile(&id, Some(&owned), has_new_subscription)?;
         self.touch(&id);
         self.transient.timers.cancel(&id, Timer::Join);
         // Each join restarts the sync timeout.
         self.transient.timers.cancel(&id, Timer::Sync);
-        self.wait_for(&id, Timer::Sync);
+        self.start_timer(&id, Timer::Sync);
         let epoch = self.group.members.get(&id).map_or(0, |member| member.progress.epoch);
         Ok(JoinAnswer {
             error: ErrorCode::NONE,
@@ -234,22 +244,23 @@ impl Edit<'_> {
         let (id, member) = self.find_classic((&sync.member_id, instance), sync.generation)?;
         let classic = member.profile.classic.clone().unwrap_or_default();
         let name = classic.protocols.first().map(|(name, _)| name.clone());
-        let is_other = |given: &Option<Str>, present: Option<&str>| {
-            given.as_deref().is_some_and(|given| Some(given) != present)
+        let differs = |given: &Option<Str>, current: Option<&str>| {
+            given.as_deref().is_some_and(|given| Some(given) != current)
         };
-        if is_other(&sync.protocol_type, Some(CONSUMER))
-            || is_other(&sync.protocol_name, name.as_deref())
+        if differs(&sync.protocol_type, Some(CONSUMER))
+            || differs(&sync.protocol_name, name.as_deref())
         {
             return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         }
         let progress = &member.progress;
         if self.group.assignment_epoch > progress.epoch && progress.state != MemberState::Unrevoked
         {
-            self.wait_for(&id, Timer::Join);
+            self.start_timer(&id, Timer::Join);
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
         let assigned = progress.assigned.iter();
-        let assigned = assigned.map(|(topic, of)| (topic, of.keys().copied().collect()));
+        let assigned =
+            assigned.map(|(topic, partitions)| (topic, partitions.keys().copied().collect()));
         let assignment = assignment_for(&classic, assigned, self.context.topics);
         self.transient.timers.cancel(&id, Timer::Sync);
         self.touch(&id);
@@ -264,15 +275,15 @@ impl Edit<'_> {
         generation: i32,
     ) -> Result<(), ErrorCode> {
         let (id, member) = self.find_classic(member, generation)?;
-        let continues = match member.progress.state {
+        let must_rejoin = match member.progress.state {
             _ if member.progress.epoch < self.group.assignment_epoch => true,
             MemberState::Unrevoked => true,
-            MemberState::Unreleased => !self.waits_for_others(&id),
+            MemberState::Unreleased => !self.has_unreleased_partitions(&id),
             MemberState::Stable | MemberState::Unknown => false,
         };
         self.touch(&id);
-        if continues || self.needs_join() {
-            self.wait_for(&id, Timer::Join);
+        if must_rejoin || self.needs_join() {
+            self.start_timer(&id, Timer::Join);
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
         Ok(())
@@ -282,30 +293,30 @@ impl Edit<'_> {
     /// heartbeat will.
     fn needs_join(&mut self) -> bool {
         self.group.is_classic()
-            && !self.waits_for_changes()
+            && !self.is_assignment_delayed()
             && (self.group.assignment_epoch < self.group.epoch || self.has_new_topics())
     }
 
     /// Handles LeaveGroup. Returns one error code per member.
     pub(crate) fn leave_classic(&mut self, leaving: &[Leaving]) -> Vec<ErrorCode> {
-        let mut gone = Vec::new();
-        let codes = leaving.iter().map(|one| {
-            let instance = one.instance_id.as_deref();
-            let by_instance = instance.filter(|_| one.member_id.is_empty());
+        let mut removed = Vec::new();
+        let codes = leaving.iter().map(|member| {
+            let instance = member.instance_id.as_deref();
+            let by_instance = instance.filter(|_| member.member_id.is_empty());
             let found = match by_instance.and_then(|instance| self.group.instance(instance)) {
                 Some((id, _)) => Ok(id),
-                None => self.find(&one.member_id, instance).map(|(id, _)| id),
+                None => self.find(&member.member_id, instance).map(|(id, _)| id),
             };
             match found {
                 Ok(id) => {
-                    gone.push(id.clone());
+                    removed.push(id.clone());
                     ErrorCode::NONE
                 }
                 Err(rejection) => rejection.0,
             }
         });
         let codes = codes.collect();
-        self.remove_present(gone.into_iter().collect());
+        self.remove_present(removed.into_iter().collect());
         codes
     }
 
@@ -325,20 +336,20 @@ impl Edit<'_> {
     }
 
     /// Returns whether other members still own partitions in this member's target.
-    fn waits_for_others(&self, id: &Str) -> bool {
+    fn has_unreleased_partitions(&self, id: &Str) -> bool {
         let Some(member) = self.group.members.get(id) else { return false };
         let target = self.group.target.get(id).into_iter().flatten();
-        let mut missing = target.flat_map(|(topic, of)| of.iter().map(|p| (*topic, *p))).filter(
-            |(topic, partition)| {
+        let mut missing = target
+            .flat_map(|(topic, partitions)| partitions.iter().map(|p| (*topic, *p)))
+            .filter(|(topic, partition)| {
                 let assigned = member.progress.assigned.get(topic);
                 !assigned.is_some_and(|assigned| assigned.contains_key(partition))
-            },
-        );
+            });
         missing.any(|partition| self.group.owners.contains_key(&partition))
     }
 
     /// Starts a timer with the member's rebalance timeout, unless it is already running.
-    fn wait_for(&mut self, id: &Str, timer: Timer) {
+    fn start_timer(&mut self, id: &Str, timer: Timer) {
         if self.transient.timers.is_set(id, timer) {
             return;
         }
@@ -354,7 +365,7 @@ impl Edit<'_> {
             self.apply(Change::Profile(id.clone(), Some(Box::new(profile.clone()))));
         }
         self.group.epoch = generation;
-        self.begin_epoch();
+        self.bump_epoch();
         for (id, _, target) in &members {
             self.apply(Change::Target(id.clone(), Some(target.clone())));
         }

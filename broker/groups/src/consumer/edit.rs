@@ -73,12 +73,12 @@ impl<'a> Edit<'a> {
     }
 
     /// Bumps the group epoch, at most once per update, to invalidate the target assignment.
-    pub(super) fn begin_epoch(&mut self) {
+    pub(super) fn bump_epoch(&mut self) {
         self.remove_unused();
         let hash = topics::hash(self.group.topics().into_iter(), self.context.topics);
         self.transient.topics_version = Some(self.context.topics_version);
-        let has_begun = self.changes.iter().any(|of| matches!(of, Change::Group(Some(_))));
-        let epoch = self.group.epoch.saturating_add(i32::from(!has_begun));
+        let is_bumped = self.changes.iter().any(|change| matches!(change, Change::Group(Some(_))));
+        let epoch = self.group.epoch.saturating_add(i32::from(!is_bumped));
         self.apply(Change::Group(Some((epoch, hash))));
         if self.group.has_old_metadata {
             self.apply(Change::OldMetadata(false));
@@ -116,7 +116,7 @@ impl<'a> Edit<'a> {
             self.remove_records(id);
             self.transient.timers.forget(id);
         }
-        self.begin_epoch();
+        self.bump_epoch();
         if self.group.members.is_empty() {
             // No member needs an assignment. Offset retention starts now.
             let now_ms = self.context.now.wall_ms;
@@ -146,20 +146,22 @@ impl Edit<'_> {
     /// Requests resolution of the group's expressions if they are unresolved or stale.
     pub(super) fn resolve_regexes(&mut self) {
         let regexes = &self.group.counts.regexes;
-        if regexes.is_empty() || self.transient.is_matching {
+        if regexes.is_empty() || self.transient.is_resolving_regexes {
             return;
         }
         // All expressions are resolved together, so checking the first is enough.
         let matches = &self.group.matches;
-        let known = regexes.keys().find_map(|regex| matches.get(regex));
-        let age_ms = known.map_or(i64::MAX, |known| self.context.now.wall_ms - known.looked_ms);
+        let resolved = regexes.keys().find_map(|regex| matches.get(regex));
+        let age_ms =
+            resolved.map_or(i64::MAX, |resolved| self.context.now.wall_ms - resolved.looked_ms);
         if (0..=MIN_INTERVAL_MS).contains(&age_ms) {
             return;
         }
-        let is_old = regexes.keys().any(|regex| !matches.contains_key(regex))
-            || known.is_some_and(|known| known.version < self.context.topics.last_created())
+        let is_stale = regexes.keys().any(|regex| !matches.contains_key(regex))
+            || resolved
+                .is_some_and(|resolved| resolved.version < self.context.topics.last_created())
             || !(0..=self.context.configs.all.regex_refresh_interval_ms).contains(&age_ms);
-        if is_old {
+        if is_stale {
             self.unresolved_regexes = Some(regexes.keys().cloned().collect());
         }
     }
@@ -171,22 +173,22 @@ impl Edit<'_> {
             if !self.group.counts.regexes.contains_key(&regex) {
                 continue;
             }
-            let known = self.group.matches.get(&regex);
+            let resolved = self.group.matches.get(&regex);
             // A member that switched to an unresolved expression has revoked partitions that are
             // still in its target.
-            has_changed |= known.is_none_or(|known| known.topics != topics);
+            has_changed |= resolved.is_none_or(|resolved| resolved.topics != topics);
             let matches = Matches { topics, version, looked_ms: self.context.now.wall_ms };
             self.apply(Change::Matches(regex, Some(matches)));
         }
         if has_changed || self.has_new_topics() {
-            self.begin_epoch();
+            self.bump_epoch();
         }
     }
 
     /// Recomputes the target if the group changed and the assignment interval has elapsed.
     pub(super) fn update_target(&mut self) {
         let (group, now_ms) = (&*self.group, self.context.now.wall_ms);
-        if group.assignment_epoch >= group.epoch || self.waits_for_changes() {
+        if group.assignment_epoch >= group.epoch || self.is_assignment_delayed() {
             return;
         }
         let epoch = group.epoch;
@@ -199,14 +201,14 @@ impl Edit<'_> {
     }
 
     /// Returns whether the assignment interval has yet to elapse.
-    pub(super) fn waits_for_changes(&self) -> bool {
+    pub(super) fn is_assignment_delayed(&self) -> bool {
         let assigned_ms = self.group.assigned_ms;
         let interval_ms = self.context.configs.assignment_interval_ms(self.id);
         // A backward clock jump must not block the assignment.
-        let since_ms = u64::try_from(self.context.now.wall_ms - assigned_ms).unwrap_or(u64::MAX);
+        let elapsed_ms = u64::try_from(self.context.now.wall_ms - assigned_ms).unwrap_or(u64::MAX);
         // Do not delay a group that has no partitions yet, which would be idle.
-        let is_working = self.group.target.values().any(|target| !target.is_empty());
-        is_working && assigned_ms != 0 && since_ms < interval_ms
+        let has_partitions = self.group.target.values().any(|target| !target.is_empty());
+        has_partitions && assigned_ms != 0 && elapsed_ms < interval_ms
     }
 }
 
@@ -219,10 +221,10 @@ fn targets(
     topics: &dyn Topics,
 ) -> Vec<(Str, Partitions)> {
     let mut subject = Subject::default();
-    let mut places: HashMap<&Str, usize> = HashMap::new();
+    let mut indexes: HashMap<&Str, usize> = HashMap::new();
     for name in group.topics() {
         if let Some(topic) = topics.by_name(name) {
-            places.insert(name, subject.topics.len());
+            indexes.insert(name, subject.topics.len());
             subject.topics.push((topic.id, usize::try_from(topic.partitions).unwrap_or(0)));
         }
     }
@@ -234,7 +236,7 @@ fn targets(
             let matches = key.1.and_then(|regex| group.matches.get(regex));
             let names = key.0.iter().chain(matches.into_iter().flat_map(|matches| &matches.topics));
             let subscribed: BTreeSet<usize> =
-                names.filter_map(|name| places.get(name)).copied().collect();
+                names.filter_map(|name| indexes.get(name)).copied().collect();
             subject.subscriptions.push(subscribed.into_iter().collect());
             subject.subscriptions.len() - 1
         });

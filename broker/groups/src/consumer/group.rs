@@ -93,12 +93,12 @@ const OPERATIONS_OMITTED: i32 = i32::MIN;
 impl ConsumerGroup {
     /// Computes the state by scanning all members.
     pub fn state(&self) -> ConsumerState {
-        let reached = |member: &Member| member.progress.has_reached(self.assignment_epoch);
+        let is_reconciled = |member: &Member| member.progress.has_reached(self.assignment_epoch);
         if self.members.is_empty() {
             ConsumerState::Empty
         } else if self.epoch > self.assignment_epoch {
             ConsumerState::Assigning
-        } else if self.members.values().all(reached) {
+        } else if self.members.values().all(is_reconciled) {
             ConsumerState::Stable
         } else {
             ConsumerState::Reconciling
@@ -117,10 +117,10 @@ impl ConsumerGroup {
     }
 
     /// Returns the subscribed topics, or `None` while a subscription is missing or unresolved.
-    pub(crate) fn known_topics(&self) -> Option<BTreeSet<Str>> {
-        let is_known = self.counts.regexes.keys().all(|regex| self.matches.contains_key(regex));
+    pub(crate) fn resolved_topics(&self) -> Option<BTreeSet<Str>> {
+        let is_resolved = self.counts.regexes.keys().all(|regex| self.matches.contains_key(regex));
         let topics = self.topics();
-        (is_known && !topics.is_empty()).then(|| topics.into_iter().cloned().collect())
+        (is_resolved && !topics.is_empty()).then(|| topics.into_iter().cloned().collect())
     }
 
     pub(super) fn instance(&self, instance_id: &str) -> Option<(&Str, &Member)> {
@@ -129,8 +129,8 @@ impl ConsumerGroup {
 
     /// Returns the most requested `serverAssignor`, breaking ties by name.
     pub(super) fn preferred_assignor(&self) -> Option<&Str> {
-        let most = self.counts.assignors.values().max()?;
-        self.counts.assignors.iter().find(|(_, count)| *count == most).map(|(name, _)| name)
+        let max_count = self.counts.assignors.values().max()?;
+        self.counts.assignors.iter().find(|(_, count)| *count == max_count).map(|(name, _)| name)
     }
 
     pub(super) fn is_subscribed(&self, member: &Member, topic: &str) -> bool {
@@ -154,9 +154,9 @@ impl ConsumerGroup {
                 (self.epoch, self.metadata_hash) = (*epoch, *hash);
             }
             Change::Group(None) => *self = Self::default(),
-            Change::OldMetadata(is_there) => self.has_old_metadata = *is_there,
-            Change::Assignment(made) => {
-                (self.assignment_epoch, self.assigned_ms) = made.unwrap_or_default();
+            Change::OldMetadata(is_present) => self.has_old_metadata = *is_present,
+            Change::Assignment(assignment) => {
+                (self.assignment_epoch, self.assigned_ms) = assignment.unwrap_or_default();
             }
             Change::Target(id, Some(target)) => {
                 self.target.insert(id.clone(), target.clone());
@@ -184,8 +184,8 @@ impl ConsumerGroup {
                     Some(member) => {
                         let progress = progress.unwrap_or_else(Progress::left);
                         let before = std::mem::replace(&mut member.progress, progress);
-                        disown(&mut self.owners, id, &before);
-                        own(&mut self.owners, id, &member.progress);
+                        remove_owner(&mut self.owners, id, &before);
+                        add_owner(&mut self.owners, id, &member.progress);
                     }
                     None => {
                         if let Some(progress) = progress {
@@ -205,7 +205,7 @@ impl ConsumerGroup {
         {
             self.instances.remove(instance);
         }
-        disown(&mut self.owners, id, &member.progress);
+        remove_owner(&mut self.owners, id, &member.progress);
         Some(member)
     }
 
@@ -214,7 +214,7 @@ impl ConsumerGroup {
         if let Some(instance) = &member.profile.instance_id {
             self.instances.insert(instance.clone(), id.clone());
         }
-        own(&mut self.owners, id, &member.progress);
+        add_owner(&mut self.owners, id, &member.progress);
         self.members.insert(id.clone(), member);
     }
 
@@ -226,7 +226,7 @@ impl ConsumerGroup {
     pub(crate) fn check_commit(
         &self,
         (member_id, epoch): (&str, i32),
-        knows_epochs: bool,
+        supports_member_epoch: bool,
         mut partitions: impl Iterator<Item = (Uuid, i32)>,
     ) -> Result<(), ErrorCode> {
         planted!(RemovedMemberCommits, return Ok(()));
@@ -235,17 +235,18 @@ impl ConsumerGroup {
             return Ok(());
         }
         let member = self.members.get(member_id).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
-        if !member.is_classic() && !knows_epochs {
+        if !member.is_classic() && !supports_member_epoch {
             return Err(ErrorCode::UNSUPPORTED_VERSION);
         }
-        let had = |(topic, partition): (Uuid, i32)| {
+        let was_assigned = |(topic, partition): (Uuid, i32)| {
             member.assigned_in(&topic, partition).is_some_and(|assigned| assigned <= epoch)
         };
-        if epoch == member.progress.epoch || (epoch < member.progress.epoch && partitions.all(had))
+        if epoch == member.progress.epoch
+            || (epoch < member.progress.epoch && partitions.all(was_assigned))
         {
             return Ok(());
         }
-        Err(stale(member))
+        Err(stale_epoch_error(member))
     }
 
     /// Validates an offset fetch. Requests without a member id are allowed.
@@ -258,7 +259,7 @@ impl ConsumerGroup {
         }
         let member = member_id.and_then(|id| self.members.get(id));
         let member = member.ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
-        if epoch == member.progress.epoch { Ok(()) } else { Err(stale(member)) }
+        if epoch == member.progress.epoch { Ok(()) } else { Err(stale_epoch_error(member)) }
     }
 
     /// Describes the group. `assignor` is the default if no member requests one.
@@ -271,9 +272,11 @@ impl ConsumerGroup {
         let member = |(member_id, member): (&Str, &Member)| {
             let (profile, progress) = (&member.profile, &member.progress);
             let assigned = progress.assigned.iter();
-            let assigned = assigned.map(|(topic, of)| (topic, of.keys().copied().collect()));
+            let assigned =
+                assigned.map(|(topic, partitions)| (topic, partitions.keys().copied().collect()));
             let target = self.target.get(member_id).into_iter().flatten();
-            let target = target.map(|(topic, of)| (topic, of.iter().copied().collect()));
+            let target =
+                target.map(|(topic, partitions)| (topic, partitions.iter().copied().collect()));
             DescribedMember {
                 member_id: member_id.clone(),
                 instance_id: profile.instance_id.clone(),
@@ -305,11 +308,11 @@ impl ConsumerGroup {
 /// The owner of each partition, including those pending revocation.
 type Owners = HashMap<(Uuid, i32), Str>;
 
-fn own(owners: &mut Owners, id: &Str, progress: &Progress) {
+fn add_owner(owners: &mut Owners, id: &Str, progress: &Progress) {
     owners.extend(progress.partitions().map(|partition| (partition, id.clone())));
 }
 
-fn disown(owners: &mut Owners, id: &Str, progress: &Progress) {
+fn remove_owner(owners: &mut Owners, id: &Str, progress: &Progress) {
     for partition in progress.partitions() {
         if owners.get(&partition) == Some(id) {
             owners.remove(&partition);
@@ -318,14 +321,14 @@ fn disown(owners: &mut Owners, id: &Str, progress: &Progress) {
 }
 
 impl Counts {
-    fn count(&mut self, member: &Member, is_there: bool) {
-        let count = |counts: &mut BTreeMap<Str, usize>, what: &Str| {
-            if is_there {
-                *counts.entry(what.clone()).or_default() += 1;
-            } else if let Some(count) = counts.get_mut(what) {
+    fn count(&mut self, member: &Member, is_present: bool) {
+        let count = |counts: &mut BTreeMap<Str, usize>, key: &Str| {
+            if is_present {
+                *counts.entry(key.clone()).or_default() += 1;
+            } else if let Some(count) = counts.get_mut(key) {
                 *count -= 1;
                 if *count == 0 {
-                    counts.remove(what);
+                    counts.remove(key);
                 }
             }
         };
@@ -334,7 +337,7 @@ impl Counts {
         profile.regex.iter().for_each(|regex| count(&mut self.regexes, regex));
         profile.assignor.iter().for_each(|assignor| count(&mut self.assignors, assignor));
         if let Some(classic) = &profile.classic {
-            self.classic = if is_there { self.classic + 1 } else { self.classic - 1 };
+            self.classic = if is_present { self.classic + 1 } else { self.classic - 1 };
             classic.protocols.iter().for_each(|(name, _)| count(&mut self.protocols, name));
         }
     }
@@ -381,7 +384,7 @@ impl Progress {
     }
 }
 
-fn stale(member: &Member) -> ErrorCode {
+fn stale_epoch_error(member: &Member) -> ErrorCode {
     if member.is_classic() { ErrorCode::ILLEGAL_GENERATION } else { ErrorCode::STALE_MEMBER_EPOCH }
 }
 
@@ -402,7 +405,7 @@ fn assignment<'a>(
     Assignment { topic_partitions: names.into_values().collect() }
 }
 
-pub(crate) fn no_group(id: &Str, has_other_type: bool) -> DescribedGroup {
+pub(crate) fn group_not_found(id: &Str, has_other_type: bool) -> DescribedGroup {
     let problem = if has_other_type { "is not a consumer group" } else { "not found" };
     DescribedGroup {
         error_code: ErrorCode::GROUP_ID_NOT_FOUND.0,

@@ -79,8 +79,9 @@ pub(crate) fn check(
         check_join(request)?;
     }
     let assignor = request.server_assignor.as_ref();
-    let is_served = |name: &Str| Assignor::named(name).is_some_and(|one| assignors.contains(&one));
-    if !assignor.is_none_or(is_served) {
+    let is_supported =
+        |name: &Str| Assignor::named(name).is_some_and(|assignor| assignors.contains(&assignor));
+    if !assignor.is_none_or(is_supported) {
         let message = "The coordinator does not support this ServerAssignor.";
         return Err(Rejection(ErrorCode::UNSUPPORTED_ASSIGNOR, message));
     }
@@ -117,7 +118,7 @@ impl Edit<'_> {
         let id = self.admit(heartbeat)?;
         let epoch = |this: &Self| this.group.members.get(&id).map(|member| member.progress.epoch);
         // The response with the member epoch was lost, or the member reset its state.
-        let knows_less = epoch(self).is_none_or(|epoch| epoch != request.member_epoch);
+        let is_member_stale = epoch(self).is_none_or(|epoch| epoch != request.member_epoch);
         let has_new_subscription = self.update_profile(&id, heartbeat);
         self.resolve_regexes();
         self.update_target();
@@ -136,7 +137,7 @@ impl Edit<'_> {
                 || request.subscribed_topic_regex.is_some())
             && request.topic_partitions.is_some();
         let assignment = progress
-            .filter(|_| is_full || has_new_assignment || knows_less)
+            .filter(|_| is_full || has_new_assignment || is_member_stale)
             .map(|progress| Assignment { topic_partitions: assignment(&progress.assigned) });
         Ok(ConsumerGroupHeartbeatResponse {
             member_epoch: progress.map_or(0, |progress| progress.epoch),
@@ -173,7 +174,7 @@ impl Edit<'_> {
         let before = self.group.members.get(id);
         if before.is_some_and(|before| !may_change_metadata(heartbeat, before)) {
             if self.has_new_topics() {
-                self.begin_epoch();
+                self.bump_epoch();
             }
             return false;
         }
@@ -200,14 +201,14 @@ impl Edit<'_> {
             self.remove_unused();
         }
         // A new expression triggers a new target only once it is resolved.
-        let is_known =
+        let is_resolved =
             profile.regex.as_ref().is_none_or(|regex| self.group.matches.contains_key(regex));
         let needs_epoch = has_new_names
-            || (has_new_regex && is_known)
+            || (has_new_regex && is_resolved)
             || assignor != self.assignor()
             || self.group.epoch == 0;
         if needs_epoch || self.has_new_topics() {
-            self.begin_epoch();
+            self.bump_epoch();
         }
         has_new_names || has_new_regex
     }
@@ -309,7 +310,7 @@ impl Edit<'_> {
         };
         match self.group.instance(instance) {
             None => Err(NO_MEMBER),
-            Some((present, _)) if *present != *id => Err(Rejection(
+            Some((current_id, _)) if *current_id != *id => Err(Rejection(
                 ErrorCode::FENCED_INSTANCE_ID,
                 "Another member has taken over this InstanceId.",
             )),
@@ -358,30 +359,30 @@ impl Edit<'_> {
 }
 
 /// Returns whether the heartbeat may change the member's metadata.
-fn may_change_metadata(heartbeat: &ConsumerHeartbeat, known: &Member) -> bool {
+fn may_change_metadata(heartbeat: &ConsumerHeartbeat, member: &Member) -> bool {
     let request = &heartbeat.request;
-    request.instance_id.as_ref().is_some_and(|id| known.profile.instance_id.as_ref() != Some(id))
+    request.instance_id.as_ref().is_some_and(|id| member.profile.instance_id.as_ref() != Some(id))
         || request.rack_id.is_some()
         || request.rebalance_timeout_ms != -1
         || request.subscribed_topic_names.is_some()
         || request.subscribed_topic_regex.is_some()
         || request.server_assignor.is_some()
-        || heartbeat.client_id != known.profile.client_id
-        || heartbeat.client_host != known.profile.client_host
-        || known.is_classic()
+        || heartbeat.client_id != member.profile.client_id
+        || heartbeat.client_host != member.profile.client_host
+        || member.is_classic()
 }
 
 fn profile(heartbeat: &ConsumerHeartbeat, before: Option<&Profile>) -> Profile {
     let request = &heartbeat.request;
     let none = Profile::default();
     let before = before.unwrap_or(&none);
-    let newer = |new: &Option<Str>, old: &Option<Str>| {
+    let merge = |new: &Option<Str>, old: &Option<Str>| {
         new.as_deref().map(Str::copy).or_else(|| old.clone())
     };
     let topics = request.subscribed_topic_names.as_ref();
     Profile {
-        instance_id: newer(&request.instance_id, &before.instance_id),
-        rack_id: newer(&request.rack_id, &before.rack_id),
+        instance_id: merge(&request.instance_id, &before.instance_id),
+        rack_id: merge(&request.rack_id, &before.rack_id),
         client_id: Str::copy(&heartbeat.client_id),
         client_host: Str::copy(&heartbeat.client_host),
         topics: topics.map_or_else(
@@ -389,12 +390,12 @@ fn profile(heartbeat: &ConsumerHeartbeat, before: Option<&Profile>) -> Profile {
             |topics| topics.iter().map(|topic| Str::copy(topic)).collect(),
         ),
         // An empty expression clears the regex subscription.
-        regex: newer(&request.subscribed_topic_regex, &before.regex).filter(|r| !r.is_empty()),
+        regex: merge(&request.subscribed_topic_regex, &before.regex).filter(|r| !r.is_empty()),
         rebalance_timeout_ms: match request.rebalance_timeout_ms {
             -1 => before.rebalance_timeout_ms,
             timeout_ms => timeout_ms,
         },
-        assignor: newer(&request.server_assignor, &before.assignor),
+        assignor: merge(&request.server_assignor, &before.assignor),
         classic: None,
     }
 }
@@ -425,12 +426,12 @@ fn check_epoch(
     if epoch == progress.epoch {
         return Ok(());
     }
-    let has = |topic: &OwnedPartitions| {
+    let is_assigned = |topic: &OwnedPartitions| {
         let assigned = progress.assigned.get(&topic.topic_id);
         topic.partitions.iter().all(|p| assigned.is_some_and(|assigned| assigned.contains_key(p)))
     };
     let is_retry = epoch < progress.epoch
         && epoch == progress.previous_epoch
-        && owned.is_some_and(|owned| owned.iter().all(has));
+        && owned.is_some_and(|owned| owned.iter().all(is_assigned));
     if is_retry { Ok(()) } else { Err(FENCED) }
 }

@@ -45,7 +45,7 @@ pub use topics::{Topic, Topics};
 
 pub(crate) use classic::{ConvertedMember, convert, revert};
 pub(crate) use edit::{Context, Edit, Rejection};
-pub(crate) use group::no_group;
+pub(crate) use group::group_not_found;
 pub(crate) use heartbeat::{NO_MEMBER, UNKNOWN_STATE, check};
 pub(crate) use topics::{NoTopics, hash as topics_hash};
 pub(crate) use transient::TransientState;
@@ -60,7 +60,7 @@ pub(crate) struct Consumer {
 }
 
 impl Consumer {
-    pub(crate) fn is_gone(&self) -> bool {
+    pub(crate) fn is_absent(&self) -> bool {
         self.latest.is_none() && self.committed.is_none()
     }
 

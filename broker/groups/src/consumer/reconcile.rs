@@ -36,7 +36,7 @@ impl Step<'_> {
     /// # Errors
     /// [`ErrorCode::FENCED_MEMBER_EPOCH`]: it must give up everything and join again.
     pub(super) fn take(&self) -> Result<Option<Progress>, ErrorCode> {
-        let waits = match self.progress.state {
+        let is_waiting = match self.progress.state {
             MemberState::Stable => self.progress.epoch == self.target_epoch,
             MemberState::Unrevoked => self.still_owns(&self.progress.revoking),
             MemberState::Unreleased => false,
@@ -47,7 +47,7 @@ impl Step<'_> {
                 false
             }
         };
-        let next = match waits {
+        let next = match is_waiting {
             false => Some(self.towards_target()),
             true if self.has_new_subscription => self.without_unsubscribed(),
             true => None,
@@ -69,12 +69,17 @@ impl Step<'_> {
             self.target.get(topic).is_some_and(|target| target.contains(&partition))
         });
         if !revoking.is_empty() && self.still_owns(&revoking) {
-            return self.at(self.progress.epoch, MemberState::Unrevoked, assigned, revoking);
+            return self.next_progress(
+                self.progress.epoch,
+                MemberState::Unrevoked,
+                assigned,
+                revoking,
+            );
         }
         let mut state = MemberState::Stable;
         for (topic, target) in self.target.iter().filter(|(topic, _)| (self.is_subscribed)(topic)) {
             for partition in target {
-                if assigned.get(topic).is_some_and(|present| present.contains_key(partition)) {
+                if assigned.get(topic).is_some_and(|current| current.contains_key(partition)) {
                     continue;
                 }
                 if (self.is_free)(topic, *partition) {
@@ -84,46 +89,52 @@ impl Step<'_> {
                 }
             }
         }
-        self.at(self.target_epoch, state, assigned, Owned::new())
+        self.next_progress(self.target_epoch, state, assigned, Owned::new())
     }
 
     /// Revokes unsubscribed topics regardless of the member's state.
     fn without_unsubscribed(&self) -> Option<Progress> {
-        let (assigned, more) = self.split(|_, _| true);
-        if more.is_empty() {
+        let (assigned, unsubscribed) = self.split(|_, _| true);
+        if unsubscribed.is_empty() {
             return None;
         }
         let mut revoking = self.progress.revoking.clone();
-        for (topic, partitions) in more {
+        for (topic, partitions) in unsubscribed {
             revoking.entry(topic).or_default().extend(partitions);
         }
         let epoch = self.progress.epoch;
         Some(if self.still_owns(&revoking) {
-            self.at(epoch, MemberState::Unrevoked, assigned, revoking)
+            self.next_progress(epoch, MemberState::Unrevoked, assigned, revoking)
         } else {
-            self.at(epoch, self.progress.state, assigned, Owned::new())
+            self.next_progress(epoch, self.progress.state, assigned, Owned::new())
         })
     }
 
     /// Splits the assigned partitions into retained and revoked.
-    fn split(&self, keeps: impl Fn(&Uuid, i32) -> bool) -> (Owned, Owned) {
-        let (mut kept, mut lost) = (Owned::new(), Owned::new());
+    fn split(&self, should_keep: impl Fn(&Uuid, i32) -> bool) -> (Owned, Owned) {
+        let (mut kept, mut revoked) = (Owned::new(), Owned::new());
         for (topic, partitions) in &self.progress.assigned {
             let is_subscribed = (self.is_subscribed)(topic);
-            let (keep, lose): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) = partitions
+            let (keep, revoke): (BTreeMap<i32, i32>, BTreeMap<i32, i32>) = partitions
                 .iter()
-                .partition(|(partition, _)| is_subscribed && keeps(topic, **partition));
+                .partition(|(partition, _)| is_subscribed && should_keep(topic, **partition));
             if !keep.is_empty() {
                 kept.insert(*topic, keep);
             }
-            if !lose.is_empty() {
-                lost.insert(*topic, lose);
+            if !revoke.is_empty() {
+                revoked.insert(*topic, revoke);
             }
         }
-        (kept, lost)
+        (kept, revoked)
     }
 
-    fn at(&self, epoch: i32, state: MemberState, assigned: Owned, revoking: Owned) -> Progress {
+    fn next_progress(
+        &self,
+        epoch: i32,
+        state: MemberState,
+        assigned: Owned,
+        revoking: Owned,
+    ) -> Progress {
         // The previous epoch stays valid until the member acknowledges the current one.
         let previous_epoch = if epoch == self.progress.epoch {
             self.progress.previous_epoch

@@ -34,44 +34,44 @@ pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeErro
     let group_id = group.clone();
     let member = |id: &Str| (group_id.clone(), id.clone());
     match change {
-        Change::Group(decoded) => {
+        Change::Group(payload) => {
             let value = |(epoch, metadata_hash)| GroupValue { epoch, metadata_hash };
-            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, decoded.map(value))
+            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, payload.map(value))
         }
         Change::OldMetadata(_) => {
             let (kind, key) = (OldMetadataKey::RECORD_TYPE, OldMetadataKey { group_id });
             record::<_, GroupValue>(kind, &key, None)
         }
-        Change::Assignment(decoded) => {
+        Change::Assignment(payload) => {
             let value = |(assignment_epoch, assignment_timestamp)| AssignmentValue {
                 assignment_epoch,
                 assignment_timestamp,
             };
-            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, decoded.map(value))
+            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, payload.map(value))
         }
-        Change::Target(id, decoded) => {
+        Change::Target(id, payload) => {
             let (group_id, member_id) = member(id);
             let key = TargetKey { group_id, member_id };
-            record(TargetKey::RECORD_TYPE, &key, decoded.as_ref().map(target_value))
+            record(TargetKey::RECORD_TYPE, &key, payload.as_ref().map(target_value))
         }
-        Change::Matches(regex, decoded) => {
+        Change::Matches(regex, payload) => {
             let key = MatchesKey { group_id, regular_expression: regex.clone() };
             let value = |matches: &Matches| MatchesValue {
                 topics: matches.topics.iter().cloned().collect(),
                 version: matches.version,
                 timestamp: matches.looked_ms,
             };
-            record(MatchesKey::RECORD_TYPE, &key, decoded.as_ref().map(value))
+            record(MatchesKey::RECORD_TYPE, &key, payload.as_ref().map(value))
         }
-        Change::Profile(id, decoded) => {
+        Change::Profile(id, payload) => {
             let (group_id, member_id) = member(id);
             let key = ProfileKey { group_id, member_id };
-            record(ProfileKey::RECORD_TYPE, &key, decoded.as_deref().map(profile_value))
+            record(ProfileKey::RECORD_TYPE, &key, payload.as_deref().map(profile_value))
         }
-        Change::Progress(id, decoded) => {
+        Change::Progress(id, payload) => {
             let (group_id, member_id) = member(id);
             let key = ProgressKey { group_id, member_id };
-            record(ProgressKey::RECORD_TYPE, &key, decoded.as_ref().map(progress_value))
+            record(ProgressKey::RECORD_TYPE, &key, payload.as_ref().map(progress_value))
         }
     }
 }
@@ -190,7 +190,7 @@ fn profile(value: &ProfileValue) -> Profile {
         protocols: classic
             .supported_protocols
             .iter()
-            .map(|of| (Str::copy(&of.name), Bytes::copy_from_slice(&of.metadata)))
+            .map(|protocol| (Str::copy(&protocol.name), Bytes::copy_from_slice(&protocol.metadata)))
             .collect(),
     };
     Profile {

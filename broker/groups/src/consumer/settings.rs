@@ -90,30 +90,31 @@ pub struct ConsumerConfigs {
 }
 
 impl ConsumerConfigs {
-    fn of(
+    fn resolve(
         &self,
         group_id: &str,
-        own: impl Fn(&GroupConfigs) -> Option<i32>,
+        select: impl Fn(&GroupConfigs) -> Option<i32>,
         (default, allowed): (i32, &RangeInclusive<i32>),
     ) -> u64 {
-        let own = self.groups.get(group_id).and_then(own);
+        let override_ms = self.groups.get(group_id).and_then(select);
         // Clamp, because the bounds may have narrowed since the override was set.
-        let ms = own.map_or(default, |own| own.max(*allowed.start()).min(*allowed.end()));
+        let ms = override_ms.map_or(default, |ms| ms.max(*allowed.start()).min(*allowed.end()));
         u64::try_from(ms).unwrap_or(0)
     }
 
     pub(crate) fn session_timeout_ms(&self, group_id: &str) -> u64 {
         let all = (self.all.session_timeout_ms, &self.all.session_timeouts_ms);
-        self.of(group_id, |own| own.session_timeout_ms, all)
+        self.resolve(group_id, |overrides| overrides.session_timeout_ms, all)
     }
 
     pub(crate) fn heartbeat_interval_ms(&self, group_id: &str) -> i32 {
         let all = (self.all.heartbeat_interval_ms, &self.all.heartbeat_intervals_ms);
-        i32::try_from(self.of(group_id, |own| own.heartbeat_interval_ms, all)).unwrap_or(i32::MAX)
+        i32::try_from(self.resolve(group_id, |overrides| overrides.heartbeat_interval_ms, all))
+            .unwrap_or(i32::MAX)
     }
 
     pub(crate) fn assignment_interval_ms(&self, group_id: &str) -> u64 {
         let all = (self.all.assignment_interval_ms, &self.all.assignment_intervals_ms);
-        self.of(group_id, |own| own.assignment_interval_ms, all)
+        self.resolve(group_id, |overrides| overrides.assignment_interval_ms, all)
     }
 }

@@ -10,9 +10,9 @@ pub(crate) struct TransientState {
     /// The topics version at the last check of the metadata hash.
     pub(super) topics_version: Option<u64>,
     /// Whether regex resolution is in progress.
-    pub(crate) is_matching: bool,
+    pub(crate) is_resolving_regexes: bool,
     /// The member count at which a downgrade failed because its batch was too large.
-    pub(crate) too_many: Option<usize>,
+    pub(crate) failed_downgrade_size: Option<usize>,
 }
 
 impl TransientState {
@@ -25,7 +25,7 @@ impl TransientState {
         now_ms: u64,
     ) {
         self.topics_version = None;
-        self.is_matching = false;
+        self.is_resolving_regexes = false;
         for (member_id, member) in &group.members {
             if !self.timers.is_set(member_id, Timer::Session) {
                 let session_ms = session_timeout_ms(member, configs, id);

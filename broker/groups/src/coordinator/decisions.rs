@@ -4,7 +4,7 @@
 
 use protocol::{EncodeError, ErrorCode, Str};
 
-use super::members::{Reverted, TOO_LARGE};
+use super::members::{Downgrade, TOO_LARGE};
 use super::{Answer, Coordinator, Output};
 use crate::consumer::{self, Change, ConsumerGroup, Context, Edit, MemberState, Rejection};
 use crate::machine::{Effect, JoinAnswer, Now, Persist, SyncAnswer};
@@ -63,7 +63,7 @@ pub struct Write {
 }
 
 #[derive(Debug)]
-pub(super) enum Purpose<W> {
+pub(super) enum PendingWrite<W> {
     /// Classic group metadata.
     Group {
         id: Str,
@@ -80,7 +80,7 @@ pub(super) enum Purpose<W> {
         protocol: Protocol,
         reply: Option<Reply<W>>,
         rest: Vec<Vec<KeyValue>>,
-        reverted: Option<Box<Reverted>>,
+        reverted: Option<Box<Downgrade>>,
     },
     Transactional(W),
     /// A requested deletion of offsets or a group.
@@ -192,12 +192,12 @@ impl<W> Coordinator<W> {
         (group_id, protocol): (&Str, Protocol),
         records: Result<Vec<KeyValue>, EncodeError>,
         reply: Option<Reply<W>>,
-        reverted: Option<Box<Reverted>>,
+        reverted: Option<Box<Downgrade>>,
         now: Now,
     ) -> Option<Output<W>> {
         let cell = self.shard.cells.get_mut(group_id)?;
         // A non-empty group must migrate atomically, so the log never has two groups with one id.
-        let is_whole = reverted.is_some() || cell.group.members().len() > 0;
+        let is_atomic = reverted.is_some() || cell.group.members().len() > 0;
         let (Ok(mut all), Ok(records)) = (cell.tombstones_except(protocol), records) else {
             self.undo(group_id, now);
             return reply.map(|reply| reply.fail(ErrorCode::INVALID_REQUEST));
@@ -206,19 +206,20 @@ impl<W> Coordinator<W> {
         if let Some(reply) = &reply {
             cell.pending.wait(&reply.member_id);
         }
-        let mut rest = if is_whole { vec![all] } else { batches(all) };
+        let mut rest = if is_atomic { vec![all] } else { batches(all) };
         let first = rest.remove(0);
-        let purpose = Purpose::Decision { id: group_id.clone(), protocol, reply, rest, reverted };
-        Some(self.write_batch(first, group_id, purpose))
+        let pending_write =
+            PendingWrite::Decision { id: group_id.clone(), protocol, reply, rest, reverted };
+        Some(self.write_batch(first, group_id, pending_write))
     }
 
     pub(super) fn write_batch(
         &mut self,
         records: Vec<KeyValue>,
         group_id: &str,
-        purpose: Purpose<W>,
+        pending_write: PendingWrite<W>,
     ) -> Output<W> {
-        let output = self.write(records, purpose);
+        let output = self.write(records, pending_write);
         if let (Output::Append(write), Some(cell)) = (&output, self.shard.cells.get_mut(group_id)) {
             cell.pending.last_write = Some(write.id);
         }
@@ -243,7 +244,7 @@ impl<W> Coordinator<W> {
     }
 
     /// Handles the commit or timeout of an update.
-    pub(super) fn decision_written(
+    pub(super) fn complete_decision(
         &mut self,
         write: WriteId,
         reply: Option<Reply<W>>,
@@ -254,7 +255,7 @@ impl<W> Coordinator<W> {
         let followers = self.followers.remove(&write).unwrap_or_default();
         for reply in reply.into_iter().chain(followers) {
             if let Some(cell) = self.shard.cells.get_mut(&reply.group_id) {
-                cell.pending.answered(&reply.member_id);
+                cell.pending.complete(&reply.member_id);
             }
             if self.consumer(&reply.group_id).is_some_and(|consumer| consumer.latest.is_some()) {
                 self.decide(&reply.group_id, now, |edit| {
@@ -287,9 +288,13 @@ impl<W> Coordinator<W> {
         self.write_decision(group_id, decision.changes, None, now, out);
     }
 
-    pub(super) fn write(&mut self, records: Vec<KeyValue>, purpose: Purpose<W>) -> Output<W> {
+    pub(super) fn write(
+        &mut self,
+        records: Vec<KeyValue>,
+        pending_write: PendingWrite<W>,
+    ) -> Output<W> {
         let id = self.next_id();
-        self.writes.insert(id, purpose);
+        self.writes.insert(id, pending_write);
         Output::Append(Write { id, records, producer: None })
     }
 
@@ -303,12 +308,12 @@ impl<W> Coordinator<W> {
         let Some(cell) = self.shard.cells.get(group_id) else { return };
         match record::group_record(&cell.group) {
             Ok(record) => {
-                let purpose = Purpose::Group { id: group_id.clone(), persist };
-                out.push(self.write(vec![record], purpose));
+                let pending_write = PendingWrite::Group { id: group_id.clone(), persist };
+                out.push(self.write(vec![record], pending_write));
             }
             Err(_) => {
                 let rejected = Err(ErrorCode::INVALID_REQUEST);
-                self.group_written(group_id, persist, rejected, now, out);
+                self.complete_group_write(group_id, persist, rejected, now, out);
             }
         }
     }
@@ -321,12 +326,12 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Vec<Output<W>> {
         let decided = match self.writes.get(&write.id) {
-            Some(Purpose::Decision { id, protocol, .. }) => Some((id.clone(), *protocol)),
+            Some(PendingWrite::Decision { id, protocol, .. }) => Some((id.clone(), *protocol)),
             _ => None,
         };
         let Ok(base_offset) = base_offset else {
             if base_offset == Err(TOO_LARGE)
-                && let Some(out) = self.keep_protocol(write.id, now)
+                && let Some(out) = self.retry_without_downgrade(write.id, now)
             {
                 return out;
             }
@@ -347,7 +352,8 @@ impl<W> Coordinator<W> {
 
     /// Appends the next batch of an update. The response waits for the last batch.
     fn write_rest(&mut self, write: WriteId) -> Option<Output<W>> {
-        let Some(Purpose::Decision { id, protocol, reply, rest, .. }) = self.writes.get_mut(&write)
+        let Some(PendingWrite::Decision { id, protocol, reply, rest, .. }) =
+            self.writes.get_mut(&write)
         else {
             return None;
         };
@@ -356,9 +362,14 @@ impl<W> Coordinator<W> {
         }
         let (id, reply, mut rest) = (id.clone(), reply.take(), std::mem::take(rest));
         let next = rest.remove(0);
-        let purpose =
-            Purpose::Decision { id: id.clone(), protocol: *protocol, reply, rest, reverted: None };
-        Some(self.write_batch(next, &id, purpose))
+        let pending_write = PendingWrite::Decision {
+            id: id.clone(),
+            protocol: *protocol,
+            reply,
+            rest,
+            reverted: None,
+        };
+        Some(self.write_batch(next, &id, pending_write))
     }
 
     /// Advances the high watermark. Call this before [`Coordinator::written`].
@@ -375,30 +386,30 @@ impl<W> Coordinator<W> {
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         match self.writes.remove(&write) {
-            Some(Purpose::Group { id, persist }) => {
-                self.group_written(&id, persist, result, now, &mut out);
+            Some(PendingWrite::Group { id, persist }) => {
+                self.complete_group_write(&id, persist, result, now, &mut out);
             }
-            Some(Purpose::Commit { id, member_id, waiter }) => {
+            Some(PendingWrite::Commit { id, member_id, waiter }) => {
                 if let Some(cell) = self.shard.cells.get_mut(&id) {
                     cell.group.commit_answered(&member_id, now);
-                    cell.pending.answered(&member_id);
+                    cell.pending.complete(&member_id);
                 }
                 self.schedule(&id, &mut out);
                 out.push(Output::Answer(waiter, Answer::Written(result)));
             }
-            Some(Purpose::Decision { id, reply, .. }) => {
-                self.decision_written(write, reply, result, now, &mut out);
+            Some(PendingWrite::Decision { id, reply, .. }) => {
+                self.complete_decision(write, reply, result, now, &mut out);
                 self.schedule(&id, &mut out);
             }
-            Some(Purpose::Transactional(waiter) | Purpose::Deletion(waiter)) => {
+            Some(PendingWrite::Transactional(waiter) | PendingWrite::Deletion(waiter)) => {
                 out.push(Output::Answer(waiter, Answer::Written(result)));
             }
-            Some(Purpose::Expiry) | None => {}
+            Some(PendingWrite::Expiry) | None => {}
         }
         out
     }
 
-    fn group_written(
+    fn complete_group_write(
         &mut self,
         group_id: &Str,
         persist: Persist,

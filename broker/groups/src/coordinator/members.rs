@@ -13,7 +13,7 @@ use protocol::messages::ConsumerGroupHeartbeatResponse;
 use protocol::messages::consumer_group_describe_response::DescribedGroup;
 use protocol::{ErrorCode, Str};
 
-use super::decisions::{Purpose, Reply};
+use super::decisions::{PendingWrite, Reply};
 use super::{Answer, Coordinator, Output, WriteId};
 use crate::consumer::{
     self, AWAY, Change, ConsumerConfigs, ConsumerHeartbeat, ConvertedMember, LEAVING, NO_MEMBER,
@@ -32,7 +32,7 @@ pub(super) const TOO_LARGE: ErrorCode = ErrorCode::INVALID_COMMIT_OFFSET_SIZE;
 
 /// A pending downgrade to a classic group.
 #[derive(Debug)]
-pub(super) struct Reverted {
+pub(super) struct Downgrade {
     group: Group,
     /// The update without the downgrade.
     changes: Vec<Change>,
@@ -118,7 +118,7 @@ impl<W> Coordinator<W> {
             return vec![Output::Answer(waiter, Answer::Left(Ok(codes)))];
         };
         let mut effects = Vec::new();
-        let leave = |one| cell.group.leave(one, &self.settings, now, &mut effects);
+        let leave = |member| cell.group.leave(member, &self.settings, now, &mut effects);
         let codes = leaving.iter().map(leave).collect();
         let mut out = vec![Output::Answer(waiter, Answer::Left(Ok(codes)))];
         self.execute(group_id, effects, now, &mut out);
@@ -181,7 +181,7 @@ impl<W> Coordinator<W> {
         if let Some(regexes) = decision.unresolved_regexes
             && let Some(consumer) = self.consumer(&group_id)
         {
-            consumer.transient.is_matching = true;
+            consumer.transient.is_resolving_regexes = true;
             out.push(Output::Match(group_id.clone(), regexes));
         }
         self.schedule(&group_id, &mut out);
@@ -199,7 +199,7 @@ impl<W> Coordinator<W> {
     ) -> Vec<Output<W>> {
         let mut out = Vec::new();
         let Some(consumer) = self.consumer(group_id) else { return out };
-        consumer.transient.is_matching = false;
+        consumer.transient.is_resolving_regexes = false;
         if consumer.latest.is_some() && !found.is_empty() {
             let decision = self.decide(group_id, now, |edit| {
                 edit.matched(found, version);
@@ -215,7 +215,7 @@ impl<W> Coordinator<W> {
         let group = self.cell(group_id).and_then(|cell| cell.consumer_group());
         let assignor = self.consumers.all.assignors.first().map_or("", |first| first.name());
         group.map_or_else(
-            || consumer::no_group(group_id, self.cell(group_id).is_some()),
+            || consumer::group_not_found(group_id, self.cell(group_id).is_some()),
             |group| group.describe(group_id, assignor, &*self.topics),
         )
     }
@@ -246,7 +246,7 @@ impl<W> Coordinator<W> {
         member_epoch: i32,
         now: Now,
     ) -> Result<Option<(i32, Vec<ConvertedMember>)>, Rejection> {
-        let no_group = |message| Err(Rejection(ErrorCode::GROUP_ID_NOT_FOUND, message));
+        let group_not_found = |message| Err(Rejection(ErrorCode::GROUP_ID_NOT_FOUND, message));
         if self.cell(group_id).is_some_and(|cell| cell.latest().is_some()) {
             return Ok(None);
         }
@@ -256,10 +256,10 @@ impl<W> Coordinator<W> {
             return Err(NO_MEMBER);
         }
         if member_epoch < 0 {
-            return no_group("There is no such consumer group.");
+            return group_not_found("There is no such consumer group.");
         }
         if self.has_streams_members(group_id) {
-            return no_group("The group has members that use the streams protocol.");
+            return group_not_found("The group has members that use the streams protocol.");
         }
         let cell = self.shard.get_or_create(group_id, now).ok_or(TOO_MANY_GROUPS)?;
         if cell.group.state() == State::Empty {
@@ -268,7 +268,7 @@ impl<W> Coordinator<W> {
         let all = &self.consumers.all;
         let is_consumer = cell.group.protocol_type().is_some_and(|kind| *kind == *CONSUMER);
         if !all.migration.upgrades() || !is_consumer || cell.group.members().len() > all.max_size {
-            return no_group("The group has members that use the classic protocol.");
+            return group_not_found("The group has members that use the classic protocol.");
         }
         let members = consumer::convert(&cell.group, &*self.topics)?;
         Ok(Some((cell.group.generation(), members)))
@@ -287,7 +287,7 @@ impl<W> Coordinator<W> {
         let Some(tombstones) = tombstones.filter(|tombstones| !tombstones.is_empty()) else {
             return Vec::new();
         };
-        vec![self.write(tombstones, Purpose::Expiry)]
+        vec![self.write(tombstones, PendingWrite::Expiry)]
     }
 
     pub(super) fn join_consumers(
@@ -375,22 +375,25 @@ impl<W> Coordinator<W> {
         group_id: &Str,
         changes: &mut Vec<Change>,
         now: Now,
-    ) -> Option<(Box<Reverted>, KeyValue)> {
-        let (allowed, max_size) =
+    ) -> Option<(Box<Downgrade>, KeyValue)> {
+        let (can_downgrade, max_size) =
             (self.consumers.all.migration.downgrades(), self.settings.max_size);
         let topics = Arc::clone(&self.topics);
         let consumer = self.consumer(group_id)?;
-        let too_many = consumer.transient.too_many.unwrap_or(usize::MAX);
+        let failed_downgrade_size = consumer.transient.failed_downgrade_size.unwrap_or(usize::MAX);
         let group = consumer.latest.as_ref().filter(|group| {
             let count = group.members.len();
-            allowed && group.is_classic() && count <= max_size && count < too_many
+            can_downgrade
+                && group.is_classic()
+                && count <= max_size
+                && count < failed_downgrade_size
         })?;
         // Use the epoch that the members know, not one bumped by this update.
-        let begun = changes.iter().find_map(|change| match change {
+        let previous_epoch = changes.iter().find_map(|change| match change {
             Change::Group(Some((epoch, _))) => Some(epoch - 1),
             _ => None,
         });
-        let generation = begun.unwrap_or(group.epoch);
+        let generation = previous_epoch.unwrap_or(group.epoch);
         let reverted = consumer::revert(group, (group_id, generation), &*topics, now);
         let record = record::group_record(&reverted).ok()?;
         let decided = changes.clone();
@@ -398,23 +401,32 @@ impl<W> Coordinator<W> {
         for id in consumer.latest.take().iter().flat_map(|group| group.members.keys()) {
             consumer.transient.timers.forget(id);
         }
-        Some((Box::new(Reverted { group: reverted, changes: decided }), record))
+        Some((Box::new(Downgrade { group: reverted, changes: decided }), record))
     }
 
     /// Retries a rejected batch without its downgrade. Returns `None` if it had none.
-    pub(super) fn keep_protocol(&mut self, write: WriteId, now: Now) -> Option<Vec<Output<W>>> {
-        let is_change = |of: &Purpose<W>| matches!(of, Purpose::Decision { reverted: Some(_), .. });
-        let purpose = self.writes.get(&write).is_some_and(is_change);
-        let purpose = purpose.then(|| self.writes.remove(&write)).flatten();
-        let Some(Purpose::Decision { id, reply, reverted: Some(reverted), .. }) = purpose else {
+    pub(super) fn retry_without_downgrade(
+        &mut self,
+        write: WriteId,
+        now: Now,
+    ) -> Option<Vec<Output<W>>> {
+        let is_downgrade = |pending_write: &PendingWrite<W>| {
+            matches!(pending_write, PendingWrite::Decision { reverted: Some(_), .. })
+        };
+        let has_downgrade = self.writes.get(&write).is_some_and(is_downgrade);
+        let pending_write = has_downgrade.then(|| self.writes.remove(&write)).flatten();
+        let Some(PendingWrite::Decision { id, reply, reverted: Some(reverted), .. }) =
+            pending_write
+        else {
             return None;
         };
         self.undo_to(&id, &reverted.changes, now);
         if let Some(consumer) = self.consumer(&id) {
-            consumer.transient.too_many = consumer.latest.as_ref().map(|group| group.members.len());
+            consumer.transient.failed_downgrade_size =
+                consumer.latest.as_ref().map(|group| group.members.len());
         }
         if let Some((reply, cell)) = reply.as_ref().zip(self.shard.cells.get_mut(&id)) {
-            cell.pending.answered(&reply.member_id);
+            cell.pending.complete(&reply.member_id);
         }
         let mut out = Vec::new();
         self.write_decision(&id, reverted.changes, reply, now, &mut out);
@@ -430,7 +442,7 @@ impl<W> Coordinator<W> {
         out: &mut Vec<Output<W>>,
     ) {
         let reverted = match self.writes.get_mut(&write) {
-            Some(Purpose::Decision { reverted, .. }) => reverted.take(),
+            Some(PendingWrite::Decision { reverted, .. }) => reverted.take(),
             _ => None,
         };
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };

@@ -26,7 +26,7 @@ use crate::machine::{Effect, GroupSettings, JoinAnswer, Now, RequestId, SyncAnsw
 use crate::offsets::CommittedOffset;
 use crate::shard::{Cell, Shard};
 use crate::streams::{StreamsAnswer, StreamsConfigs};
-use decisions::{Purpose, Reply};
+use decisions::{PendingWrite, Reply};
 
 pub use decisions::{Write, WriteId};
 pub use members::unserved_heartbeat;
@@ -39,7 +39,7 @@ pub struct Coordinator<W> {
     settings: GroupSettings,
     last_id: u64,
     /// Writes awaiting commit or timeout.
-    writes: HashMap<WriteId, Purpose<W>>,
+    writes: HashMap<WriteId, PendingWrite<W>>,
     /// Consumer and streams group responses that wait for another request's write.
     followers: HashMap<WriteId, Vec<Reply<W>>>,
     consumers: Arc<ConsumerConfigs>,
@@ -193,7 +193,7 @@ impl<W> Coordinator<W> {
     fn schedule(&mut self, group_id: &Str, out: &mut Vec<Output<W>>) {
         let Some(cell) = self.shard.cells.get_mut(group_id) else { return };
         let Some(at_ms) = cell.next_deadline() else { return };
-        if cell.wake_at.is_none_or(|known| at_ms < known) {
+        if cell.wake_at.is_none_or(|scheduled_ms| at_ms < scheduled_ms) {
             cell.wake_at = Some(at_ms);
             out.push(Output::WakeAt(cell.group.id().clone(), at_ms));
         }

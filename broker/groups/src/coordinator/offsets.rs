@@ -2,7 +2,7 @@
 
 use protocol::{EncodeError, ErrorCode, Str, Uuid};
 
-use super::decisions::Purpose;
+use super::decisions::PendingWrite;
 use super::{Answer, Coordinator, Output};
 use crate::consumer::Topics;
 use crate::machine::{Now, State};
@@ -64,7 +64,7 @@ impl<W> Coordinator<W> {
                         cell.pending.wait(&member_id);
                     }
                 }
-                vec![self.write(records, Purpose::Commit { id, member_id, waiter })]
+                vec![self.write(records, PendingWrite::Commit { id, member_id, waiter })]
             }
             Err(error) => vec![Output::Answer(waiter, Answer::Written(Err(error)))],
         }
@@ -95,12 +95,12 @@ impl<W> Coordinator<W> {
         let instance = committer.instance_id.as_ref();
         let (member_id, generation) = (&committer.member_id, committer.generation);
         // These request versions support both member epochs and this error.
-        let knows_epochs = committer.unknown_group == ErrorCode::GROUP_ID_NOT_FOUND;
+        let supports_member_epoch = committer.unknown_group == ErrorCode::GROUP_ID_NOT_FOUND;
         if let Some(group) = cell.latest_streams() {
-            group.check_commit(committer, knows_epochs, partitions)
+            group.check_commit(committer, supports_member_epoch, partitions)
         } else if let Some(group) = cell.latest() {
             let partitions = ids(partitions, &*self.topics);
-            group.check_commit((member_id, generation), knows_epochs, partitions)
+            group.check_commit((member_id, generation), supports_member_epoch, partitions)
         } else {
             cell.group.check_commit(member_id, instance, generation, now)
         }
@@ -120,7 +120,7 @@ impl<W> Coordinator<W> {
         let cell = self.cell(group_id).ok_or(ErrorCode::GROUP_ID_NOT_FOUND)?;
         let subscribed = match cell.group.state() {
             _ if cell.latest().is_some() => {
-                cell.latest().map(|of| of.topics().into_iter().cloned().collect())
+                cell.latest().map(|group| group.topics().into_iter().cloned().collect())
             }
             _ if cell.latest_streams().is_some() => cell.latest_streams().map(StreamsGroup::topics),
             State::Dead => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
@@ -143,7 +143,7 @@ impl<W> Coordinator<W> {
         if records.is_empty() {
             return Ok((codes, vec![Output::Answer(waiter, Answer::Written(Ok(())))]));
         }
-        Ok((codes, vec![self.write(records, Purpose::Deletion(waiter))]))
+        Ok((codes, vec![self.write(records, PendingWrite::Deletion(waiter))]))
     }
 
     /// Deletes an empty group and its offsets, and responds to `who` on commit.
@@ -154,7 +154,7 @@ impl<W> Coordinator<W> {
             Some(_) => self.shard.tombstones(group_id).map_err(|_| ErrorCode::INVALID_REQUEST),
         };
         match records {
-            Ok(records) => vec![self.write(records, Purpose::Deletion(waiter))],
+            Ok(records) => vec![self.write(records, PendingWrite::Deletion(waiter))],
             Err(error) => vec![Output::Answer(waiter, Answer::Written(Err(error)))],
         }
     }
@@ -189,7 +189,7 @@ impl<W> Coordinator<W> {
     /// Appends tombstones in order, without a response. A later scan retries failures.
     pub fn forget(&mut self, tombstones: Vec<KeyValue>) -> Vec<Output<W>> {
         let chunks = tombstones.chunks(RECORDS_PER_BATCH);
-        chunks.map(|chunk| self.write(chunk.to_vec(), Purpose::Expiry)).collect()
+        chunks.map(|chunk| self.write(chunk.to_vec(), PendingWrite::Expiry)).collect()
     }
 }
 
@@ -197,9 +197,12 @@ pub(super) fn ids(
     partitions: &[CommitPartition],
     topics: &dyn Topics,
 ) -> impl Iterator<Item = (Uuid, i32)> {
-    partitions.iter().map(|of| {
-        let by_name = || topics.by_name(&of.topic).map_or(Uuid::ZERO, |topic| topic.id);
-        (if of.topic_id.is_zero() { by_name() } else { of.topic_id }, of.partition)
+    partitions.iter().map(|partition| {
+        let by_name = || topics.by_name(&partition.topic).map_or(Uuid::ZERO, |topic| topic.id);
+        (
+            if partition.topic_id.is_zero() { by_name() } else { partition.topic_id },
+            partition.partition,
+        )
     })
 }
 

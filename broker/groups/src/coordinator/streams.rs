@@ -56,7 +56,7 @@ impl<W> Coordinator<W> {
     pub fn describe_streams(&self, group_id: &Str) -> DescribedGroup {
         match self.cell(group_id).and_then(|cell| cell.streams_group()) {
             Some(group) => group.describe(group_id, &*self.topics),
-            None => streams::no_group(group_id, self.cell(group_id).is_some()),
+            None => streams::group_not_found(group_id, self.cell(group_id).is_some()),
         }
     }
 

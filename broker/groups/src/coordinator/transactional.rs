@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use protocol::ErrorCode;
 
-use super::decisions::Purpose;
+use super::decisions::PendingWrite;
 use super::offsets::{CommitPartition, Committer, ids, records};
 use super::{Answer, Coordinator, Output};
 use crate::machine::Now;
@@ -13,7 +13,7 @@ use crate::transactional::{EndedTransaction, TransactionalProducer};
 
 /// Per-partition memory limit for pending offsets, which can remain until their transaction times
 /// out.
-const MAX_RUNNING_BYTES: usize = 64 * 1024 * 1024;
+const MAX_PENDING_OFFSET_BYTES: usize = 64 * 1024 * 1024;
 
 impl<W> Coordinator<W> {
     /// Adds offsets to a producer's open transaction. They take effect when it commits. Responds to
@@ -30,7 +30,7 @@ impl<W> Coordinator<W> {
             Ok(records) if !records.is_empty() => records,
             result => return vec![Output::Answer(waiter, Answer::Written(result.map(drop)))],
         };
-        let mut output = self.write(records, Purpose::Transactional(waiter));
+        let mut output = self.write(records, PendingWrite::Transactional(waiter));
         if let Output::Append(write) = &mut output {
             write.producer = Some(producer);
         }
@@ -47,7 +47,7 @@ impl<W> Coordinator<W> {
         if generation >= 0 && !self.shard.cells.contains_key(group_id) {
             return Err(committer.unknown_group);
         }
-        if self.shard.running.bytes() > MAX_RUNNING_BYTES {
+        if self.shard.running.bytes() > MAX_PENDING_OFFSET_BYTES {
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
         let cell = self.shard.get_or_create(group_id, now);

@@ -119,8 +119,9 @@ impl Group {
     ) -> bool {
         let is_member = self.members.contains_key(member_id)
             || instance_id.is_some_and(|instance| self.static_members.contains_key(instance));
-        let pending_space = !member_id.is_empty() || self.pending.len() < MAX_PENDING_MEMBERS;
-        is_member || (self.members.len() < settings.max_size && pending_space)
+        let has_pending_capacity =
+            !member_id.is_empty() || self.pending.len() < MAX_PENDING_MEMBERS;
+        is_member || (self.members.len() < settings.max_size && has_pending_capacity)
     }
 
     /// Returns whether these protocols are compatible with the current members.
@@ -128,7 +129,7 @@ impl Group {
         if self.members.is_empty() && self.state == State::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();
         }
-        self.protocol_type.as_ref().is_none_or(|present| present == protocol_type)
+        self.protocol_type.as_ref().is_none_or(|current| current == protocol_type)
             && protocols
                 .iter()
                 .any(|(name, _)| self.members.values().all(|member| member.supports(name)))
@@ -136,12 +137,12 @@ impl Group {
 
     fn join_new(&mut self, join: Join, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         let id = join.fresh_member_id.clone();
-        let present = join.instance_id.as_ref().and_then(|i| self.static_members.get(i)).cloned();
-        if let Some(old) = present {
+        let current = join.instance_id.as_ref().and_then(|i| self.static_members.get(i)).cloned();
+        if let Some(old) = current {
             self.replace_static(&old, id, join, settings, now, out);
         } else if join.instance_id.is_none() && join.require_known_member_id {
-            let forget_at = now.monotonic_ms + timeout(join.session_timeout_ms);
-            self.pending.insert(id.clone(), forget_at);
+            let expires_at = now.monotonic_ms + timeout(join.session_timeout_ms);
+            self.pending.insert(id.clone(), expires_at);
             let response = JoinAnswer::error(id, ErrorCode::MEMBER_ID_REQUIRED);
             out.push(Effect::Joined(join.request, response));
         } else {
@@ -194,14 +195,14 @@ impl Group {
             out.push(Effect::Joined(join.request, response));
             return;
         };
-        let unchanged = member.protocols == join.protocols;
-        let stays = match self.state {
-            State::CompletingRebalance => unchanged,
+        let is_unchanged = member.protocols == join.protocols;
+        let can_skip_rebalance = match self.state {
+            State::CompletingRebalance => is_unchanged,
             // A leader asks for a new assignment by joining again.
-            State::Stable => unchanged && !self.is_leader(&join.member_id),
+            State::Stable => is_unchanged && !self.is_leader(&join.member_id),
             _ => false,
         };
-        if stays {
+        if can_skip_rebalance {
             let response = self.join_response(&join.member_id);
             if let Some(member) = self.members.get_mut(&join.member_id) {
                 member.touch(now);
@@ -241,14 +242,15 @@ impl Group {
         let leader_before = self.leader.clone();
         let (request, can_skip) = (join.request, join.can_skip_assignment);
         self.rename_member(old, &new, now, out);
-        let (topics_before, owes) = (self.topics_of(&new), self.must_revoke_partitions(&new));
+        let (topics_before, must_revoke) =
+            (self.topics_of(&new), self.must_revoke_partitions(&new));
         self.update_member(&new, join, out);
         // Newly subscribed topics and revoked partitions stay unassigned without a rebalance.
-        let is_same = !owes
+        let is_unchanged = !must_revoke
             && self.choose_protocol() == self.protocol_name
             && self.topics_of(&new) == topics_before;
         match self.state {
-            State::Stable if is_same => {
+            State::Stable if is_unchanged => {
                 if let Some(member) = self.members.get_mut(&new) {
                     member.joining = None;
                 }
@@ -269,9 +271,9 @@ impl Group {
     }
 
     fn rejoin_response(&self, new: &Str, leader_before: Option<Str>, can_skip: bool) -> JoinAnswer {
-        let leads = self.is_leader(new);
+        let is_leader = self.is_leader(new);
         let mut response = self.join_response(new);
-        if leads && can_skip {
+        if is_leader && can_skip {
             response.skip_assignment = true;
         } else {
             // An older client would reassign if it were named leader, so send the old leader id.
@@ -298,9 +300,9 @@ impl Group {
                 sync.missing.insert(new.clone());
             }
             if let Some(assignment) = &mut sync.assignment
-                && let Some(mine) = assignment.remove(old)
+                && let Some(member_assignment) = assignment.remove(old)
             {
-                assignment.insert(new.clone(), mine);
+                assignment.insert(new.clone(), member_assignment);
             }
         }
         self.members.insert(new.clone(), member);
@@ -314,7 +316,7 @@ impl Group {
             instance_id: m.instance_id.clone(),
             metadata: m.metadata(&protocol).cloned().unwrap_or_default(),
         };
-        let leads = self.is_leader(member_id);
+        let is_leader = self.is_leader(member_id);
         JoinAnswer {
             error: ErrorCode::NONE,
             generation: self.generation,
@@ -323,7 +325,11 @@ impl Group {
             leader: self.leader.clone().unwrap_or_default(),
             member_id: member_id.clone(),
             skip_assignment: false,
-            members: if leads { self.members.values().map(member).collect() } else { Vec::new() },
+            members: if is_leader {
+                self.members.values().map(member).collect()
+            } else {
+                Vec::new()
+            },
         }
     }
 

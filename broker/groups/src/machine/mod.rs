@@ -270,7 +270,7 @@ impl Group {
         if let Some(instance) = instance_id {
             match self.static_members.get(instance) {
                 None => return Err(ErrorCode::UNKNOWN_MEMBER_ID),
-                Some(present) if *present != *member_id => {
+                Some(current_id) if *current_id != *member_id => {
                     return Err(ErrorCode::FENCED_INSTANCE_ID);
                 }
                 Some(_) => {}
@@ -330,8 +330,8 @@ impl Group {
         if self.state == State::Dead {
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
-        let names_nobody = member_id.is_empty() && instance_id.is_none();
-        if generation < 0 && (names_nobody || self.state == State::Empty) {
+        let is_anonymous = member_id.is_empty() && instance_id.is_none();
+        if generation < 0 && (is_anonymous || self.state == State::Empty) {
             return Ok(());
         }
         self.check_member(member_id, instance_id)?;

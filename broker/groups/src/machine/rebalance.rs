@@ -79,9 +79,9 @@ impl Group {
         out: &mut Vec<Effect>,
     ) {
         let Some(rebalance) = &mut self.rebalance else { return };
-        let due = rebalance.deadline <= now.monotonic_ms;
+        let is_due = rebalance.deadline <= now.monotonic_ms;
         if let Some(initial) = &mut rebalance.initial {
-            if !due {
+            if !is_due {
                 return;
             }
             if initial.new_member && initial.remaining_ms > 0 {
@@ -96,18 +96,18 @@ impl Group {
             self.complete_join(now, out);
             return;
         }
-        let all_here =
+        let have_all_joined =
             self.pending.is_empty() && self.members.values().all(|member| member.joining.is_some());
-        if all_here || due {
+        if have_all_joined || is_due {
             self.complete_join(now, out);
         }
     }
 
     fn complete_join(&mut self, now: Now, out: &mut Vec<Effect>) {
-        let gone = |m: &Member| m.joining.is_none() && m.instance_id.is_none();
-        let gone: Vec<Str> =
-            self.members.values().filter(|m| gone(m)).map(|m| m.id.clone()).collect();
-        for id in gone {
+        let is_missing = |m: &Member| m.joining.is_none() && m.instance_id.is_none();
+        let missing: Vec<Str> =
+            self.members.values().filter(|m| is_missing(m)).map(|m| m.id.clone()).collect();
+        for id in missing {
             self.remove_member(&id, out);
         }
         if !self.members.is_empty() && !self.elect_joined_leader() {
@@ -150,8 +150,8 @@ impl Group {
 
     /// Replaces a leader that has not rejoined with a member that has.
     fn elect_joined_leader(&mut self) -> bool {
-        let joined = |id: &Str| self.members.get(id).is_some_and(|m| m.joining.is_some());
-        if self.leader.as_ref().is_some_and(joined) {
+        let has_joined = |id: &Str| self.members.get(id).is_some_and(|m| m.joining.is_some());
+        if self.leader.as_ref().is_some_and(has_joined) {
             return true;
         }
         match self.members.values().find(|member| member.joining.is_some()) {
@@ -165,13 +165,13 @@ impl Group {
 
     /// Selects the most preferred of the protocols that all members support.
     pub(super) fn choose_protocol(&self) -> Option<Str> {
-        let common =
+        let is_common =
             |name: &Str| self.members.values().all(|member| member.supports(name.as_str()));
         let first = self.members.values().next()?;
         let mut votes: Vec<(Str, usize)> = first
             .protocols
             .iter()
-            .filter(|(name, _)| common(name))
+            .filter(|(name, _)| is_common(name))
             .map(|(name, _)| (name.clone(), 0))
             .collect();
         for member in self.members.values() {
@@ -183,8 +183,8 @@ impl Group {
                 votes[choice].1 += 1;
             }
         }
-        let most = votes.iter().map(|(_, n)| *n).max()?;
-        votes.into_iter().find(|(_, n)| *n == most).map(|(name, _)| name)
+        let max_votes = votes.iter().map(|(_, n)| *n).max()?;
+        votes.into_iter().find(|(_, n)| *n == max_votes).map(|(name, _)| name)
     }
 
     pub(super) fn rebalance_timeout_ms(&self) -> u64 {
@@ -233,7 +233,7 @@ impl Group {
             out.push(Effect::Synced(sync.request, response));
             return;
         }
-        let leads = self.is_leader(&sync.member_id);
+        let is_leader = self.is_leader(&sync.member_id);
         if let Some(member) = self.members.get_mut(&sync.member_id)
             && let Some(older) = member.syncing.replace(sync.request)
         {
@@ -242,7 +242,7 @@ impl Group {
             out.push(Effect::Synced(older, response));
         }
         if let Some(phase) = &mut self.sync
-            && leads
+            && is_leader
             && phase.assignment.is_none()
         {
             phase.assignment = Some(sync.assignments);
@@ -263,7 +263,7 @@ impl Group {
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
         let differs =
-            |given: &Option<Str>, present: &Option<Str>| given.is_some() && given != present;
+            |given: &Option<Str>, current: &Option<Str>| given.is_some() && given != current;
         if differs(&sync.protocol_type, &self.protocol_type)
             || differs(&sync.protocol_name, &self.protocol_name)
         {
@@ -375,12 +375,12 @@ impl Group {
     /// Processes expired timers.
     pub fn tick(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         let at = now.monotonic_ms;
-        self.pending.retain(|_, forget_at| *forget_at > at);
+        self.pending.retain(|_, expires_at| *expires_at > at);
         for id in self.expired_members(at) {
             self.remove_and_rebalance(&id, settings, now, out);
         }
         if self.sync.as_ref().is_some_and(|sync| sync.deadline <= at) {
-            self.sync_is_overdue(settings, now, out);
+            self.expire_pending_sync(settings, now, out);
         }
         self.complete_join_if_ready(settings, now, out);
     }
@@ -399,7 +399,7 @@ impl Group {
     }
 
     /// Removes members that joined but did not sync in time.
-    fn sync_is_overdue(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
+    fn expire_pending_sync(&mut self, settings: &GroupSettings, now: Now, out: &mut Vec<Effect>) {
         let Some(sync) = self.sync.take() else { return };
         if sync.missing.is_empty() {
             // All members have synced, but the assignment is still being written.
@@ -420,6 +420,6 @@ impl Group {
 
 /// Returns whether a pending request blocks the member's heartbeats. New members still time out.
 fn has_pending_request(member: &Member) -> bool {
-    let waits = member.joining.is_some() || member.syncing.is_some() || member.committing > 0;
-    !member.is_new && waits
+    let is_waiting = member.joining.is_some() || member.syncing.is_some() || member.committing > 0;
+    !member.is_new && is_waiting
 }

@@ -9,7 +9,7 @@ use crate::pending::Pending;
 use crate::record::{self, KeyValue};
 use crate::streams::{Streams, StreamsGroup};
 use crate::subscription::subscribed_topics;
-use crate::uncommitted::Logged;
+use crate::uncommitted::LogEntry;
 
 /// A group protocol. A group id uses one at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,57 +53,61 @@ impl Cell {
     pub(crate) fn latest(&self) -> Option<&ConsumerGroup> {
         let latest = self.consumer.as_ref()?.latest.as_ref()?;
         // Classic members take over an empty group even if its tombstones cannot be written.
-        Some(latest).filter(|of| !of.members.is_empty() || self.group.state() == State::Empty)
+        Some(latest).filter(|group| !group.members.is_empty() || self.group.state() == State::Empty)
     }
 
     /// Returns the committed consumer group state.
     pub fn consumer_group(&self) -> Option<&ConsumerGroup> {
         let committed = self.consumer.as_ref()?.committed.as_ref()?;
-        Some(committed).filter(|of| !of.members.is_empty() || self.group.state() == State::Empty)
+        Some(committed)
+            .filter(|group| !group.members.is_empty() || self.group.state() == State::Empty)
     }
 
     /// Returns the latest streams group state, including uncommitted changes.
     pub(crate) fn latest_streams(&self) -> Option<&StreamsGroup> {
         let latest = self.streams.as_ref()?.latest.as_ref()?;
-        Some(latest).filter(|of| !of.is_empty() || self.group.state() == State::Empty)
+        Some(latest).filter(|group| !group.is_empty() || self.group.state() == State::Empty)
     }
 
     /// Returns the committed streams group state.
     pub fn streams_group(&self) -> Option<&StreamsGroup> {
         let committed = self.streams.as_ref()?.committed.as_ref()?;
-        Some(committed).filter(|of| !of.is_empty() || self.group.state() == State::Empty)
+        Some(committed).filter(|group| !group.is_empty() || self.group.state() == State::Empty)
     }
 
     /// Returns whether a consumer or streams member's latest state is committed.
     pub(crate) fn is_committed(&self, member_id: &str) -> bool {
-        self.consumer.as_ref().is_none_or(|of| of.is_committed(member_id))
-            && self.streams.as_ref().is_none_or(|of| of.is_committed(member_id))
+        self.consumer.as_ref().is_none_or(|consumer| consumer.is_committed(member_id))
+            && self.streams.as_ref().is_none_or(|streams| streams.is_committed(member_id))
     }
 
     /// Returns tombstones for this group's records in all protocols except `stays`.
-    pub(crate) fn tombstones_except(&self, stays: Protocol) -> Result<Vec<KeyValue>, EncodeError> {
+    pub(crate) fn tombstones_except(
+        &self,
+        retained: Protocol,
+    ) -> Result<Vec<KeyValue>, EncodeError> {
         let (id, mut tombstones) = (self.group.id(), Vec::new());
-        if stays != Protocol::Classic && self.group.protocol_type().is_some() {
+        if retained != Protocol::Classic && self.group.protocol_type().is_some() {
             tombstones.push(record::group_tombstone(id)?);
         }
-        let consumer = self.consumer.as_ref().filter(|_| stays != Protocol::Consumer);
-        if let Some(group) = consumer.and_then(|of| of.latest.as_ref()) {
+        let consumer = self.consumer.as_ref().filter(|_| retained != Protocol::Consumer);
+        if let Some(group) = consumer.and_then(|consumer| consumer.latest.as_ref()) {
             tombstones.extend(group.tombstones(id)?);
         }
-        let streams = self.streams.as_ref().filter(|_| stays != Protocol::Streams);
-        if let Some(group) = streams.and_then(|of| of.latest.as_ref()) {
+        let streams = self.streams.as_ref().filter(|_| retained != Protocol::Streams);
+        if let Some(group) = streams.and_then(|streams| streams.latest.as_ref()) {
             tombstones.extend(group.tombstones(id)?);
         }
         Ok(tombstones)
     }
 
     /// Applies a record to the latest state, unless its protocol is `decided`.
-    pub(super) fn apply(&mut self, entry: &Logged, decided: Option<Protocol>) {
+    pub(super) fn apply(&mut self, entry: &LogEntry, decided: Option<Protocol>) {
         match entry {
-            Logged::Consumer(_, change) if decided != Some(Protocol::Consumer) => {
+            LogEntry::Consumer(_, change) if decided != Some(Protocol::Consumer) => {
                 ConsumerGroup::apply(&mut self.consumer.get_or_insert_default().latest, change);
             }
-            Logged::Streams(_, change) if decided != Some(Protocol::Streams) => {
+            LogEntry::Streams(_, change) if decided != Some(Protocol::Streams) => {
                 StreamsGroup::apply(&mut self.streams.get_or_insert_default().latest, change);
             }
             _ => {}
@@ -118,7 +122,7 @@ impl Cell {
 
     pub(crate) fn has_no_members(&self) -> bool {
         self.group.state() == State::Empty
-            && self.latest().is_none_or(|of| of.members.is_empty())
+            && self.latest().is_none_or(|group| group.members.is_empty())
             && self.latest_streams().is_none_or(StreamsGroup::is_empty)
     }
 
@@ -131,8 +135,8 @@ impl Cell {
     pub(super) fn is_removable(&self) -> bool {
         self.group.state() == State::Empty
             && self.group.next_deadline().is_none()
-            && self.consumer.as_ref().is_none_or(|consumer| consumer.is_gone())
-            && self.streams.as_ref().is_none_or(|streams| streams.is_gone())
+            && self.consumer.as_ref().is_none_or(|consumer| consumer.is_absent())
+            && self.streams.as_ref().is_none_or(|streams| streams.is_absent())
             && self.commits_in_flight == 0
             && self.offsets.is_empty()
     }
@@ -149,13 +153,15 @@ impl Cell {
     pub(super) fn expired(&self, now: Now, retention_ms: i64) -> Vec<(Str, i32)> {
         let topics: Option<BTreeSet<Str>>;
         let (subscribed, empty_since_ms) = match self.group.state() {
-            _ if self.latest().is_some_and(|of| !of.members.is_empty()) => {
-                topics = self.latest().and_then(ConsumerGroup::known_topics);
+            _ if self.latest().is_some_and(|group| !group.members.is_empty()) => {
+                topics = self.latest().and_then(ConsumerGroup::resolved_topics);
                 (topics.as_ref().map_or(Subscribed::All, Subscribed::Topics), None)
             }
             _ if self.latest_streams().is_some() => {
-                topics =
-                    self.latest_streams().map(StreamsGroup::topics).filter(|of| !of.is_empty());
+                topics = self
+                    .latest_streams()
+                    .map(StreamsGroup::topics)
+                    .filter(|topics| !topics.is_empty());
                 let empty_since_ms = self.latest_streams().and_then(StreamsGroup::empty_since_ms);
                 (topics.as_ref().map_or(Subscribed::None, Subscribed::Topics), empty_since_ms)
             }

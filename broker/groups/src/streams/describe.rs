@@ -20,8 +20,14 @@ impl StreamsGroup {
             group_state: self.state().name().into(),
             group_epoch: self.epoch.number,
             assignment_epoch: self.target_epoch(),
-            topology: self.topology.as_ref().map(|of| topology(of, &Layout::new(of, topics))),
-            members: self.members.iter().map(|(id, of)| self.describe_member(id, of)).collect(),
+            topology: self.topology.as_ref().map(|group_topology| {
+                topology(group_topology, &Layout::new(group_topology, topics))
+            }),
+            members: self
+                .members
+                .iter()
+                .map(|(id, member)| self.describe_member(id, member))
+                .collect(),
             ..DescribedGroup::default()
         }
     }
@@ -40,7 +46,7 @@ impl StreamsGroup {
             process_id: profile.process_id,
             user_endpoint: profile
                 .user_endpoint
-                .map(|of| Endpoint { host: of.host, port: of.port }),
+                .map(|endpoint| Endpoint { host: endpoint.host, port: endpoint.port }),
             client_tags: tags.map(|tag| KeyValue { key: tag.key, value: tag.value }).collect(),
             assignment: assignment(member.progress.assigned.keys()),
             target_assignment: assignment(self.target.get(id).into_iter().flatten()),
@@ -60,25 +66,30 @@ fn assignment<'a>(tasks: impl Iterator<Item = &'a Task> + Clone) -> Assignment {
 
 /// Describes the topology, with the required partition counts of internal topics if known.
 fn topology(topology: &Topology, layout: &Layout) -> described::Topology {
-    let config = |of: &TopicConfig| KeyValue { key: of.key.clone(), value: of.value.clone() };
-    let topic = |of: &TopicInfo| described::TopicInfo {
-        name: of.name.clone(),
-        partitions: layout.partitions.get(&of.name).copied().unwrap_or(of.partitions),
-        replication_factor: of.replication_factor,
-        topic_configs: of.topic_configs.iter().map(config).collect(),
+    let config =
+        |config: &TopicConfig| KeyValue { key: config.key.clone(), value: config.value.clone() };
+    let topic = |topic: &TopicInfo| described::TopicInfo {
+        name: topic.name.clone(),
+        partitions: layout.partitions.get(&topic.name).copied().unwrap_or(topic.partitions),
+        replication_factor: topic.replication_factor,
+        topic_configs: topic.topic_configs.iter().map(config).collect(),
     };
-    let subtopology = |of: &Subtopology| described::Subtopology {
-        subtopology_id: of.subtopology_id.clone(),
-        source_topics: of.source_topics.clone(),
-        repartition_sink_topics: of.repartition_sink_topics.clone(),
-        state_changelog_topics: of.state_changelog_topics.iter().map(topic).collect(),
-        repartition_source_topics: of.repartition_source_topics.iter().map(topic).collect(),
+    let subtopology = |subtopology: &Subtopology| described::Subtopology {
+        subtopology_id: subtopology.subtopology_id.clone(),
+        source_topics: subtopology.source_topics.clone(),
+        repartition_sink_topics: subtopology.repartition_sink_topics.clone(),
+        state_changelog_topics: subtopology.state_changelog_topics.iter().map(topic).collect(),
+        repartition_source_topics: subtopology
+            .repartition_source_topics
+            .iter()
+            .map(topic)
+            .collect(),
     };
     let subtopologies = Some(topology.subtopologies().iter().map(subtopology).collect());
     described::Topology { epoch: topology.epoch(), subtopologies }
 }
 
-pub(crate) fn no_group(id: &Str, has_other_type: bool) -> DescribedGroup {
+pub(crate) fn group_not_found(id: &Str, has_other_type: bool) -> DescribedGroup {
     let problem = if has_other_type { "is not a streams group" } else { "not found" };
     DescribedGroup {
         error_code: ErrorCode::GROUP_ID_NOT_FOUND.0,

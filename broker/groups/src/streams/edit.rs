@@ -89,8 +89,9 @@ impl<'a> Edit<'a> {
             return Some("The group waits for more members (streams.initial.rebalance.delay.ms).");
         }
         // Do not delay after a backward clock jump, or while members are idle without tasks.
-        let since_ms = u64::try_from(now.wall_ms.saturating_sub(self.group.assigned_ms));
-        let is_recent = since_ms.is_ok_and(|ms| ms < self.context.settings.assignment_interval_ms);
+        let elapsed_ms = u64::try_from(now.wall_ms.saturating_sub(self.group.assigned_ms));
+        let is_recent =
+            elapsed_ms.is_ok_and(|ms| ms < self.context.settings.assignment_interval_ms);
         if is_recent && !self.group.holders.is_empty() {
             return Some("The group waits for more changes (streams.assignment.interval.ms).");
         }

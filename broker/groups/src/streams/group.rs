@@ -111,14 +111,14 @@ pub(super) fn digest(member: &Member) -> u64 {
 impl StreamsGroup {
     /// Computes the state by scanning all members.
     pub fn state(&self) -> StreamsState {
-        let reached = |member: &Member| member.progress.has_reached(self.target_epoch());
+        let is_reconciled = |member: &Member| member.progress.has_reached(self.target_epoch());
         if self.is_empty() {
             StreamsState::Empty
         } else if self.epoch.validated_topology.is_none() {
             StreamsState::NotReady
         } else if self.epoch.number > self.assignment_epoch {
             StreamsState::Assigning
-        } else if self.members.values().all(reached) {
+        } else if self.members.values().all(is_reconciled) {
             StreamsState::Stable
         } else {
             StreamsState::Reconciling
@@ -159,8 +159,8 @@ impl StreamsGroup {
             Change::Group(Some(epoch)) => self.epoch = *epoch,
             Change::Group(None) => *self = Self::default(),
             Change::Topology(topology) => self.topology.clone_from(topology),
-            Change::Assignment(made) => {
-                (self.assignment_epoch, self.assigned_ms) = made.unwrap_or_default();
+            Change::Assignment(assignment) => {
+                (self.assignment_epoch, self.assigned_ms) = assignment.unwrap_or_default();
             }
             Change::Target(id, Some(target)) => {
                 self.target.insert(id.clone(), target.clone());
@@ -214,7 +214,7 @@ impl StreamsGroup {
     pub(crate) fn check_commit(
         &self,
         committer: &Committer,
-        knows_epochs: bool,
+        supports_member_epoch: bool,
         partitions: &[CommitPartition],
     ) -> Result<(), ErrorCode> {
         let epoch = committer.generation;
@@ -224,20 +224,21 @@ impl StreamsGroup {
         }
         let member = self.members.get(&committer.member_id).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
         let progress = &member.progress;
-        if !knows_epochs {
+        if !supports_member_epoch {
             return Err(ErrorCode::UNSUPPORTED_VERSION);
         }
         if epoch == progress.epoch {
             return Ok(());
         }
         let readers: HashMap<&Str, &Str> = self.readers().collect();
-        let assigned_in = |of: &CommitPartition| {
-            let subtopology = Str::clone(readers.get(&of.topic)?);
-            let task = (Role::Active, TaskId { subtopology, partition: of.partition });
+        let assigned_in = |partition: &CommitPartition| {
+            let subtopology = Str::clone(readers.get(&partition.topic)?);
+            let task = (Role::Active, TaskId { subtopology, partition: partition.partition });
             progress.assigned.get(&task).or_else(|| progress.revoking.get(&task)).copied()
         };
-        let had = |of| assigned_in(of).is_some_and(|assigned| assigned <= epoch);
-        if epoch < progress.epoch && partitions.iter().all(had) {
+        let was_assigned =
+            |partition| assigned_in(partition).is_some_and(|assigned| assigned <= epoch);
+        if epoch < progress.epoch && partitions.iter().all(was_assigned) {
             return Ok(());
         }
         Err(ErrorCode::STALE_MEMBER_EPOCH)
@@ -269,7 +270,9 @@ impl StreamsGroup {
     /// Returns each input topic with its subtopology id.
     fn readers(&self) -> impl Iterator<Item = (&Str, &Str)> {
         let all = self.topology.iter().flat_map(|topology| topology.subtopologies());
-        all.flat_map(|of| inputs(of).map(|topic| (topic, &of.subtopology_id)))
+        all.flat_map(|subtopology| {
+            inputs(subtopology).map(|topic| (topic, &subtopology.subtopology_id))
+        })
     }
 
     /// Returns the member's next state, or `None` if unchanged. `owned` holds its reported tasks.
@@ -283,14 +286,14 @@ impl StreamsGroup {
     ) -> Result<Option<Progress>, Rejection> {
         let Some(member) = self.members.get(id) else { return Ok(None) };
         let progress = &member.progress;
-        let waits = match progress.state {
+        let is_waiting = match progress.state {
             MemberState::Stable => progress.epoch == self.target_epoch(),
             MemberState::Unrevoked => still_owns(owned, &progress.revoking),
             MemberState::Unreleased => false,
             MemberState::Unknown if owned.is_some_and(Tasks::is_empty) => false,
             MemberState::Unknown => return Err(UNKNOWN_STATE),
         };
-        let next = (!waits).then(|| self.towards_target(id, member, owned));
+        let next = (!is_waiting).then(|| self.towards_target(id, member, owned));
         Ok(next.filter(|next| next != progress))
     }
 
@@ -319,13 +322,15 @@ impl StreamsGroup {
 
     /// Returns whether no other member holds a conflicting replica of the task.
     fn is_free(&self, (role, task): &Task, id: &Str, member: &Member) -> bool {
-        let is_beside = |other: &Str| {
+        let is_in_same_process = |other: &Str| {
             let other = self.members.get(other);
             other.is_some_and(|other| other.profile.process_id == member.profile.process_id)
         };
-        let mut others = self.holders.get(task).into_iter().flatten().filter(|(_, of)| of != id);
-        !others
-            .any(|(has, other)| (*has, *role) == (Role::Active, Role::Active) || is_beside(other))
+        let mut others =
+            self.holders.get(task).into_iter().flatten().filter(|(_, holder)| holder != id);
+        !others.any(|(held_role, other)| {
+            (*held_role, *role) == (Role::Active, Role::Active) || is_in_same_process(other)
+        })
     }
 
     /// Returns the `EndpointInformationEpoch`, or 0 without endpoints. Members only echo it, so it
@@ -361,8 +366,10 @@ impl StreamsGroup {
         topics: &dyn Topics,
     ) -> Vec<TopicPartition> {
         let mut all = Vec::new();
-        for (id, numbers) in by_subtopology(tasks.iter().copied(), role, |id, of| (id, of)) {
-            let subtopology = self.topology.as_ref().and_then(|of| of.subtopology(&id));
+        for (id, numbers) in
+            by_subtopology(tasks.iter().copied(), role, |id, partitions| (id, partitions))
+        {
+            let subtopology = self.topology.as_ref().and_then(|topology| topology.subtopology(&id));
             for name in subtopology.into_iter().flat_map(inputs) {
                 // A subtopology has as many tasks as its widest input has partitions.
                 let count = topics.by_name(name).map_or(0, |topic| topic.partitions);

@@ -20,13 +20,13 @@ use super::edit::Edit;
 use super::group::Change;
 use super::layout::{InternalTopic, MAX_TASKS};
 use super::member::{Member, Profile};
-use super::task::{MAX_SUBTOPOLOGY_ID_BYTES, Role, Tasks, by_subtopology, of_partitions};
+use super::task::{MAX_SUBTOPOLOGY_ID_BYTES, Role, Tasks, by_subtopology, tasks_for_partitions};
 use super::topology::Topology;
 use crate::consumer::{LEAVING, MemberState, NO_MEMBER, Rejection};
 use crate::timers::Timer;
 
 /// Maximum internal topics created per heartbeat. Later heartbeats create the rest.
-const MAX_CREATED: usize = 200;
+const MAX_TOPICS_PER_HEARTBEAT: usize = 200;
 
 /// A StreamsGroupHeartbeat request and its connection context.
 #[derive(Debug, Clone, Default)]
@@ -69,16 +69,16 @@ const FENCED: Rejection = Rejection(
 /// # Errors
 /// If a field is missing or invalid.
 pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Rejection> {
-    let joins = request.member_epoch == 0;
+    let is_joining = request.member_epoch == 0;
     let lists = [&request.active_tasks, &request.standby_tasks, &request.warmup_tasks];
     let mut entries = lists.into_iter().flatten().flatten();
-    let has_long_id = entries.any(|of| of.subtopology_id.len() > MAX_SUBTOPOLOGY_ID_BYTES);
+    let has_long_id = entries.any(|ids| ids.subtopology_id.len() > MAX_SUBTOPOLOGY_ID_BYTES);
     let [active, standby, warmup] = lists.map(|list| {
-        list.as_ref().map(|list| list.iter().map(|of| of.partitions.len()).sum::<usize>())
+        list.as_ref().map(|list| list.iter().map(|ids| ids.partitions.len()).sum::<usize>())
     });
     let reported = [active, standby, warmup].into_iter().flatten();
     let (lists, tasks) = (reported.clone().count(), reported.sum::<usize>());
-    let faults = [
+    let violations = [
         (request.member_id.trim_ascii().is_empty(), "MemberId can't be empty."),
         (request.group_id.trim_ascii().is_empty(), "GroupId can't be empty."),
         (
@@ -95,14 +95,20 @@ pub(crate) fn check(request: &Request) -> Result<Option<Topology>, Rejection> {
         (tasks > MAX_TASKS, "The member names more tasks than a group can have."),
         (has_long_id, "The SubtopologyId of a task exceeds 255 bytes."),
         (profile_bytes(request) > MAX_PROFILE_BYTES, "The member's ids and tags exceed 16 KiB."),
-        (joins != request.topology.is_some(), "Topology must be set when joining, and only then."),
-        (joins && request.rebalance_timeout_ms < 0, "RebalanceTimeoutMs must be set when joining."),
-        (joins && (lists == 0 || tasks > 0), "Task lists must be empty when joining."),
+        (
+            is_joining != request.topology.is_some(),
+            "Topology must be set when joining, and only then.",
+        ),
+        (
+            is_joining && request.rebalance_timeout_ms < 0,
+            "RebalanceTimeoutMs must be set when joining.",
+        ),
+        (is_joining && (lists == 0 || tasks > 0), "Task lists must be empty when joining."),
     ];
-    if let Some((_, message)) = faults.into_iter().find(|(is_so, _)| *is_so) {
+    if let Some((_, message)) = violations.into_iter().find(|(is_violated, _)| *is_violated) {
         return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
     }
-    request.topology.as_ref().map(Topology::of_request).transpose()
+    request.topology.as_ref().map(Topology::from_request).transpose()
 }
 
 fn profile_bytes(request: &Request) -> usize {
@@ -159,9 +165,9 @@ impl Edit<'_> {
         let member = self.group.members.get(&id).ok_or(NO_MEMBER)?;
         let assigned = &member.progress.assigned;
         // A member that missed a response reports its tasks.
-        let knows_less = request.member_epoch != member.progress.epoch
+        let is_member_stale = request.member_epoch != member.progress.epoch
             || owned.is_some_and(|owned| !owned.iter().eq(assigned.keys()));
-        if has_new_tasks || knows_less {
+        if has_new_tasks || is_member_stale {
             let entry = |subtopology_id, partitions| TaskIds { subtopology_id, partitions };
             response.active_tasks = Some(by_subtopology(assigned.keys(), Role::Active, entry));
             response.standby_tasks = Some(by_subtopology(assigned.keys(), Role::Standby, entry));
@@ -174,7 +180,8 @@ impl Edit<'_> {
         if response.endpoint_information_epoch != request.endpoint_information_epoch {
             response.partitions_by_user_endpoint = Some(self.group.endpoints(self.context.topics));
         }
-        result.missing_topics = layout.missing.iter().take(MAX_CREATED).cloned().collect();
+        result.missing_topics =
+            layout.missing.iter().take(MAX_TOPICS_PER_HEARTBEAT).cloned().collect();
         Ok(result)
     }
 
@@ -200,24 +207,24 @@ impl Edit<'_> {
         &mut self,
         id: &Str,
         request: &Request,
-        own: Topology,
+        member_topology: Topology,
     ) -> Result<(), Rejection> {
-        let (known, settings) = (self.group.members.get(id), self.context.settings);
-        if known.is_none() && self.group.members.len() >= settings.max_size {
+        let (existing, settings) = (self.group.members.get(id), self.context.settings);
+        if existing.is_none() && self.group.members.len() >= settings.max_size {
             let message = "The group has reached group.streams.max.size.";
             return Err(Rejection(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
         }
-        let has_moved = known.is_some_and(|known| is_in_other_process(known, request));
+        let has_moved = existing.is_some_and(|existing| is_in_other_process(existing, request));
         match self.group.topology.as_deref().filter(|_| !self.group.is_empty()) {
             // The member is told that its topology is stale.
-            Some(topology) if topology.epoch() > own.epoch() => {}
-            Some(topology) if *topology == own => {}
+            Some(topology) if topology.epoch() > member_topology.epoch() => {}
+            Some(topology) if *topology == member_topology => {}
             Some(_) => {
                 let message = "The group's members run another topology. Stop them all first.";
                 return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
             }
             None => {
-                self.apply(Change::Topology(Some(Arc::new(own))));
+                self.apply(Change::Topology(Some(Arc::new(member_topology))));
                 (self.transient.layout, self.transient.shutdown_by) = (None, None);
                 self.transient.delayed_until_ms =
                     self.context.now.monotonic_ms + settings.initial_rebalance_delay_ms;
@@ -243,9 +250,10 @@ impl Edit<'_> {
         // tasks.
         let is_retry = epoch < progress.epoch
             && epoch == progress.previous_epoch
-            && owned.is_some_and(|owned| owned.iter().all(|of| progress.assigned.contains_key(of)));
-        let is_known = epoch == progress.epoch || is_retry;
-        if is_known && !is_in_other_process(member, request) { Ok(()) } else { Err(FENCED) }
+            && owned
+                .is_some_and(|owned| owned.iter().all(|task| progress.assigned.contains_key(task)));
+        let is_valid_epoch = epoch == progress.epoch || is_retry;
+        if is_valid_epoch && !is_in_other_process(member, request) { Ok(()) } else { Err(FENCED) }
     }
 
     pub(super) fn leave(&mut self, request: &Request) -> Result<(), Rejection> {
@@ -277,13 +285,20 @@ impl Edit<'_> {
         delay: Option<&'static str>,
         problem: Option<(Status, Str)>,
     ) -> Vec<response::Status> {
-        let own = member.profile.topology_epoch;
-        let newer = self.group.topology.as_ref().map(|of| of.epoch()).filter(|epoch| *epoch > own);
+        let topology_epoch = member.profile.topology_epoch;
+        let newer = self
+            .group
+            .topology
+            .as_ref()
+            .map(|topology| topology.epoch())
+            .filter(|epoch| *epoch > topology_epoch);
         let stale = newer.map(|epoch| {
-            let detail = format!("The member's topology has epoch {own}, the group's has {epoch}.");
+            let detail = format!(
+                "The member's topology has epoch {topology_epoch}, the group's has {epoch}."
+            );
             (Status::StaleTopology, detail.into())
         });
-        let delay = delay.map(|why| (Status::AssignmentDelayed, why.into()));
+        let delay = delay.map(|reason| (Status::AssignmentDelayed, reason.into()));
         let shutdown = self.transient.shutdown_by.as_ref().map(|id| {
             let detail = format!("Member {id} has asked for the whole application to shut down.");
             (Status::ShutdownApplication, detail.into())
@@ -302,8 +317,8 @@ fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Tasks> {
     for (role, ids) in
         [(Role::Active, &request.active_tasks), (Role::Standby, &request.standby_tasks)]
     {
-        for of in ids.as_ref()? {
-            owned.extend(of_partitions(role, &of.subtopology_id, &of.partitions));
+        for entry in ids.as_ref()? {
+            owned.extend(tasks_for_partitions(role, &entry.subtopology_id, &entry.partitions));
         }
     }
     Some(owned)
@@ -316,15 +331,15 @@ fn is_in_other_process(member: &Member, request: &Request) -> bool {
 /// Merges the request's fields into `profile`, copying them out of the request buffer.
 fn profile(heartbeat: &StreamsHeartbeat, mut profile: Profile) -> Profile {
     let request = &heartbeat.request;
-    let take = |known: &mut Str, reported: &Str| {
-        if known != reported {
-            *known = Str::copy(reported);
+    let update = |current: &mut Str, reported: &Str| {
+        if current != reported {
+            *current = Str::copy(reported);
         }
     };
-    take(&mut profile.client_id, &heartbeat.client_id);
-    take(&mut profile.client_host, &heartbeat.client_host);
+    update(&mut profile.client_id, &heartbeat.client_id);
+    update(&mut profile.client_host, &heartbeat.client_host);
     if let Some(process_id) = &request.process_id {
-        take(&mut profile.process_id, process_id);
+        update(&mut profile.process_id, process_id);
     }
     if let Some(rack_id) = &request.rack_id {
         profile.rack_id = Some(Str::copy(rack_id));

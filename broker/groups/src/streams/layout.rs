@@ -13,7 +13,7 @@ use crate::consumer::{Topics, topics_hash};
 /// Maximum tasks per group. One member may get them all, and its record must fit in a batch.
 pub(super) const MAX_TASKS: usize = 50_000;
 /// Maximum topics listed in a status. The rest are only counted.
-const MAX_NAMED: usize = 3;
+const MAX_LISTED_TOPICS: usize = 3;
 
 /// Partition counts that do not fit the topology. Members receive the message as a status.
 #[derive(Debug, Error)]
@@ -60,18 +60,20 @@ pub(super) struct Stage {
 impl Layout {
     pub(super) fn new(topology: &Topology, topics: &dyn Topics) -> Self {
         let existing = |name: &str| topics.by_name(name).map(|topic| topic.partitions);
-        let sources = topology.subtopologies().iter().flat_map(|of| &of.source_topics);
+        let sources =
+            topology.subtopologies().iter().flat_map(|subtopology| &subtopology.source_topics);
         let missing: BTreeSet<&Str> = sources.filter(|name| existing(name).is_none()).collect();
         let failed = |status, detail: String| Self {
             problem: Some((status, detail.into())),
             ..Self::default()
         };
         let layout = if missing.is_empty() {
-            Self::of_sources(topology, &existing).unwrap_or_else(|error| {
+            Self::from_sources(topology, &existing).unwrap_or_else(|error| {
                 failed(Status::IncorrectlyPartitionedTopics, error.to_string())
             })
         } else {
-            let detail = format!("Source topics {} are missing.", named(missing.into_iter()));
+            let detail =
+                format!("Source topics {} are missing.", format_names(missing.into_iter()));
             failed(Status::MissingSourceTopics, detail)
         };
         Self {
@@ -81,25 +83,27 @@ impl Layout {
     }
 
     /// Builds the layout once all source topics exist. Fails on mismatched partition counts.
-    fn of_sources(
+    fn from_sources(
         topology: &Topology,
         existing: &dyn Fn(&str) -> Option<i32>,
     ) -> Result<Self, LayoutError> {
         let mut needed = partition_counts(topology, existing);
         let (mut layout, mut internal) = (Self::default(), BTreeMap::new());
-        for of in topology.subtopologies() {
-            for group in &of.copartition_groups {
-                copartition(of, group, existing, &mut needed)?;
+        for subtopology in topology.subtopologies() {
+            for group in &subtopology.copartition_groups {
+                copartition(subtopology, group, existing, &mut needed)?;
             }
             let count = |name: &Str| existing(name).or_else(|| needed.get(name).copied());
-            let tasks = inputs(of).filter_map(count).max().unwrap_or(0);
-            for topic in &of.repartition_source_topics {
+            let tasks = inputs(subtopology).filter_map(count).max().unwrap_or(0);
+            for topic in &subtopology.repartition_source_topics {
                 internal.insert(&topic.name, (topic, needed.get(&topic.name).map_or(0, |n| *n)));
             }
-            internal.extend(of.state_changelog_topics.iter().map(|log| (&log.name, (log, tasks))));
-            let is_stateful = !of.state_changelog_topics.is_empty();
+            internal.extend(
+                subtopology.state_changelog_topics.iter().map(|log| (&log.name, (log, tasks))),
+            );
+            let is_stateful = !subtopology.state_changelog_topics.is_empty();
             layout.stages.push(Stage {
-                subtopology: of.subtopology_id.clone(),
+                subtopology: subtopology.subtopology_id.clone(),
                 tasks,
                 is_stateful,
             });
@@ -123,7 +127,7 @@ impl Layout {
             layout.partitions.insert(name.clone(), partitions);
         }
         if !layout.missing.is_empty() {
-            let names = named(layout.missing.iter().map(|topic| &topic.name));
+            let names = format_names(layout.missing.iter().map(|topic| &topic.name));
             let detail = format!("Internal topics {names} are missing.");
             layout.problem = Some((Status::MissingInternalTopics, detail.into()));
         }
@@ -136,8 +140,8 @@ impl Layout {
     }
 }
 
-fn named<'a>(topics: impl ExactSizeIterator<Item = &'a Str>) -> String {
-    let more = topics.len().saturating_sub(MAX_NAMED);
-    let names = topics.take(MAX_NAMED).map(Str::as_str).collect::<Vec<_>>().join(", ");
+fn format_names<'a>(topics: impl ExactSizeIterator<Item = &'a Str>) -> String {
+    let more = topics.len().saturating_sub(MAX_LISTED_TOPICS);
+    let names = topics.take(MAX_LISTED_TOPICS).map(Str::as_str).collect::<Vec<_>>().join(", ");
     if more == 0 { names } else { format!("{names} and {more} more") }
 }

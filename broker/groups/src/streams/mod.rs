@@ -41,7 +41,7 @@ pub use heartbeat::{Status, StreamsAnswer, StreamsHeartbeat};
 pub use layout::InternalTopic;
 pub use settings::{StreamsConfigs, StreamsSettings};
 
-pub(crate) use describe::no_group;
+pub(crate) use describe::group_not_found;
 pub(crate) use edit::{Context, Edit};
 pub(crate) use group::Change;
 pub(crate) use heartbeat::check;
@@ -56,7 +56,7 @@ pub(crate) struct Streams {
 }
 
 impl Streams {
-    pub(crate) fn is_gone(&self) -> bool {
+    pub(crate) fn is_absent(&self) -> bool {
         self.latest.is_none() && self.committed.is_none()
     }
 

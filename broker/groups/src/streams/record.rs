@@ -36,31 +36,31 @@ impl StreamsGroup {
 pub(crate) fn write(group: &Str, change: &Change) -> Result<KeyValue, EncodeError> {
     let group_id = group.clone();
     match change {
-        Change::Group(decode_owned) => {
-            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, decode_owned.map(group_value))
+        Change::Group(payload) => {
+            record(GroupKey::RECORD_TYPE, &GroupKey { group_id }, payload.map(group_value))
         }
-        Change::Topology(decode_owned) => {
-            let value = decode_owned.as_ref().map(|topology| topology.value().clone());
+        Change::Topology(payload) => {
+            let value = payload.as_ref().map(|topology| topology.value().clone());
             record(TopologyKey::RECORD_TYPE, &TopologyKey { group_id }, value)
         }
-        Change::Assignment(decode_owned) => {
+        Change::Assignment(payload) => {
             let value = |(assignment_epoch, assignment_timestamp)| AssignmentValue {
                 assignment_epoch,
                 assignment_timestamp,
             };
-            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, decode_owned.map(value))
+            record(AssignmentKey::RECORD_TYPE, &AssignmentKey { group_id }, payload.map(value))
         }
-        Change::Target(id, decode_owned) => {
+        Change::Target(id, payload) => {
             let key = TargetKey { group_id, member_id: id.clone() };
-            record(TargetKey::RECORD_TYPE, &key, decode_owned.as_ref().map(target_value))
+            record(TargetKey::RECORD_TYPE, &key, payload.as_ref().map(target_value))
         }
-        Change::Profile(id, decode_owned) => {
+        Change::Profile(id, payload) => {
             let key = ProfileKey { group_id, member_id: id.clone() };
-            record(ProfileKey::RECORD_TYPE, &key, decode_owned.as_deref().cloned())
+            record(ProfileKey::RECORD_TYPE, &key, payload.as_deref().cloned())
         }
-        Change::Progress(id, decode_owned) => {
+        Change::Progress(id, payload) => {
             let key = ProgressKey { group_id, member_id: id.clone() };
-            record(ProgressKey::RECORD_TYPE, &key, decode_owned.as_ref().map(progress_value))
+            record(ProgressKey::RECORD_TYPE, &key, payload.as_ref().map(progress_value))
         }
     }
 }
@@ -81,8 +81,9 @@ pub(crate) fn read(
             (TopologyKey::decode(&mut d, VERSION)?.group_id, Change::Topology(topology))
         }
         AssignmentKey::RECORD_TYPE => {
-            let made = |of: AssignmentValue| (of.assignment_epoch, of.assignment_timestamp);
-            let change = Change::Assignment(decode_owned(value)?.map(made));
+            let assignment =
+                |value: AssignmentValue| (value.assignment_epoch, value.assignment_timestamp);
+            let change = Change::Assignment(decode_owned(value)?.map(assignment));
             (AssignmentKey::decode(&mut d, VERSION)?.group_id, change)
         }
         TargetKey::RECORD_TYPE => {

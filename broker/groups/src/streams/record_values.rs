@@ -11,7 +11,7 @@ use protocol::messages::{
 
 use super::group::Epoch;
 use super::member::Progress;
-use super::task::{Owned, Role, Tasks, by_subtopology, of_partitions};
+use super::task::{Owned, Role, Tasks, by_subtopology, tasks_for_partitions};
 use crate::consumer::MemberState;
 
 /// The only config that Kafka's assignor has.
@@ -53,8 +53,8 @@ pub(super) fn target_value(target: &Tasks) -> TargetValue {
 pub(super) fn target(value: TargetValue) -> Tasks {
     let mut target = Tasks::new();
     for (role, ids) in [(Role::Active, value.active_tasks), (Role::Standby, value.standby_tasks)] {
-        for of in ids {
-            target.extend(of_partitions(role, &of.subtopology_id, &of.partitions));
+        for entry in ids {
+            target.extend(tasks_for_partitions(role, &entry.subtopology_id, &entry.partitions));
         }
     }
     target
@@ -76,7 +76,7 @@ pub(super) fn progress_value(progress: &Progress) -> ProgressValue {
 
 fn owned_value(owned: &Owned, role: Role) -> Vec<OwnedIds> {
     by_subtopology(owned.keys(), role, |subtopology_id, partitions| {
-        let tasks = of_partitions(role, &subtopology_id, &partitions);
+        let tasks = tasks_for_partitions(role, &subtopology_id, &partitions);
         let epochs = tasks.filter_map(|task| owned.get(&task).copied());
         let assignment_epochs = (role == Role::Active).then_some(epochs).map(Iterator::collect);
         OwnedIds { subtopology_id, partitions, assignment_epochs }
@@ -88,13 +88,13 @@ pub(super) fn progress(value: ProgressValue) -> Progress {
     let member_epoch = value.member_epoch.max(0);
     let owned = |active: Vec<OwnedIds>, standby: Vec<OwnedIds>| {
         let mut owned = Owned::new();
-        for (role, ids, unknown) in
+        for (role, ids, default_epoch) in
             [(Role::Active, active, member_epoch), (Role::Standby, standby, 0)]
         {
-            for of in ids {
-                let epochs = of.assignment_epochs.into_iter().flatten();
-                let tasks = of_partitions(role, &of.subtopology_id, &of.partitions);
-                owned.extend(tasks.zip(epochs.chain(std::iter::repeat(unknown))));
+            for entry in ids {
+                let epochs = entry.assignment_epochs.into_iter().flatten();
+                let tasks = tasks_for_partitions(role, &entry.subtopology_id, &entry.partitions);
+                owned.extend(tasks.zip(epochs.chain(std::iter::repeat(default_epoch))));
             }
         }
         owned

@@ -29,7 +29,7 @@ pub(crate) type Tasks = BTreeSet<Task>;
 /// Tasks and their assignment epochs. Standby tasks never commit and have epoch 0.
 pub(crate) type Owned = BTreeMap<Task, i32>;
 
-pub(super) fn of_partitions(
+pub(super) fn tasks_for_partitions(
     role: Role,
     subtopology: &Str,
     partitions: &[i32],
@@ -46,7 +46,7 @@ pub(super) fn by_subtopology<'a, T>(
     entry: impl Fn(Str, Vec<i32>) -> T,
 ) -> Vec<T> {
     let mut lists: Vec<(&Str, Vec<i32>)> = Vec::new();
-    for (_, task) in tasks.into_iter().filter(|(of, _)| *of == role) {
+    for (_, task) in tasks.into_iter().filter(|(task_role, _)| *task_role == role) {
         match lists.last_mut() {
             Some((id, partitions)) if **id == task.subtopology => partitions.push(task.partition),
             _ => lists.push((&task.subtopology, vec![task.partition])),

@@ -35,7 +35,7 @@ impl Topology {
     ///
     /// # Errors
     /// If the topology is invalid regardless of which topics exist.
-    pub(super) fn of_request(sent: &request::Topology) -> Result<Self, Rejection> {
+    pub(super) fn from_request(sent: &request::Topology) -> Result<Self, Rejection> {
         if sent.epoch < 0 {
             let message = "The epoch of a topology can't be negative.";
             return Err(Rejection(ErrorCode::STREAMS_INVALID_TOPOLOGY_EPOCH, message));
@@ -56,7 +56,8 @@ impl Topology {
             return invalid("The topology reads a topic twice.");
         }
         let counts: HashMap<&Str, i32> = partition_counts(&topology, |_| Some(1));
-        let mut repartitioned = all.iter().flat_map(|of| &of.repartition_source_topics);
+        let mut repartitioned =
+            all.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
         if !repartitioned.all(|topic| counts.contains_key(&topic.name)) {
             return invalid("A repartition topic gets no records from any source topic.");
         }
@@ -77,51 +78,57 @@ impl Topology {
 
     pub(super) fn subtopology(&self, id: &Str) -> Option<&Subtopology> {
         let all = self.subtopologies();
-        all.get(all.binary_search_by(|of| of.subtopology_id.cmp(id)).ok()?)
+        all.get(all.binary_search_by(|subtopology| subtopology.subtopology_id.cmp(id)).ok()?)
     }
 
     /// Returns the topics that must exist before any task runs, sorted.
     pub(super) fn required_topics(&self) -> BTreeSet<&Str> {
         let all = self.subtopologies().iter();
-        let changelogs = all.clone().flat_map(|of| &of.state_changelog_topics);
+        let changelogs = all.clone().flat_map(|subtopology| &subtopology.state_changelog_topics);
         all.flat_map(inputs).chain(changelogs.map(|topic| &topic.name)).collect()
     }
 }
 
-pub(super) fn inputs(of: &Subtopology) -> impl Iterator<Item = &Str> {
-    of.source_topics.iter().chain(of.repartition_source_topics.iter().map(|topic| &topic.name))
+pub(super) fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &Str> {
+    subtopology
+        .source_topics
+        .iter()
+        .chain(subtopology.repartition_source_topics.iter().map(|topic| &topic.name))
 }
 
 fn invalid<T>(message: &'static str) -> Result<T, Rejection> {
     Err(Rejection(ErrorCode::STREAMS_INVALID_TOPOLOGY, message))
 }
 
-fn check(of: &Subtopology) -> Result<(), Rejection> {
-    if !of.source_topic_regex.is_empty() {
+fn check(subtopology: &Subtopology) -> Result<(), Rejection> {
+    if !subtopology.source_topic_regex.is_empty() {
         let message = "Streams groups do not support regular expressions for source topics.";
         return Err(Rejection(ErrorCode::INVALID_REQUEST, message));
     }
-    if of.subtopology_id.len() > MAX_SUBTOPOLOGY_ID_BYTES {
+    if subtopology.subtopology_id.len() > MAX_SUBTOPOLOGY_ID_BYTES {
         return invalid("The id of a subtopology exceeds 255 bytes.");
     }
-    if inputs(of).next().is_none() {
+    if inputs(subtopology).next().is_none() {
         return invalid("A subtopology reads no topic.");
     }
-    if of.state_changelog_topics.iter().any(|topic| topic.partitions != 0) {
+    if subtopology.state_changelog_topics.iter().any(|topic| topic.partitions != 0) {
         return invalid("A changelog topic can't specify a partition count.");
     }
-    if of.repartition_source_topics.iter().any(|topic| topic.partitions < 0) {
+    if subtopology.repartition_source_topics.iter().any(|topic| topic.partitions < 0) {
         return invalid("A repartition topic can't have a negative number of partitions.");
     }
-    let are_within = |indexes: &[i16], count: usize| {
+    let are_in_range = |indexes: &[i16], count: usize| {
         indexes.iter().all(|index| usize::try_from(*index).is_ok_and(|index| index < count))
     };
-    let is_known = |group: &CopartitionGroup| {
-        are_within(&group.source_topics, of.source_topics.len())
-            && are_within(&group.repartition_source_topics, of.repartition_source_topics.len())
+    let is_valid = |group: &CopartitionGroup| {
+        are_in_range(&group.source_topics, subtopology.source_topics.len())
+            && are_in_range(
+                &group.repartition_source_topics,
+                subtopology.repartition_source_topics.len(),
+            )
             && group.source_topic_regex.is_empty()
     };
-    if !of.copartition_groups.iter().all(is_known) {
+    if !subtopology.copartition_groups.iter().all(is_valid) {
         return invalid("A copartition group names a topic that its subtopology does not read.");
     }
     Ok(())
@@ -168,24 +175,29 @@ pub(super) fn partition_counts(
     let all = topology.subtopologies();
     let (mut counts, mut readers) = (HashMap::new(), HashMap::<&Str, Vec<&Subtopology>>::new());
     let mut widths: Vec<(i32, &Subtopology)> = Vec::new();
-    for of in all {
-        for topic in &of.repartition_source_topics {
-            readers.entry(&topic.name).or_default().push(of);
+    for subtopology in all {
+        for topic in &subtopology.repartition_source_topics {
+            readers.entry(&topic.name).or_default().push(subtopology);
             if topic.partitions > 0 {
                 counts.insert(&topic.name, topic.partitions);
-                widths.push((topic.partitions, of));
+                widths.push((topic.partitions, subtopology));
             }
         }
-        widths.extend(of.source_topics.iter().filter_map(|name| Some((existing(name)?, of))));
+        widths.extend(
+            subtopology
+                .source_topics
+                .iter()
+                .filter_map(|name| Some((existing(name)?, subtopology))),
+        );
     }
     // Propagate the largest count first, so the first count a topic gets is its maximum.
     widths.sort_by_key(|(width, _)| *width);
     let mut visited = BTreeSet::new();
-    while let Some((width, of)) = widths.pop() {
-        if !visited.insert(&of.subtopology_id) {
+    while let Some((width, subtopology)) = widths.pop() {
+        if !visited.insert(&subtopology.subtopology_id) {
             continue;
         }
-        for sink in &of.repartition_sink_topics {
+        for sink in &subtopology.repartition_sink_topics {
             if !counts.contains_key(sink) {
                 counts.insert(sink, width);
                 widths.extend(readers.get(sink).into_iter().flatten().map(|next| (width, *next)));
@@ -197,23 +209,23 @@ pub(super) fn partition_counts(
 
 /// Aligns the repartition topics of a copartition group with its fixed partition counts.
 pub(super) fn copartition<'a>(
-    of: &'a Subtopology,
+    subtopology: &'a Subtopology,
     group: &CopartitionGroup,
     existing: &dyn Fn(&str) -> Option<i32>,
     needed: &mut HashMap<&'a Str, i32>,
 ) -> Result<(), LayoutError> {
-    let sources = select(&of.source_topics, &group.source_topics);
+    let sources = select(&subtopology.source_topics, &group.source_topics);
     let (fixed, free): (Vec<_>, Vec<_>) =
-        select(&of.repartition_source_topics, &group.repartition_source_topics)
+        select(&subtopology.repartition_source_topics, &group.repartition_source_topics)
             .partition(|topic| topic.partitions > 0);
     let mut given = sources
         .filter_map(|name| Some((name, existing(name)?)))
         .chain(fixed.iter().map(|topic| (&topic.name, topic.partitions)));
     let first = given.next();
     if let Some((name, count)) = first
-        && let Some((other, differs)) = given.find(|(_, other)| *other != count)
+        && let Some((other, other_count)) = given.find(|(_, other)| *other != count)
     {
-        let (first, second) = ((name.clone(), count), (other.clone(), differs));
+        let (first, second) = ((name.clone(), count), (other.clone(), other_count));
         return Err(LayoutError::NotCopartitioned { first, second });
     }
     let width = |topic: &&TopicInfo| existing(&topic.name).or(needed.get(&topic.name).copied());

@@ -41,25 +41,25 @@ pub fn remaining(image: &MetadataImage, sizes: &Sizes, brokers: &[i32]) -> Remai
     let mut unelectable_topics = BTreeSet::new();
     for topic in image.topics().iter() {
         for (index, partition) in topic.iter() {
-            let here = partition.replicas.iter().filter(|id| brokers.contains(id)).count();
-            if here == 0 {
+            let count = partition.replicas.iter().filter(|id| brokers.contains(id)).count();
+            if count == 0 {
                 continue;
             }
-            left.replicas += here;
+            left.replicas += count;
             left.leaders += usize::from(brokers.contains(&partition.leader));
-            let going = partition.removing_replicas.iter().any(|id| brokers.contains(id));
-            left.moving += usize::from(going);
-            left.bytes += size(sizes, topic, index) * here as u64;
+            let is_moving = partition.removing_replicas.iter().any(|id| brokers.contains(id));
+            left.moving += usize::from(is_moving);
+            left.bytes += size(sizes, topic, index) * count as u64;
             topics.insert(topic.name.clone());
             if partition.is_unelectable() {
-                left.unelectable += here;
+                left.unelectable += count;
                 unelectable_topics.insert(topic.name.clone());
             } else {
-                let in_sync = |id: &&i32| brokers.contains(id) && partition.isr.contains(id);
-                left.behind += here - partition.replicas.iter().filter(in_sync).count();
+                let is_in_sync = |id: &&i32| brokers.contains(id) && partition.isr.contains(id);
+                left.behind += count - partition.replicas.iter().filter(is_in_sync).count();
             }
-            let holds = |id: &i32| !brokers.contains(id) && image.is_active(*id);
-            if !partition.isr.iter().any(holds) {
+            let is_active_elsewhere = |id: &i32| !brokers.contains(id) && image.is_active(*id);
+            if !partition.isr.iter().any(is_active_elsewhere) {
                 left.sole += 1;
                 sole_topics.insert(topic.name.clone());
             }
@@ -88,7 +88,7 @@ pub fn evacuate(
                 continue;
             }
             let weight = Weight::of(survey, topic, index);
-            let replicas = match without(&mut loads, partition, &target, leaving, &weight) {
+            let replicas = match replace_leaving(&mut loads, partition, &target, leaving, &weight) {
                 Ok(replicas) => replicas,
                 Err(why) => {
                     let why = format!("partition {index} cannot move: {why}");
@@ -108,7 +108,7 @@ pub fn evacuate(
 }
 
 /// Returns the replicas with departing brokers replaced, or the reason that is impossible.
-fn without(
+fn replace_leaving(
     loads: &mut Loads,
     partition: &PartitionImage,
     target: &[i32],
@@ -123,15 +123,15 @@ fn without(
         }
         let others: Vec<i32> =
             replicas.iter().copied().filter(|id| !leaving.contains(id)).collect();
-        let holds = (&*partition.replicas, weight.bytes);
-        let Some(home) = loads.best_destination(&others, position == 0, holds) else {
+        let current = (&*partition.replicas, weight.bytes);
+        let Some(destination) = loads.best_destination(&others, position == 0, current) else {
             loads.add(target, weight);
             let (replicas, brokers) = (target.len(), loads.brokers.len());
             return Err(loads
                 .no_space(&others)
                 .unwrap_or(MoveError::TooFewBrokersLeft { replicas, brokers }));
         };
-        replicas[position] = home;
+        replicas[position] = destination;
     }
     loads.place(&replicas, &partition.replicas, weight);
     Ok(replicas)

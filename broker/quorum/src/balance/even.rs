@@ -69,22 +69,22 @@ struct Pair {
 
 impl Pair {
     fn of(placement: &Placement, resource: Resource, (from, to): (i32, i32)) -> Self {
-        let has = |id: i32| {
+        let usage = |id: i32| {
             i128::from(placement.loads.brokers.get(&id).map_or(0, |load| resource.of(load)))
         };
-        Self { from: has(from), to: has(to), limit: limit(placement, resource).into() }
+        Self { from: usage(from), to: usage(to), limit: limit(placement, resource).into() }
     }
 
     /// Returns how much moving `amount` reduces the pair's excess.
     fn gain(&self, amount: i128) -> i128 {
-        let excess = |has: i128| (has - self.limit).max(0);
+        let excess = |usage: i128| (usage - self.limit).max(0);
         excess(self.from) + excess(self.to) - excess(self.from - amount) - excess(self.to + amount)
     }
 }
 
 /// A move of a replica or preferred leadership, with an optional move in return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Exchange {
+pub(super) struct Swap {
     pub(super) gives: usize,
     pub(super) takes: Option<usize>,
 }
@@ -93,28 +93,29 @@ pub(super) struct Exchange {
 pub(super) fn even_out(
     placement: &mut Placement,
     resource: Resource,
-    first: Option<Resource>,
+    prior_goal: Option<Resource>,
 ) -> usize {
     let mut steps = 0;
     let step = |placement: &Placement, from: i32, to: i32| {
-        let alone = replicas(placement, from) > replicas(placement, to);
+        let allow_one_way = replicas(placement, from) > replicas(placement, to);
         let gives = movable(placement, from, to);
         let takes = movable(placement, to, from);
-        let kept = first.map(|first| (first, Pair::of(placement, first, (from, to))));
-        let spares = |gives: &Candidate, takes: Option<&Candidate>| {
-            kept.is_none_or(|(first, pair)| {
-                let amount = |c: &Candidate| first.weigh(&c.weight, c.replicas.len());
+        let kept =
+            prior_goal.map(|prior_goal| (prior_goal, Pair::of(placement, prior_goal, (from, to))));
+        let preserves_prior_goal = |gives: &Candidate, takes: Option<&Candidate>| {
+            kept.is_none_or(|(prior_goal, pair)| {
+                let amount = |c: &Candidate| prior_goal.weigh(&c.weight, c.replicas.len());
                 pair.gain(i128::from(amount(gives)) - i128::from(takes.map_or(0, amount))) >= 0
             })
         };
-        best(placement, resource, (from, to), (&gives, &takes), alone, spares)
+        best(placement, resource, (from, to), (&gives, &takes), allow_one_way, preserves_prior_goal)
     };
-    while placement.may_exchange()
-        && let Some((exchange, from, to)) = find(placement, resource, step)
+    while placement.can_swap()
+        && let Some((swap, from, to)) = find(placement, resource, step)
     {
-        placement.exchanges -= 1;
-        placement.replace(exchange.gives, from, to);
-        if let Some(back) = exchange.takes {
+        placement.swaps_left -= 1;
+        placement.replace(swap.gives, from, to);
+        if let Some(back) = swap.takes {
             placement.replace(back, to, from);
         }
         steps += 1;
@@ -127,26 +128,26 @@ fn replicas(placement: &Placement, id: i32) -> usize {
 }
 
 fn movable(placement: &Placement, from: i32, to: i32) -> Vec<usize> {
-    let may = |(_, candidate): &(usize, &Candidate)| {
-        placement.may_move(candidate, from, to) && placement.fits(candidate, to)
+    let is_movable = |(_, candidate): &(usize, &Candidate)| {
+        placement.may_move(candidate, from, to) && placement.has_space(candidate, to)
     };
-    placement.candidates.iter().enumerate().filter(may).map(|(index, _)| index).collect()
+    placement.candidates.iter().enumerate().filter(is_movable).map(|(index, _)| index).collect()
 }
 
 /// Finds the first worthwhile step, from the most overloaded broker to the least loaded.
 pub(super) fn find(
     placement: &Placement,
     resource: Resource,
-    best: impl Fn(&Placement, i32, i32) -> Option<Exchange>,
-) -> Option<(Exchange, i32, i32)> {
+    best: impl Fn(&Placement, i32, i32) -> Option<Swap>,
+) -> Option<(Swap, i32, i32)> {
     let limit = limit(placement, resource);
     let mut brokers: Vec<(u64, i32)> =
         placement.loads.brokers.iter().map(|(id, load)| (resource.of(load), *id)).collect();
     brokers.sort_unstable();
-    for (_, from) in brokers.iter().rev().take_while(|(has, _)| *has > limit) {
-        for (_, to) in brokers.iter().take_while(|(has, _)| *has < limit) {
-            if let Some(exchange) = best(placement, *from, *to) {
-                return Some((exchange, *from, *to));
+    for (_, from) in brokers.iter().rev().take_while(|(usage, _)| *usage > limit) {
+        for (_, to) in brokers.iter().take_while(|(usage, _)| *usage < limit) {
+            if let Some(swap) = best(placement, *from, *to) {
+                return Some((swap, *from, *to));
             }
         }
     }
@@ -159,23 +160,23 @@ pub(super) fn best(
     resource: Resource,
     (from, to): (i32, i32),
     (gives, takes): (&[usize], &[usize]),
-    alone: bool,
-    allowed: impl Fn(&Candidate, Option<&Candidate>) -> bool,
-) -> Option<Exchange> {
+    allow_one_way: bool,
+    is_allowed: impl Fn(&Candidate, Option<&Candidate>) -> bool,
+) -> Option<Swap> {
     let weigh = |index: usize| {
         placement.candidates.get(index).map_or(0, |c| resource.weigh(&c.weight, c.replicas.len()))
     };
     let pair = Pair::of(placement, resource, (from, to));
-    let room = u64::try_from(pair.limit - pair.to).unwrap_or(0);
+    let capacity = u64::try_from(pair.limit - pair.to).unwrap_or(0);
     let mean = placement.loads.mean(|load| resource.of(load));
-    let least_gain = |given: u64| {
+    let min_gain = |given: u64| {
         let fair = given.div_ceil(FAIR_SHARE).min(mean / WORTHWHILE_GAIN_DIVISOR);
         i128::from(fair.max(mean / MIN_GAIN).max(1))
     };
     let mut partners: Vec<(u64, usize)> =
         takes.iter().map(|index| (weigh(*index), *index)).collect();
     partners.sort_unstable();
-    let mut found: Option<((i128, i128), Exchange)> = None;
+    let mut found: Option<((i128, i128), Swap)> = None;
     for give in gives.iter().copied() {
         let Some(given) = placement.candidates.get(give) else { continue };
         let mut consider = |takes: Option<usize>| {
@@ -185,25 +186,25 @@ pub(super) fn best(
             let copied =
                 i128::from(given.weight.bytes) + taken.map_or(0, |c| i128::from(c.weight.bytes));
             let rank = (gained, -copied);
-            if gained >= least_gain(weigh(give))
+            if gained >= min_gain(weigh(give))
                 && found.is_none_or(|(best, _)| rank > best)
                 && placement.is_within_budget([give].into_iter().chain(takes))
-                && allowed(given, taken)
+                && is_allowed(given, taken)
             {
-                found = Some((rank, Exchange { gives: give, takes }));
+                found = Some((rank, Swap { gives: give, takes }));
             }
         };
-        if alone {
+        if allow_one_way {
             consider(None);
         }
         // Start at the lightest partner that keeps `to` within its limit.
-        let desired = weigh(give).saturating_sub(room);
+        let desired = weigh(give).saturating_sub(capacity);
         let at = partners.partition_point(|(weight, _)| *weight < desired);
         for (_, take) in partners.iter().skip(at).take(MAX_PARTNERS) {
             consider(Some(*take));
         }
     }
-    found.map(|(_, exchange)| exchange)
+    found.map(|(_, swap)| swap)
 }
 
 /// Returns the total excess of all brokers.

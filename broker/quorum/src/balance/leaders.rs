@@ -12,12 +12,12 @@ pub(super) fn balance_leaders(placement: &mut Placement) -> usize {
         placement.prefer(index, leader);
         steps += 1;
     }
-    while placement.may_exchange()
-        && let Some((exchange, from, to)) = find(placement, Resource::BytesOut, by_bytes)
+    while placement.can_swap()
+        && let Some((swap, from, to)) = find(placement, Resource::BytesOut, by_bytes)
     {
-        placement.exchanges -= 1;
-        placement.prefer(exchange.gives, to);
-        if let Some(back) = exchange.takes {
+        placement.swaps_left -= 1;
+        placement.prefer(swap.gives, to);
+        if let Some(back) = swap.takes {
             placement.prefer(back, from);
         }
         steps += 1;
@@ -27,30 +27,33 @@ pub(super) fn balance_leaders(placement: &mut Placement) -> usize {
 
 /// Finds a partition whose preferred leader has at least two more leaderships than another replica.
 fn by_count(placement: &Placement) -> Option<(usize, i32)> {
-    let led = |id: &i32| placement.loads.brokers.get(id).map(|load| load.preferred);
+    let leader_count = |id: &i32| placement.loads.brokers.get(id).map(|load| load.preferred);
     placement.candidates.iter().enumerate().find_map(|(index, candidate)| {
         let (first, others) = candidate.replicas.split_first()?;
-        let now = led(first)?;
-        let to = others.iter().filter(|id| led(id).is_some()).min_by_key(|id| (led(id), **id))?;
-        (led(to)? + 1 < now).then_some((index, *to))
+        let current = leader_count(first)?;
+        let to = others
+            .iter()
+            .filter(|id| leader_count(id).is_some())
+            .min_by_key(|id| (leader_count(id), **id))?;
+        (leader_count(to)? + 1 < current).then_some((index, *to))
     })
 }
 
-fn by_bytes(placement: &Placement, from: i32, to: i32) -> Option<super::even::Exchange> {
-    let led = |id: i32| placement.loads.brokers.get(&id).map_or(0, |load| load.preferred);
-    let of = |from: i32, to: i32| -> Vec<usize> {
-        let may = |(_, c): &(usize, &Candidate)| {
+fn by_bytes(placement: &Placement, from: i32, to: i32) -> Option<super::even::Swap> {
+    let leader_count = |id: i32| placement.loads.brokers.get(&id).map_or(0, |load| load.preferred);
+    let candidates = |from: i32, to: i32| -> Vec<usize> {
+        let is_movable = |(_, c): &(usize, &Candidate)| {
             c.replicas.first() == Some(&from) && c.replicas.contains(&to)
         };
-        placement.candidates.iter().enumerate().filter(may).map(|(index, _)| index).collect()
+        placement.candidates.iter().enumerate().filter(is_movable).map(|(index, _)| index).collect()
     };
-    let alone = led(from) > led(to);
+    let allow_one_way = leader_count(from) > leader_count(to);
     best(
         placement,
         Resource::BytesOut,
         (from, to),
-        (&of(from, to), &of(to, from)),
-        alone,
+        (&candidates(from, to), &candidates(to, from)),
+        allow_one_way,
         |_, _| true,
     )
 }

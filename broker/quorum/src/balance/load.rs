@@ -58,15 +58,15 @@ pub(super) struct Loads {
 }
 
 impl Loads {
-    pub(super) fn of(image: &MetadataImage, survey: &Survey, without: &[i32]) -> Self {
-        let there = image.brokers().filter(|b| b.is_active() && !without.contains(&b.id));
+    pub(super) fn of(image: &MetadataImage, survey: &Survey, excluded: &[i32]) -> Self {
+        let active = image.brokers().filter(|b| b.is_active() && !excluded.contains(&b.id));
         let empty = |id: i32| {
             let room = survey.disks.get(&id).and_then(Disk::room);
             (id, Load { room, ..Load::default() })
         };
         let racks = image.brokers().filter_map(|b| Some((b.id, b.rack.clone()?)));
         let mut loads = Self {
-            brokers: there.map(|b| empty(b.id)).collect(),
+            brokers: active.map(|b| empty(b.id)).collect(),
             racks: racks.collect(),
             headrooms: survey.disks.iter().map(|(id, disk)| (*id, disk.headroom())).collect(),
             mean: Weight::default(),
@@ -76,7 +76,7 @@ impl Loads {
                 loads.add(&partition.target_replicas(), &Weight::of(survey, topic, index));
             }
         }
-        let mean = |of: fn(&Load) -> u64| loads.mean(of).max(1);
+        let mean = |metric: fn(&Load) -> u64| loads.mean(metric).max(1);
         loads.mean = Weight {
             bytes: mean(|load| load.bytes),
             bytes_in: mean(|load| load.bytes_in),
@@ -86,8 +86,8 @@ impl Loads {
     }
 
     /// The average over the brokers, rounded down.
-    pub(super) fn mean(&self, of: impl Fn(&Load) -> u64) -> u64 {
-        let sum: u128 = self.brokers.values().map(|load| u128::from(of(load))).sum();
+    pub(super) fn mean(&self, metric: impl Fn(&Load) -> u64) -> u64 {
+        let sum: u128 = self.brokers.values().map(|load| u128::from(metric(load))).sum();
         let mean = sum / (self.brokers.len() as u128).max(1);
         u64::try_from(mean).unwrap_or(u64::MAX)
     }
@@ -131,7 +131,7 @@ impl Loads {
     }
 
     /// Reverts [`Loads::place`].
-    pub(super) fn displace(&mut self, replicas: &[i32], holders: &[i32], weight: &Weight) {
+    pub(super) fn unplace(&mut self, replicas: &[i32], holders: &[i32], weight: &Weight) {
         self.remove(replicas, weight);
         for id in replicas.iter().filter(|id| !holders.contains(id)) {
             if let Some(load) = self.brokers.get_mut(id) {
@@ -141,7 +141,7 @@ impl Loads {
     }
 
     /// Returns whether the broker has disk space for `bytes`.
-    pub(super) fn fits(&self, id: i32, bytes: u64) -> bool {
+    pub(super) fn has_space(&self, id: i32, bytes: u64) -> bool {
         let room = self.brokers.get(&id).and_then(|load| load.room);
         room.is_some_and(|room| room >= bytes)
     }
@@ -156,25 +156,25 @@ impl Loads {
     pub(super) fn best_destination(
         &self,
         others: &[i32],
-        first: bool,
+        is_leader: bool,
         (holders, bytes): (&[i32], u64),
     ) -> Option<i32> {
         let racks: Vec<&Str> = others.iter().filter_map(|id| self.rack(*id)).collect();
-        let free = self.brokers.iter().filter(|(id, _)| {
-            !others.contains(id) && (holders.contains(id) || self.fits(**id, bytes))
+        let candidates = self.brokers.iter().filter(|(id, _)| {
+            !others.contains(id) && (holders.contains(id) || self.has_space(**id, bytes))
         });
         let rank = |(id, load): &(&i32, &Load)| {
-            let new_rack = self.rack(**id).is_none_or(|rack| !racks.contains(&rack));
-            let preferred = if first { load.preferred } else { 0 };
-            (Reverse(new_rack), load.replicas, preferred, self.pressure(load, first), **id)
+            let is_new_rack = self.rack(**id).is_none_or(|rack| !racks.contains(&rack));
+            let preferred = if is_leader { load.preferred } else { 0 };
+            (Reverse(is_new_rack), load.replicas, preferred, self.pressure(load, is_leader), **id)
         };
-        free.min_by_key(rank).map(|(id, _)| *id)
+        candidates.min_by_key(rank).map(|(id, _)| *id)
     }
 
     /// Returns a broker's load in thousandths of the mean.
-    fn pressure(&self, load: &Load, leads: bool) -> u128 {
+    fn pressure(&self, load: &Load, is_leader: bool) -> u128 {
         let share = |part: u64, mean: u64| u128::from(part) * 1000 / u128::from(mean.max(1));
-        let out = if leads { share(load.bytes_out, self.mean.bytes_out) } else { 0 };
+        let out = if is_leader { share(load.bytes_out, self.mean.bytes_out) } else { 0 };
         share(load.bytes, self.mean.bytes) + share(load.bytes_in, self.mean.bytes_in) + out
     }
 
@@ -194,8 +194,8 @@ impl Loads {
     /// broker.
     pub(super) fn no_space(&self, others: &[i32]) -> Option<MoveError> {
         // Report a broker with unknown disk usage first, since it may have space.
-        let free = self.brokers.keys().filter(|id| !others.contains(id));
-        let id = free.min_by_key(|id| self.headrooms.contains_key(id))?;
+        let candidates = self.brokers.keys().filter(|id| !others.contains(id));
+        let id = candidates.min_by_key(|id| self.headrooms.contains_key(id))?;
         Some(MoveError::NoSpace(self.explain_no_space(*id)))
     }
 

@@ -7,7 +7,7 @@ use super::{Blocked, Plan, Survey};
 use crate::image::MetadataImage;
 
 /// Maximum swaps per plan, to bound planning time. The next plan continues.
-const MAX_EXCHANGES: usize = 300;
+const MAX_SWAPS: usize = 300;
 
 /// A partition that may be moved.
 #[derive(Debug, Clone)]
@@ -36,7 +36,7 @@ pub(super) struct Placement {
     /// Number of additional partitions that may be changed.
     pub(super) budget: usize,
     /// Remaining swap attempts.
-    pub(super) exchanges: usize,
+    pub(super) swaps_left: usize,
     /// Topic and destination of moves skipped for lack of disk space.
     rejected: Vec<(Str, i32)>,
 }
@@ -63,19 +63,20 @@ impl Placement {
             loads: Loads::of(image, survey, &[]),
             candidates,
             budget: max_moving.saturating_sub(under_way(image)),
-            exchanges: MAX_EXCHANGES,
+            swaps_left: MAX_SWAPS,
             rejected: Vec::new(),
         }
     }
 
-    pub(super) fn may_exchange(&self) -> bool {
-        self.budget > 0 && self.exchanges > 0
+    pub(super) fn can_swap(&self) -> bool {
+        self.budget > 0 && self.swaps_left > 0
     }
 
     /// Returns whether the budget covers these candidates. Already changed ones are free.
     pub(super) fn is_within_budget(&self, indexes: impl IntoIterator<Item = usize>) -> bool {
-        let changed = |index: &usize| self.candidates.get(*index).is_some_and(|c| c.is_changed());
-        indexes.into_iter().filter(|index| !changed(index)).count() <= self.budget
+        let is_changed =
+            |index: &usize| self.candidates.get(*index).is_some_and(|c| c.is_changed());
+        indexes.into_iter().filter(|index| !is_changed(index)).count() <= self.budget
     }
 
     /// Returns whether rack and replica constraints allow the move.
@@ -86,14 +87,14 @@ impl Placement {
     }
 
     /// Returns whether `to` has disk space for the candidate.
-    pub(super) fn fits(&self, candidate: &Candidate, to: i32) -> bool {
-        candidate.holders.contains(&to) || self.loads.fits(to, candidate.weight.bytes)
+    pub(super) fn has_space(&self, candidate: &Candidate, to: i32) -> bool {
+        candidate.holders.contains(&to) || self.loads.has_space(to, candidate.weight.bytes)
     }
 
     pub(super) fn assign(&mut self, index: usize, replicas: Vec<i32>) {
         let Some(candidate) = self.candidates.get_mut(index) else { return };
         let was_changed = candidate.is_changed();
-        self.loads.displace(&candidate.replicas, &candidate.holders, &candidate.weight);
+        self.loads.unplace(&candidate.replicas, &candidate.holders, &candidate.weight);
         self.loads.place(&replicas, &candidate.holders, &candidate.weight);
         candidate.replicas = replicas;
         match (was_changed, candidate.is_changed()) {
@@ -121,7 +122,7 @@ impl Placement {
 
     /// Records that `broker` lacks the disk space for `topic`.
     pub(super) fn reject(&mut self, topic: Str, broker: i32) {
-        if self.rejected.iter().all(|(_, known)| *known != broker) {
+        if self.rejected.iter().all(|(_, id)| *id != broker) {
             self.rejected.push((topic, broker));
         }
     }

@@ -28,13 +28,13 @@ pub fn misfits(
     let topic = image.topic(topic)?;
     let mut found = Misfits::default();
     for (index, partition) in topic.iter() {
-        let moving = !is_stable(partition);
+        let is_moving = !is_stable(partition);
         let target = partition.target_replicas().len();
-        if !moving && target == factor {
+        if !is_moving && target == factor {
             continue;
         }
         found.partitions += 1;
-        found.moving += usize::from(moving);
+        found.moving += usize::from(is_moving);
         let missing = partition.adding_replicas.len() + factor.saturating_sub(target);
         found.bytes += size(sizes, topic, index) * missing as u64;
     }
@@ -85,19 +85,20 @@ fn resized(
 ) -> Result<Vec<i32>, MoveError> {
     let mut replicas = target.clone();
     loads.remove(&target, weight);
-    let holds = (&*partition.replicas, weight.bytes);
+    let current = (&*partition.replicas, weight.bytes);
     while replicas.len() < factor {
-        let Some(home) = loads.best_destination(&replicas, replicas.is_empty(), holds) else {
+        let Some(destination) = loads.best_destination(&replicas, replicas.is_empty(), current)
+        else {
             loads.add(&target, weight);
             let brokers = loads.brokers.len();
             return Err(loads
                 .no_space(&replicas)
                 .unwrap_or(MoveError::FactorTooHigh { factor, brokers }));
         };
-        replicas.push(home);
+        replicas.push(destination);
     }
     while replicas.len() > factor.max(1) {
-        let Some(position) = worst(loads, partition, &replicas) else { break };
+        let Some(position) = replica_to_remove(loads, partition, &replicas) else { break };
         replicas.remove(position);
     }
     loads.place(&replicas, &partition.replicas, weight);
@@ -106,16 +107,16 @@ fn resized(
 
 /// Returns the index of the replica to remove: an offline or lagging one, then one that shares a
 /// rack, then one on a loaded broker. Keeps the preferred leader if possible.
-fn worst(loads: &Loads, partition: &PartitionImage, replicas: &[i32]) -> Option<usize> {
+fn replica_to_remove(loads: &Loads, partition: &PartitionImage, replicas: &[i32]) -> Option<usize> {
     let rack = |id: i32| loads.rack(id);
     let rank = |&(position, id): &(usize, &i32)| {
         let load = loads.brokers.get(id);
-        let shares = replicas.iter().any(|other| other != id && rack(*other) == rack(*id));
+        let shares_rack = replicas.iter().any(|other| other != id && rack(*other) == rack(*id));
         (
             load.is_none(),
             !partition.isr.contains(id),
             Reverse(position == 0),
-            shares,
+            shares_rack,
             load.map_or(0, |load| load.replicas),
             load.map_or(0, |load| load.bytes),
             position,

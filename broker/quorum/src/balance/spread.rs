@@ -20,13 +20,13 @@ use crate::image::MetadataImage;
 /// preferred leaders once nothing is left to copy.
 pub fn spread(image: &MetadataImage, survey: &Survey, max_moving: usize) -> Plan {
     let mut placement = Placement::of(image, survey, max_moving);
-    let stable = under_way(image) == 0;
+    let is_stable = under_way(image) == 0;
     loop {
         let mut steps = even_counts(&mut placement);
         steps += even_out(&mut placement, Resource::Disk, None);
         steps += even_out(&mut placement, Resource::BytesIn, Some(Resource::Disk));
         // Later goals wait until no replicas are moving.
-        if steps == 0 && stable && placement.may_exchange() {
+        if steps == 0 && is_stable && placement.can_swap() {
             steps += balance_leaders(&mut placement);
         }
         if steps == 0 {
@@ -43,7 +43,7 @@ fn even_counts(placement: &mut Placement) -> usize {
         let mut stuck = BTreeSet::new();
         let before = steps;
         while placement.budget > 0
-            && let Some(to) = least(placement, &stuck)
+            && let Some(to) = least_loaded(placement, &stuck)
         {
             if step(placement, to) {
                 steps += 1;
@@ -58,28 +58,35 @@ fn even_counts(placement: &mut Placement) -> usize {
 }
 
 /// Returns the destination with the fewest replicas.
-fn least(placement: &Placement, stuck: &BTreeSet<i32>) -> Option<i32> {
-    let most = placement.loads.brokers.values().map(|load| load.replicas).max()?;
-    let open = placement.loads.brokers.iter().filter(|(id, _)| !stuck.contains(id));
-    let (id, load) = open.min_by_key(|(id, load)| (load.replicas, **id))?;
-    (most > load.replicas + 1).then_some(*id)
+fn least_loaded(placement: &Placement, stuck: &BTreeSet<i32>) -> Option<i32> {
+    let max_count = placement.loads.brokers.values().map(|load| load.replicas).max()?;
+    let candidates = placement.loads.brokers.iter().filter(|(id, _)| !stuck.contains(id));
+    let (id, load) = candidates.min_by_key(|(id, load)| (load.replicas, **id))?;
+    (max_count > load.replicas + 1).then_some(*id)
 }
 
 /// Moves one replica to `to` from the most loaded broker possible.
 fn step(placement: &mut Placement, to: i32) -> bool {
-    let has = |id: i32| placement.loads.brokers.get(&id).map_or(0, |load| load.replicas);
-    let enough = has(to) + 1;
-    let mut givers: Vec<i32> =
-        placement.loads.brokers.keys().copied().filter(|id| has(*id) > enough).collect();
-    givers.sort_by_key(|id| (Reverse(has(*id)), *id));
+    let replica_count = |id: i32| placement.loads.brokers.get(&id).map_or(0, |load| load.replicas);
+    let threshold = replica_count(to) + 1;
+    let mut sources: Vec<i32> = placement
+        .loads
+        .brokers
+        .keys()
+        .copied()
+        .filter(|id| replica_count(*id) > threshold)
+        .collect();
+    sources.sort_by_key(|id| (Reverse(replica_count(*id)), *id));
     let mut rejected = None;
-    for from in givers {
+    for from in sources {
         let movable = || {
             (0..)
                 .zip(&placement.candidates)
                 .filter(|(_, candidate)| placement.may_move(candidate, from, to))
         };
-        if let Some((index, _)) = movable().find(|(_, candidate)| placement.fits(candidate, to)) {
+        if let Some((index, _)) =
+            movable().find(|(_, candidate)| placement.has_space(candidate, to))
+        {
             placement.replace(index, from, to);
             return true;
         }

@@ -81,14 +81,14 @@ impl Survey {
 
 /// Returns the bytes that a broker has yet to copy for its new replicas.
 fn coming(image: &MetadataImage, sizes: &Sizes, report: &Report) -> u64 {
-    let has: HashMap<_, _> = report.sizes.iter().copied().collect();
+    let local_sizes: HashMap<_, _> = report.sizes.iter().copied().collect();
     let mut coming = 0_u64;
     for topic in image.topics().iter() {
         for (index, _) in topic.iter().filter(|(_, p)| p.adding_replicas.contains(&report.broker)) {
             let key = (topic.id, index);
-            let whole = sizes.get(&key).copied().unwrap_or(0);
-            let there = has.get(&key).copied().unwrap_or(0);
-            coming = coming.saturating_add(whole.saturating_sub(there));
+            let total = sizes.get(&key).copied().unwrap_or(0);
+            let copied = local_sizes.get(&key).copied().unwrap_or(0);
+            coming = coming.saturating_add(total.saturating_sub(copied));
         }
     }
     coming

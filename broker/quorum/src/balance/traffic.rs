@@ -11,7 +11,7 @@ use crate::image::MetadataImage;
 /// would look idle.
 const TOLERATED_SHARE: usize = 10;
 /// Maximum brokers listed in a note.
-const MAX_NAMED: usize = 5;
+const MAX_LISTED_BROKERS: usize = 5;
 
 /// A partition's traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -32,7 +32,7 @@ pub struct Traffic {
 impl Traffic {
     /// Collects the rates reported by each partition's leader.
     pub(super) fn of(image: &MetadataImage, reports: &[Report]) -> Self {
-        let mut silent: Vec<String> = Vec::new();
+        let mut unreported: Vec<String> = Vec::new();
         let mut rates = HashMap::new();
         for broker in image.brokers().filter(|broker| broker.is_active()) {
             let report = reports.iter().find(|report| report.broker == broker.id);
@@ -41,13 +41,14 @@ impl Traffic {
                     let partition = image.topic_by_id(&key.0)?.partition(key.1)?;
                     (partition.leader == broker.id).then_some((*key, *rate))
                 })),
-                None => silent.push(broker.id.to_string()),
+                None => unreported.push(broker.id.to_string()),
             }
         }
-        if !silent.is_empty() {
-            let named = silent.iter().take(MAX_NAMED).map(String::as_str).collect::<Vec<_>>();
-            let more = if silent.len() > MAX_NAMED { " and others" } else { "" };
-            return Self::without(format!(
+        if !unreported.is_empty() {
+            let named =
+                unreported.iter().take(MAX_LISTED_BROKERS).map(String::as_str).collect::<Vec<_>>();
+            let more = if unreported.len() > MAX_LISTED_BROKERS { " and others" } else { "" };
+            return Self::unavailable(format!(
                 "broker {}{more} did not report traffic",
                 named.join(", ")
             ));
@@ -56,7 +57,7 @@ impl Traffic {
         let led = led.filter(|(_, partition)| image.is_active(partition.leader)).count();
         let missing = led.saturating_sub(rates.len());
         if missing > led / TOLERATED_SHARE {
-            return Self::without(format!(
+            return Self::unavailable(format!(
                 "{missing} of {led} partitions have not been measured for long enough under their leaders"
             ));
         }
@@ -66,8 +67,8 @@ impl Traffic {
         Self { rates, note }
     }
 
-    fn without(why: String) -> Self {
-        let note = format!("moves are planned without regard to traffic: {why}");
+    fn unavailable(reason: String) -> Self {
+        let note = format!("moves are planned without regard to traffic: {reason}");
         Self { rates: HashMap::new(), note: Some(note) }
     }
 

@@ -108,7 +108,7 @@ impl Command for DeleteAcls {
             return Decision::rejection(Err(AclError::TooManyFilters));
         }
         let all: Vec<&Acl> = if searches > 0 { index.iter().collect() } else { Vec::new() };
-        let (mut left, mut selected, mut bytes) = (index.clone(), 0, 0);
+        let (mut remaining, mut selected, mut bytes) = (index.clone(), 0, 0);
         let (mut records, mut answer) = (Vec::new(), Vec::new());
         for filter in &self.0 {
             let acls: Vec<Acl> = match filter.as_acl() {
@@ -124,7 +124,8 @@ impl Command for DeleteAcls {
             if selected > MAX_PER_REQUEST || bytes > MAX_REQUEST_BYTES {
                 return Decision::rejection(Err(AclError::TooManyDeletions));
             }
-            records.extend(acls.iter().filter(|acl| left.remove(acl)).map(AclsImage::deletion));
+            records
+                .extend(acls.iter().filter(|acl| remaining.remove(acl)).map(AclsImage::deletion));
             answer.push(acls);
         }
         Decision { records, answer: Ok(answer) }

@@ -47,16 +47,16 @@ impl ConfigOp {
         match self {
             Self::Set(value) => return Some(value.clone()),
             Self::Delete => return None,
-            Self::Append(more) => {
-                for item in items(more) {
+            Self::Append(appended) => {
+                for item in items(appended) {
                     if !list.contains(&item) {
                         list.push(item);
                     }
                 }
             }
-            Self::Subtract(less) => {
-                let less = items(less);
-                list.retain(|item| !less.contains(item));
+            Self::Subtract(subtracted) => {
+                let subtracted = items(subtracted);
+                list.retain(|item| !subtracted.contains(item));
             }
         }
         Some(list.join(","))
@@ -70,13 +70,13 @@ impl Command for AlterConfigs {
     type Answer = ConfigsAnswer;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
-        let mut times: HashMap<&ConfigResource, usize> = HashMap::new();
+        let mut occurrences: HashMap<&ConfigResource, usize> = HashMap::new();
         for change in &self.resources {
-            *times.entry(&change.resource).or_default() += 1;
+            *occurrences.entry(&change.resource).or_default() += 1;
         }
         let mut draft = Draft::of(controller);
         let answer = self.resources.iter().map(|change| {
-            if times.get(&change.resource).is_some_and(|&n| n > 1) {
+            if occurrences.get(&change.resource).is_some_and(|&n| n > 1) {
                 return Err(ConfigError::Request(
                     "Each resource must appear at most once.".to_owned(),
                 ));
@@ -86,7 +86,7 @@ impl Command for AlterConfigs {
             Ok(())
         });
         let answer = answer.collect();
-        eligible::after_configs(controller, &controller.image, &mut draft);
+        eligible::update_for_config_changes(controller, &controller.image, &mut draft);
         draft.decision(self.validate_only, answer)
     }
 }

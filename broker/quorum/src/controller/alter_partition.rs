@@ -179,7 +179,7 @@ fn decide(
         edit
     } else {
         // The leader is alive, since it sent this request.
-        edit.expecting(leader)
+        edit.allow_leader(leader)
     };
     Ok(edit.build().map(MetadataRecord::PartitionChange))
 }

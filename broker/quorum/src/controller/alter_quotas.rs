@@ -29,13 +29,13 @@ impl Command for AlterQuotas {
     type Answer = Vec<Result<(), QuotaError>>;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
-        let mut times: BTreeMap<&Entity, usize> = BTreeMap::new();
+        let mut occurrences: BTreeMap<&Entity, usize> = BTreeMap::new();
         for (entity, _) in &self.changes {
-            *times.entry(entity).or_default() += 1;
+            *occurrences.entry(entity).or_default() += 1;
         }
         let mut draft = Draft::of(controller);
         let answer = self.changes.iter().map(|(entity, changes)| {
-            if times.get(entity).is_some_and(|&n| n > 1) {
+            if occurrences.get(entity).is_some_and(|&n| n > 1) {
                 return Err(QuotaError::EntityTwice);
             }
             let entities = draft.image.quotas().all().entities();

@@ -28,7 +28,7 @@ impl Command for BalanceLeaders {
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let preferred = imbalanced(&controller.image).into_values().flatten();
-        let preferred = preferred.map(|of| (of, Election::Preferred));
+        let preferred = preferred.map(|partition| (partition, Election::Preferred));
         let desired = leaderless(controller).into_iter().chain(preferred);
         elect_some(controller, desired)
     }
@@ -55,11 +55,11 @@ fn elect_some(
 ) -> Decision<usize> {
     let mut draft = Draft::of(controller);
     for ((topic, partition), election) in desired {
-        let most = match election {
+        let limit = match election {
             Election::Preferred => MAX_ELECTIONS_PER_ROUND,
             _ => MAX_MISSING_PER_ROUND,
         };
-        if draft.records.len() >= most {
+        if draft.records.len() >= limit {
             break;
         }
         if let Ok(record) = elect(controller, &controller.image, &topic, partition, election) {
@@ -75,15 +75,16 @@ fn elect_some(
 fn leaderless(controller: &mut Controller) -> Vec<PendingElection> {
     let ids = controller.image.brokers().map(|broker| broker.id);
     let starting: BTreeSet<i32> = ids.filter(|id| controller.is_starting(*id)).collect();
-    let before = std::mem::replace(&mut controller.starting, starting);
-    let waits = |id: &i32| controller.starting.contains(id) && !before.contains(id);
+    let previously_starting = std::mem::replace(&mut controller.starting, starting);
+    let should_wait_for =
+        |id: &i32| controller.starting.contains(id) && !previously_starting.contains(id);
     let image = &controller.image;
     let mut partitions = Vec::new();
     for topic in image.topics().iter() {
         if TopicRules::of(controller, image, topic).unclean_election {
-            let leaderless = topic
-                .iter()
-                .filter(|(_, partition)| partition.leader < 0 && !partition.elr.iter().any(waits));
+            let leaderless = topic.iter().filter(|(_, partition)| {
+                partition.leader < 0 && !partition.elr.iter().any(should_wait_for)
+            });
             partitions.extend(
                 leaderless.map(|(index, _)| ((topic.name.to_string(), index), Election::Unclean)),
             );
@@ -94,15 +95,15 @@ fn leaderless(controller: &mut Controller) -> Vec<PendingElection> {
 
 /// Returns, by broker, the partitions that could move to their preferred leader.
 fn imbalanced(image: &MetadataImage) -> BTreeMap<i32, Vec<(String, i32)>> {
-    let mut elsewhere: BTreeMap<i32, Vec<(String, i32)>> = BTreeMap::new();
+    let mut by_preferred_leader: BTreeMap<i32, Vec<(String, i32)>> = BTreeMap::new();
     for topic in image.topics().iter() {
         for (index, partition) in topic.iter() {
             let Some(first) = partition.replicas.first().copied() else { continue };
-            let could = partition.isr.contains(&first) && image.is_active(first);
-            if partition.leader != first && could {
-                elsewhere.entry(first).or_default().push((topic.name.to_string(), index));
+            let is_electable = partition.isr.contains(&first) && image.is_active(first);
+            if partition.leader != first && is_electable {
+                by_preferred_leader.entry(first).or_default().push((topic.name.to_string(), index));
             }
         }
     }
-    elsewhere
+    by_preferred_leader
 }

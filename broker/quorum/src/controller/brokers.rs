@@ -82,27 +82,28 @@ impl Command for RegisterBroker {
             return Decision::rejection(Err(RegisterError::NegativeId(self.broker_id)));
         }
         let image = controller.image.clone();
-        if let Some(error) = self.lacks(image.features()) {
+        if let Some(error) = self.find_unsupported_feature(image.features()) {
             return Decision::rejection(Err(error));
         }
-        let before = image.broker(self.broker_id);
-        if let Some(before) = before {
-            if before.incarnation_id == self.incarnation_id && !self.incarnation_id.is_zero() {
-                return Decision::rejection(Ok(before.epoch));
+        let previous = image.broker(self.broker_id);
+        if let Some(previous) = previous {
+            if previous.incarnation_id == self.incarnation_id && !self.incarnation_id.is_zero() {
+                return Decision::rejection(Ok(previous.epoch));
             }
             // A directory cannot be opened twice, so its previous incarnation is dead even if the
             // session is alive.
-            let alive = controller.sessions.is_alive(self.broker_id, self.now_ms);
-            if !before.fenced && alive && before.directory_id != self.directory_id {
+            let is_alive = controller.sessions.is_alive(self.broker_id, self.now_ms);
+            if !previous.fenced && is_alive && previous.directory_id != self.directory_id {
                 return Decision::rejection(Err(RegisterError::Duplicate(self.broker_id)));
             }
         }
-        let loss = before.map_or(self.loss_if_unregistered(), |before| self.loss_since(before));
-        planted!(UnregisteredStaysEligible, loss => before.map_or(Loss::Nothing, |_| loss));
+        let loss =
+            previous.map_or(self.loss_if_unregistered(), |previous| self.loss_since(previous));
+        planted!(UnregisteredStaysEligible, loss => previous.map_or(Loss::Nothing, |_| loss));
         planted!(EmptyDiskInSync, loss => if loss == Loss::Disk { Loss::Nothing } else { loss });
         planted!(StaleDiskInSync, loss => if loss == Loss::Tail { Loss::Nothing } else { loss });
-        let kept = before.filter(|_| loss == Loss::Nothing);
-        let whole_since = kept.map(|before| before.whole_since);
+        let kept = previous.filter(|_| loss == Loss::Nothing);
+        let whole_since = kept.map(|previous| previous.whole_since);
         let mut draft = Draft::of(controller);
         if image.features().is_empty() {
             let level = |(name, level)| MetadataRecord::FeatureLevel { name, level };
@@ -126,7 +127,7 @@ impl Command for RegisterBroker {
             log_dir_offline: false,
             features: self.features.into_iter().collect(),
         })]);
-        fencing::registered(controller, &mut draft, self.broker_id, loss);
+        fencing::handle_registered(controller, &mut draft, self.broker_id, loss);
         controller.sessions.touch(self.broker_id, self.now_ms);
         draft.decision(false, Ok(epoch))
     }
@@ -134,9 +135,9 @@ impl Command for RegisterBroker {
 
 impl RegisterBroker {
     /// Finds a finalized feature level that this broker does not support and would misread.
-    fn lacks(&self, finalized: &BTreeMap<String, i16>) -> Option<RegisterError> {
+    fn find_unsupported_feature(&self, finalized: &BTreeMap<String, i16>) -> Option<RegisterError> {
         let supports = |name: &str, level: i16| {
-            self.features.iter().any(|(known, max)| known == name && *max >= level)
+            self.features.iter().any(|(feature, max)| feature == name && *max >= level)
         };
         let (name, level) = finalized.iter().find(|(name, level)| !supports(name, **level))?;
         let (broker_id, name, level) = (self.broker_id, name.clone(), *level);
@@ -150,12 +151,13 @@ impl RegisterBroker {
         if self.previous_broker_epoch < 0 { Loss::Disk } else { Loss::Tail }
     }
 
-    fn loss_since(&self, before: &BrokerImage) -> Loss {
-        let remembered = before.whole_since..=before.epoch;
+    fn loss_since(&self, previous: &BrokerImage) -> Loss {
+        let valid_epochs = previous.whole_since..=previous.epoch;
         // Registrations from early versions have no directory id.
-        if !before.directory_id.is_zero() && before.directory_id != self.directory_id {
+        if !previous.directory_id.is_zero() && previous.directory_id != self.directory_id {
             Loss::Disk
-        } else if before.directory_id.is_zero() || remembered.contains(&self.previous_broker_epoch)
+        } else if previous.directory_id.is_zero()
+            || valid_epochs.contains(&self.previous_broker_epoch)
         {
             Loss::Nothing
         } else {

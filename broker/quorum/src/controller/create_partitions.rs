@@ -3,7 +3,7 @@ use std::collections::HashMap;
 use protocol::ErrorCode;
 use thiserror::Error;
 
-use super::create_topics::{new_partitions, too_many};
+use super::create_topics::{exceeds_partition_limit, new_partitions};
 use super::placement::{check_assignment, place};
 use super::update_features::TRANSACTIONS_TOPIC;
 use super::{
@@ -14,7 +14,7 @@ use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
 /// Topics that are partitioned by hash, and the consequence of changing their partition count.
-const HASHED: [(&str, &str); 2] = [
+const HASH_PARTITIONED_TOPICS: [(&str, &str); 2] = [
     (
         "__consumer_offsets",
         "it maps consumer groups to partitions, so they would lose their committed offsets",
@@ -131,28 +131,30 @@ fn add(
     created_so_far: usize,
 ) -> Result<Vec<MetadataRecord>, PartitionsError> {
     let topic = image.topic(&request.topic).ok_or(PartitionsError::UnknownTopic)?;
-    let have = topic.partitions.len();
-    let wanted = usize::try_from(request.count).unwrap_or(0);
-    if wanted == have {
-        return Err(PartitionsError::Same(have));
+    let current = topic.partitions.len();
+    let requested = usize::try_from(request.count).unwrap_or(0);
+    if requested == current {
+        return Err(PartitionsError::Same(current));
     }
-    if wanted < have {
+    if requested < current {
         return Err(PartitionsError::Fewer {
             topic: request.topic.clone(),
-            have,
+            have: current,
             wanted: request.count,
         });
     }
-    if let Some((topic, why)) = HASHED.into_iter().find(|(topic, _)| *topic == request.topic) {
-        return Err(PartitionsError::Hashed { topic, why });
+    if let Some((topic, reason)) =
+        HASH_PARTITIONED_TOPICS.into_iter().find(|(topic, _)| *topic == request.topic)
+    {
+        return Err(PartitionsError::Hashed { topic, why: reason });
     }
-    let new = wanted - have;
-    if too_many(image, created_so_far, new) {
+    let new = requested - current;
+    if exceeds_partition_limit(image, created_so_far, new) {
         return Err(PartitionsError::TooMany { wanted: new });
     }
     let factor = topic.partitions.first().map_or(1, |p| p.replicas.len());
     let assignment = match &request.assignments {
-        None => place(image, have, new, i16::try_from(factor).unwrap_or(i16::MAX))?,
+        None => place(image, current, new, i16::try_from(factor).unwrap_or(i16::MAX))?,
         Some(given) if given.len() != new => {
             return Err(PartitionsError::AssignmentCount { new, given: given.len() });
         }
@@ -163,6 +165,6 @@ fn add(
             given.clone()
         }
     };
-    let first = i32::try_from(have).unwrap_or(i32::MAX);
+    let first = i32::try_from(current).unwrap_or(i32::MAX);
     Ok(new_partitions(image, topic.id, first, assignment).collect())
 }

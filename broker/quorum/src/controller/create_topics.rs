@@ -188,8 +188,8 @@ pub(super) fn new_partitions(
     assignment: Vec<Vec<i32>>,
 ) -> impl Iterator<Item = MetadataRecord> {
     (first..).zip(assignment).map(move |(partition, replicas)| {
-        let there = |id: &&i32| image.is_active(**id);
-        let isr: Vec<i32> = replicas.iter().filter(there).copied().collect();
+        let is_active = |id: &&i32| image.is_active(**id);
+        let isr: Vec<i32> = replicas.iter().filter(is_active).copied().collect();
         MetadataRecord::Partition(PartitionRecord {
             topic_id,
             partition,
@@ -202,9 +202,13 @@ pub(super) fn new_partitions(
 }
 
 /// Returns whether the request or cluster partition limit would be exceeded.
-pub(super) fn too_many(image: &MetadataImage, in_request: usize, wanted: usize) -> bool {
-    in_request + wanted > MAX_PARTITIONS_PER_REQUEST
-        || image.topics().partition_count() + wanted > MAX_PARTITIONS
+pub(super) fn exceeds_partition_limit(
+    image: &MetadataImage,
+    in_request: usize,
+    requested: usize,
+) -> bool {
+    in_request + requested > MAX_PARTITIONS_PER_REQUEST
+        || image.topics().partition_count() + requested > MAX_PARTITIONS
 }
 
 fn choose_replicas(
@@ -222,14 +226,14 @@ fn choose_replicas(
         -1 => settings.default_replication_factor,
         n => n,
     };
-    let wanted = usize::try_from(partitions).unwrap_or(0);
-    if wanted == 0 {
+    let requested = usize::try_from(partitions).unwrap_or(0);
+    if requested == 0 {
         return Err(CreateTopicError::NotPositive);
     }
-    if too_many(image, created_so_far, wanted) {
-        return Err(CreateTopicError::TooMany { wanted });
+    if exceeds_partition_limit(image, created_so_far, requested) {
+        return Err(CreateTopicError::TooMany { wanted: requested });
     }
-    Ok(place(image, 0, wanted, replication_factor)?)
+    Ok(place(image, 0, requested, replication_factor)?)
 }
 
 fn manual_replicas(
@@ -247,13 +251,13 @@ fn manual_replicas(
             "A manual partition assignment was specified, but numPartitions was not set to -1.",
         ));
     }
-    let wanted = topic.assignments.len();
-    if too_many(image, created_so_far, wanted) {
-        return Err(CreateTopicError::TooMany { wanted });
+    let requested = topic.assignments.len();
+    if exceeds_partition_limit(image, created_so_far, requested) {
+        return Err(CreateTopicError::TooMany { wanted: requested });
     }
     let mut assignments: Vec<&(i32, Vec<i32>)> = topic.assignments.iter().collect();
     assignments.sort_by_key(|(partition, _)| *partition);
-    if !assignments.iter().map(|(partition, _)| *partition).eq((0..).take(wanted)) {
+    if !assignments.iter().map(|(partition, _)| *partition).eq((0..).take(requested)) {
         return Err(CreateTopicError::Gaps);
     }
     let mut factor = None;

@@ -97,21 +97,22 @@ fn hash_of(user: &str, mechanism: i8) -> Result<Hash, CredentialError> {
     Hash::of(mechanism).ok_or(CredentialError::UnknownMechanism)
 }
 
-fn require(holds: bool, message: &'static str) -> Result<(), CredentialError> {
-    holds.then_some(()).ok_or(CredentialError::Unacceptable(message))
+fn require(condition: bool, message: &'static str) -> Result<(), CredentialError> {
+    condition.then_some(()).ok_or(CredentialError::Unacceptable(message))
 }
 
 impl Command for AlterCredentials {
     type Answer = Vec<(String, Result<(), CredentialError>)>;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
-        let fits = require(self.0.len() <= MAX_USERS_PER_REQUEST, "The request has too many users");
+        let size_check =
+            require(self.0.len() <= MAX_USERS_PER_REQUEST, "The request has too many users");
         let mut by_user = BTreeMap::new();
         for change in self.0 {
             let outcome = match by_user.remove(&change.user) {
                 Some(Err(first)) => Err(first),
                 Some(Ok(_)) => Err(CredentialError::Twice),
-                None => fits.and_then(|()| change.record(controller.image.credentials())),
+                None => size_check.and_then(|()| change.record(controller.image.credentials())),
             };
             by_user.insert(change.user, outcome);
         }
@@ -137,7 +138,9 @@ impl Command for AddInitialUsers {
             return Decision::rejection(());
         }
         let new = self.0.iter().filter(|(user, hash, _)| image.get(user, *hash).is_none());
-        let rows = new.map(|(user, hash, of)| CredentialsImage::record(user, *hash, Some(of)));
+        let rows = new.map(|(user, hash, credential)| {
+            CredentialsImage::record(user, *hash, Some(credential))
+        });
         let records = rows.chain([CredentialsImage::initial_users_record()]).collect();
         Decision { records, answer: () }
     }

@@ -62,9 +62,9 @@ impl Command for DeleteTopics {
                 TopicRef::Id(id) => image.topic_by_id(id).ok_or(DeleteTopicError::UnknownId),
             })
             .collect();
-        let mut times: HashMap<Uuid, usize> = HashMap::new();
+        let mut occurrences: HashMap<Uuid, usize> = HashMap::new();
         for topic in found.iter().flatten() {
-            *times.entry(topic.id).or_default() += 1;
+            *occurrences.entry(topic.id).or_default() += 1;
         }
         let mut draft = Draft::of(controller);
         let answer = found.into_iter().map(|topic| {
@@ -72,7 +72,7 @@ impl Command for DeleteTopics {
                 return Err(DeleteTopicError::Disabled);
             }
             let topic = topic?;
-            if times.get(&topic.id).is_some_and(|&n| n > 1) {
+            if occurrences.get(&topic.id).is_some_and(|&n| n > 1) {
                 return Err(DeleteTopicError::Duplicate);
             }
             draft.add(vec![MetadataRecord::RemoveTopic { topic_id: topic.id }]);

@@ -24,7 +24,7 @@ impl Command for DrainLeaders {
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let mut draft = Draft::of(controller);
         for broker in &self.brokers {
-            fencing::drained(controller, &mut draft, *broker, &self.brokers);
+            fencing::drain_leaders(controller, &mut draft, *broker, &self.brokers);
         }
         let moved = draft.records.len();
         let image = &draft.image;

@@ -54,8 +54,8 @@ impl Command for ElectLeaders {
     type Answer = Elections;
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
-        let everywhere = self.partitions.is_none();
-        let partitions = self.partitions.unwrap_or_else(|| all(&controller.image));
+        let is_for_all_partitions = self.partitions.is_none();
+        let partitions = self.partitions.unwrap_or_else(|| all_partitions(&controller.image));
         let mut draft = Draft::of(controller);
         let mut answer = Vec::new();
         for (topic, partition) in partitions {
@@ -63,7 +63,7 @@ impl Command for ElectLeaders {
             let result = elect(controller, &draft.image, &topic, partition, election);
             let result = result.map(|record| draft.add(vec![record]));
             // When all partitions are requested, report only attempted elections.
-            if !(everywhere && result == Err(ElectError::NotNeeded)) {
+            if !(is_for_all_partitions && result == Err(ElectError::NotNeeded)) {
                 answer.push((topic, partition, result));
             }
         }
@@ -71,7 +71,7 @@ impl Command for ElectLeaders {
     }
 }
 
-fn all(image: &MetadataImage) -> Vec<(String, i32)> {
+fn all_partitions(image: &MetadataImage) -> Vec<(String, i32)> {
     let partitions =
         image.topics().iter().flat_map(|t| t.iter().map(|(p, _)| (t.name.to_string(), p)));
     partitions.collect()
@@ -89,8 +89,9 @@ pub(super) fn elect(
     let before = topic.partition(partition).ok_or(ElectError::Unknown)?;
     let preferred = before.target_replicas().first().copied();
     let unclean = election != Election::Preferred;
-    let there = if unclean { before.leader >= 0 } else { preferred == Some(before.leader) };
-    if there {
+    let is_already_elected =
+        if unclean { before.leader >= 0 } else { preferred == Some(before.leader) };
+    if is_already_elected {
         return Err(ElectError::NotNeeded);
     }
     let rules = TopicRules::of(controller, image, topic);

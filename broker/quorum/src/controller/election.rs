@@ -47,7 +47,7 @@ impl Candidates<'_> {
     pub(super) fn elect(&self) -> Elected {
         let State { isr, elr, .. } = self.partition;
         let with_same_isr = |leader| Elected { leader, isr: isr.clone(), elr: elr.clone() };
-        let alone = |leader| Elected { leader, isr: vec![leader], elr: Vec::new() };
+        let as_sole_isr = |leader| Elected { leader, isr: vec![leader], elr: Vec::new() };
         let in_sync = self
             .chosen_leader()
             .or_else(|| self.preferred())
@@ -56,8 +56,10 @@ impl Candidates<'_> {
         in_sync
             .map(with_same_isr)
             .or_else(|| self.first_eligible().map(|leader| self.elect_from_elr(leader)))
-            .or_else(|| self.reader().or_else(|| self.starting()).map(with_same_isr))
-            .or_else(|| self.last_known().or_else(|| self.unclean_candidate()).map(alone))
+            .or_else(|| {
+                self.read_only_leader().or_else(|| self.starting_leader()).map(with_same_isr)
+            })
+            .or_else(|| self.last_known().or_else(|| self.unclean_candidate()).map(as_sole_isr))
             .unwrap_or_else(|| with_same_isr(-1))
     }
 
@@ -106,22 +108,22 @@ impl Candidates<'_> {
     }
 
     /// Finds a read-only leader, which is better than no leader or losing records.
-    fn reader(&self) -> Option<i32> {
+    fn read_only_leader(&self) -> Option<i32> {
         let State { leader, replicas, isr, .. } = self.partition;
-        let reads = |id: &i32| {
-            let readable = self.image.broker(*id).is_some_and(|broker| broker.is_readable());
-            isr.contains(id) && readable && self.excluded != Some(*id)
+        let can_serve_reads = |id: &i32| {
+            let is_readable = self.image.broker(*id).is_some_and(|broker| broker.is_readable());
+            isr.contains(id) && is_readable && self.excluded != Some(*id)
         };
-        let first = || replicas.iter().copied().find(reads);
-        Some(*leader).filter(reads).or_else(first)
+        let first = || replicas.iter().copied().find(can_serve_reads);
+        Some(*leader).filter(can_serve_reads).or_else(first)
     }
 
     /// Keeps a re-registered leader that is loading its logs, since it has all records. If it dies,
     /// its session expires and it is excluded.
-    fn starting(&self) -> Option<i32> {
+    fn starting_leader(&self) -> Option<i32> {
         let State { leader, isr, .. } = self.partition;
-        let starts = |id: &i32| self.image.broker(*id).is_some_and(|broker| broker.fenced);
-        Some(*leader).filter(|id| isr.contains(id) && self.excluded != Some(*id) && starts(id))
+        let is_starting = |id: &i32| self.image.broker(*id).is_some_and(|broker| broker.fenced);
+        Some(*leader).filter(|id| isr.contains(id) && self.excluded != Some(*id) && is_starting(id))
     }
 
     /// Returns the sole last known eligible replica if the ISR and ELR are empty.
@@ -137,16 +139,16 @@ impl Candidates<'_> {
     /// everything.
     fn unclean_candidate(&self) -> Option<i32> {
         let State { replicas, emptied, .. } = self.partition;
-        let present = || replicas.iter().copied().filter(|id| self.may_lead(*id));
-        let with_log = || present().find(|id| !emptied.contains(id));
+        let available = || replicas.iter().copied().filter(|id| self.may_lead(*id));
+        let with_log = || available().find(|id| !emptied.contains(id));
         let has_log = |id: &i32| !emptied.contains(id) && self.image.broker(*id).is_some();
         let no_node_has_log = !replicas.iter().any(has_log);
         planted!(EmptyReplicaElected, no_node_has_log => with_log().is_none());
         match self.election {
             Election::Online | Election::Preferred => None,
-            Election::Unclean if no_node_has_log => present().next(),
+            Election::Unclean if no_node_has_log => available().next(),
             Election::Unclean => with_log(),
-            Election::Any => with_log().or_else(|| present().next()),
+            Election::Any => with_log().or_else(|| available().next()),
         }
     }
 }

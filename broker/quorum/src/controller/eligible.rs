@@ -10,41 +10,45 @@ use crate::image::{MetadataImage, PartitionImage, TopicImage};
 use crate::record::MetadataRecord;
 
 /// Maximum partitions changed per frame at the start of a controller term.
-const MAX_CONCURRENT: usize = 10_000;
+const MAX_CHANGES_PER_FRAME: usize = 10_000;
 
 /// Updates the ELR for config changes since `before`.
-pub(super) fn after_configs(controller: &Controller, before: &MetadataImage, draft: &mut Draft) {
+pub(super) fn update_for_config_changes(
+    controller: &Controller,
+    before: &MetadataImage,
+    draft: &mut Draft,
+) {
     let minimum = |image: &MetadataImage, topic: &TopicImage| {
         TopicRules::of(controller, image, topic).min_insync_replicas
     };
-    let changed = |topic: &TopicImage| {
-        let known = before.topic_by_id(&topic.id);
-        known.is_some_and(|known| minimum(before, known) != minimum(&draft.image, topic))
+    let has_min_isr_changed = |topic: &TopicImage| {
+        let previous = before.topic_by_id(&topic.id);
+        previous.is_some_and(|previous| minimum(before, previous) != minimum(&draft.image, topic))
     };
-    let records = reviewed(controller, &draft.image, changed);
+    let records = recompute_elr(controller, &draft.image, has_min_isr_changed);
     draft.add(records);
 }
 
 /// Reviews the ELR at the start of a term, because the previous controller's static config may have
 /// had another minimum. Handles one frame's worth of partitions and returns whether it is done.
 pub(super) fn review_at_term_start(controller: &Controller, draft: &mut Draft) -> bool {
-    let mut records = reviewed(controller, &draft.image, |_| true);
+    let mut records = recompute_elr(controller, &draft.image, |_| true);
     let is_done = records.is_empty();
-    records.truncate(MAX_CONCURRENT);
+    records.truncate(MAX_CHANGES_PER_FRAME);
     draft.add(records);
     is_done
 }
 
 /// Recomputes the ELR under the current minimum. Never adds replicas.
-fn reviewed(
+fn recompute_elr(
     controller: &Controller,
     image: &MetadataImage,
-    of: impl Fn(&TopicImage) -> bool,
+    is_selected: impl Fn(&TopicImage) -> bool,
 ) -> Vec<MetadataRecord> {
     let has_eligible = |partition: &PartitionImage| !partition.elr.is_empty();
     let mut records = Vec::new();
     for topic in image.topics().iter() {
-        if !topic.partitions.iter().any(has_eligible) || !of(topic) {
+        if !topic.partitions.iter().any(has_eligible) || !is_selected(topic) {
             continue;
         }
         let rules = TopicRules::of(controller, image, topic);

@@ -22,8 +22,8 @@ impl Command for FenceSilentBrokers {
         let expired = controller.sessions.expired(&image, self.now_ms);
         planted!(BrokersNeverFenced, expired => Vec::new());
         let mut draft = Draft::of(controller);
-        if !controller.reviewed {
-            controller.reviewed = eligible::review_at_term_start(controller, &mut draft);
+        if !controller.is_elr_reviewed {
+            controller.is_elr_reviewed = eligible::review_at_term_start(controller, &mut draft);
         }
         let registrations = expired.iter().filter_map(|id| image.broker(*id));
         fence(controller, &mut draft, registrations.map(|broker| (broker.id, broker.epoch)));
@@ -65,10 +65,10 @@ impl Command for FenceDeadBrokers {
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let image = controller.image.clone();
-        let lives = |(id, epoch): &(i32, i64)| {
+        let is_live = |(id, epoch): &(i32, i64)| {
             image.broker(*id).is_some_and(|b| b.epoch == *epoch && !b.fenced)
         };
-        let live = self.registrations.into_iter().filter(lives).collect::<Vec<_>>();
+        let live = self.registrations.into_iter().filter(is_live).collect::<Vec<_>>();
         let mut draft = Draft::of(controller);
         fence(controller, &mut draft, live.iter().copied());
         draft.decision(false, live.into_iter().map(|(id, _)| id).collect())

@@ -24,29 +24,31 @@ pub(super) enum Loss {
 /// member.
 pub(super) fn fenced(controller: &Controller, draft: &mut Draft, broker: i32) {
     edit_all(controller, draft, |edit, partition| {
-        let touched = partition.leader == broker || partition.isr.contains(&broker);
-        touched.then(|| edit.without(broker))
+        let is_affected = partition.leader == broker || partition.isr.contains(&broker);
+        is_affected.then(|| edit.without(broker))
     });
 }
 
 /// Handles an unregistered broker. Its data counts as lost, because the id may be reused with an
 /// empty disk.
-pub(super) fn unregistered(controller: &Controller, draft: &mut Draft, broker: i32) {
+pub(super) fn handle_unregistered(controller: &Controller, draft: &mut Draft, broker: i32) {
     planted!(UnregisteredStaysEligible, return fenced(controller, draft, broker));
     edit_all(controller, draft, |edit, partition| {
         let lists = [&partition.isr, &partition.elr, &partition.last_known_elr];
-        let touched = partition.leader == broker || lists.iter().any(|ids| ids.contains(&broker));
-        touched.then(|| edit.lost_disk(broker))
+        let is_affected =
+            partition.leader == broker || lists.iter().any(|ids| ids.contains(&broker));
+        is_affected.then(|| edit.lost_disk(broker))
     });
 }
 
 /// Moves leadership off a broker that is shutting down, except where no other replica can lead.
-pub(super) fn shutting_down(controller: &Controller, draft: &mut Draft, broker: i32) {
+pub(super) fn handle_shutdown(controller: &Controller, draft: &mut Draft, broker: i32) {
     let image = draft.image.clone();
     edit_all(controller, draft, |edit, partition| {
-        let others = partition.isr.iter().any(|id| *id != broker && image.is_active(*id));
-        let touched = others && partition.isr.contains(&broker);
-        touched.then(|| edit.without(broker))
+        let has_other_replica =
+            partition.isr.iter().any(|id| *id != broker && image.is_active(*id));
+        let is_affected = has_other_replica && partition.isr.contains(&broker);
+        is_affected.then(|| edit.without(broker))
     });
 }
 
@@ -56,34 +58,42 @@ pub(super) fn log_dir_offline(controller: &Controller, draft: &mut Draft, broker
     let image = draft.image.clone();
     edit_all(controller, draft, |edit, partition| {
         let mut holders = partition.isr.iter().chain(partition.elr.iter());
-        let others = holders.any(|id| *id != broker && image.is_active(*id));
-        let touched = partition.leader == broker || partition.isr.contains(&broker);
-        (touched && others).then(|| edit.without(broker))
+        let has_other_replica = holders.any(|id| *id != broker && image.is_active(*id));
+        let is_affected = partition.leader == broker || partition.isr.contains(&broker);
+        (is_affected && has_other_replica).then(|| edit.without(broker))
     });
 }
 
 /// Moves leadership off a broker, which stays in the ISR. Brokers in `avoid` are not elected.
-pub(super) fn drained(controller: &Controller, draft: &mut Draft, broker: i32, avoid: &[i32]) {
+pub(super) fn drain_leaders(
+    controller: &Controller,
+    draft: &mut Draft,
+    broker: i32,
+    avoid: &[i32],
+) {
     let image = draft.image.clone();
     edit_all(controller, draft, |edit, partition| {
-        let can = |id: &i32| !avoid.contains(id) && image.is_active(*id);
-        let next =
-            partition.replicas.iter().copied().find(|id| partition.isr.contains(id) && can(id));
+        let can_lead = |id: &i32| !avoid.contains(id) && image.is_active(*id);
+        let next = partition
+            .replicas
+            .iter()
+            .copied()
+            .find(|id| partition.isr.contains(id) && can_lead(id));
         match next {
-            Some(next) if partition.leader == broker => Some(edit.led_by(next)),
+            Some(next) if partition.leader == broker => Some(edit.with_leader(next)),
             _ => None,
         }
     });
 }
 
 /// Reruns elections for partitions that are leaderless or whose leader is still starting.
-pub(super) fn unfenced(controller: &Controller, draft: &mut Draft, broker: i32) {
+pub(super) fn handle_unfenced(controller: &Controller, draft: &mut Draft, broker: i32) {
     let image = draft.image.clone();
     let is_up = |id: i32| image.broker(id).is_some_and(|broker| !broker.fenced);
     edit_all(controller, draft, |edit, partition| {
-        let could = if partition.leader < 0 { &partition.replicas } else { &partition.elr };
-        let looks = could.contains(&broker) && !is_up(partition.leader);
-        looks.then(|| edit.waiting_for(|id| controller.is_starting(id)))
+        let candidates = if partition.leader < 0 { &partition.replicas } else { &partition.elr };
+        let needs_election = candidates.contains(&broker) && !is_up(partition.leader);
+        needs_election.then(|| edit.wait_for_starting(|id| controller.is_starting(id)))
     });
 }
 
@@ -94,8 +104,8 @@ pub(super) fn never_unfenced(controller: &Controller, draft: &mut Draft, brokers
     let before = draft.records.len();
     edit_all(controller, draft, |edit, partition| {
         let leader = partition.leader;
-        let touched = brokers.contains(&leader) && partition.replicas.len() > 1;
-        touched.then(|| edit.election(Election::Online).without(leader))
+        let is_affected = brokers.contains(&leader) && partition.replicas.len() > 1;
+        is_affected.then(|| edit.election(Election::Online).without(leader))
     });
     draft.records.len() > before
 }
@@ -103,29 +113,34 @@ pub(super) fn never_unfenced(controller: &Controller, draft: &mut Draft, brokers
 /// Moves leadership off a re-registered broker, which is fenced until it catches up. If it lost
 /// nothing and no other replica is in sync, or eligible and active, it stays leader. A new leader
 /// epoch then lets followers and consumers detect lost uncommitted records (KIP-101, KIP-320).
-pub(super) fn registered(controller: &Controller, draft: &mut Draft, broker: i32, loss: Loss) {
+pub(super) fn handle_registered(
+    controller: &Controller,
+    draft: &mut Draft,
+    broker: i32,
+    loss: Loss,
+) {
     let image = draft.image.clone();
-    let is_alone = |partition: &PartitionImage| {
+    let is_sole_candidate = |partition: &PartitionImage| {
         *partition.isr == [broker] && !partition.elr.iter().any(|id| image.is_active(*id))
     };
-    let starts = |id: i32| id != broker && controller.is_starting(id);
+    let is_starting = |id: i32| id != broker && controller.is_starting(id);
     edit_all(controller, draft, |edit, partition| {
-        let counts = |ids: &[i32]| ids.contains(&broker);
-        let touched = partition.leader == broker
-            || counts(&partition.isr)
-            || (loss != Loss::Nothing && counts(&partition.elr))
-            || (loss == Loss::Disk && counts(&partition.last_known_elr));
-        if !touched {
+        let has_broker = |ids: &[i32]| ids.contains(&broker);
+        let is_affected = partition.leader == broker
+            || has_broker(&partition.isr)
+            || (loss != Loss::Nothing && has_broker(&partition.elr))
+            || (loss == Loss::Disk && has_broker(&partition.last_known_elr));
+        if !is_affected {
             // Mark even an out-of-sync replica as empty, for unclean elections.
-            let emptied = loss == Loss::Disk && counts(&partition.replicas);
-            return emptied.then(|| edit.election(Election::Online).lost_disk(broker));
+            let is_emptied = loss == Loss::Disk && has_broker(&partition.replicas);
+            return is_emptied.then(|| edit.election(Election::Online).lost_disk(broker));
         }
         Some(match loss {
-            Loss::Disk => edit.waiting_for(starts).lost_disk(broker),
-            Loss::Tail => edit.waiting_for(starts).lost_tail(broker),
-            Loss::Nothing if is_alone(partition) => {
-                planted!(LeaderEpochNotBumped, return Some(edit.expecting(broker)));
-                edit.expecting(broker).new_epoch()
+            Loss::Disk => edit.wait_for_starting(is_starting).lost_disk(broker),
+            Loss::Tail => edit.wait_for_starting(is_starting).lost_tail(broker),
+            Loss::Nothing if is_sole_candidate(partition) => {
+                planted!(LeaderEpochNotBumped, return Some(edit.allow_leader(broker)));
+                edit.allow_leader(broker).new_epoch()
             }
             Loss::Nothing => edit.without(broker),
         })

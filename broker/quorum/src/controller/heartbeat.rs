@@ -79,22 +79,23 @@ impl Command for BrokerHeartbeat {
             return Decision::rejection(Err(HeartbeatError::StaleEpoch(id, self.broker_epoch)));
         }
         controller.sessions.touch(id, self.now_ms);
-        let is_caught_up = i64::try_from(self.metadata_offset).is_ok_and(|at| at >= broker.epoch);
+        let is_caught_up =
+            i64::try_from(self.metadata_offset).is_ok_and(|offset| offset >= broker.epoch);
         let mut draft = Draft::of(controller);
         let mut is_fenced = broker.fenced;
-        let offline = self.offline_log_dirs.contains(&broker.directory_id);
-        if offline != broker.log_dir_offline {
-            let change = BrokerChange { log_dir_offline: Some(offline), ..no_change(&broker) };
+        let is_offline = self.offline_log_dirs.contains(&broker.directory_id);
+        if is_offline != broker.log_dir_offline {
+            let change = BrokerChange { log_dir_offline: Some(is_offline), ..no_change(&broker) };
             draft.add(vec![MetadataRecord::BrokerChange(change)]);
-            if offline {
+            if is_offline {
                 fencing::log_dir_offline(controller, &mut draft, id);
             } else if !broker.fenced {
-                fencing::unfenced(controller, &mut draft, id);
+                fencing::handle_unfenced(controller, &mut draft, id);
             }
         }
         if self.want_shut_down && !broker.in_controlled_shutdown {
             draft.change(id, broker.epoch, None, Some(true));
-            fencing::shutting_down(controller, &mut draft, id);
+            fencing::handle_shutdown(controller, &mut draft, id);
         } else if self.want_fence && !broker.fenced {
             draft.change(id, broker.epoch, Some(true), None);
             fencing::fenced(controller, &mut draft, id);
@@ -105,12 +106,12 @@ impl Command for BrokerHeartbeat {
                 return Decision::rejection(Err(HeartbeatError::OldFeatures(id)));
             }
             draft.change(id, broker.epoch, Some(false), None);
-            fencing::unfenced(controller, &mut draft, id);
+            fencing::handle_unfenced(controller, &mut draft, id);
             is_fenced = false;
         }
         // The metadata up to this point shows the broker that all movable leaderships have moved.
-        let moved = draft.records.is_empty();
-        let should_shut_down = self.want_shut_down && (moved || is_fenced);
+        let is_drained = draft.records.is_empty();
+        let should_shut_down = self.want_shut_down && (is_drained || is_fenced);
         draft.decision(false, Ok(HeartbeatAnswer { is_caught_up, is_fenced, should_shut_down }))
     }
 }
@@ -121,13 +122,13 @@ impl Draft {
         id: i32,
         epoch: i64,
         fenced: Option<bool>,
-        leaving: Option<bool>,
+        in_controlled_shutdown: Option<bool>,
     ) {
         self.add(vec![MetadataRecord::BrokerChange(BrokerChange {
             broker_id: id,
             broker_epoch: epoch,
             fenced,
-            in_controlled_shutdown: leaving,
+            in_controlled_shutdown,
             log_dir_offline: None,
         })]);
     }

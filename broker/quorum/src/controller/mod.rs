@@ -159,7 +159,7 @@ pub struct Controller {
     schema: Arc<dyn ConfigSchema>,
     sessions: Sessions,
     /// Whether the ELR has been revised under this controller's minimum ISR.
-    reviewed: bool,
+    is_elr_reviewed: bool,
     /// Brokers that were starting during the last election round.
     starting: BTreeSet<i32>,
 }
@@ -172,7 +172,14 @@ impl Controller {
         schema: Arc<dyn ConfigSchema>,
     ) -> Self {
         let sessions = Sessions::new(settings.session_timeout_ms);
-        Self { image, settings, schema, sessions, reviewed: false, starting: BTreeSet::new() }
+        Self {
+            image,
+            settings,
+            schema,
+            sessions,
+            is_elr_reviewed: false,
+            starting: BTreeSet::new(),
+        }
     }
 
     /// Returns the image that commands are evaluated against.
@@ -183,7 +190,7 @@ impl Controller {
     /// Starts a term as the active controller and discards stale broker sessions.
     pub fn begin_term(&mut self) {
         self.sessions.clear();
-        self.reviewed = false;
+        self.is_elr_reviewed = false;
         self.starting.clear();
     }
 
@@ -199,8 +206,8 @@ impl Controller {
     /// Returns whether a broker is inactive but was seen within a session, so is loading logs or
     /// restarting.
     fn is_starting(&self, broker: i32) -> bool {
-        let is_fenced = self.image.broker(broker).is_some_and(|of| of.fenced);
-        is_fenced && self.sessions.has_had_contact(broker)
+        let is_fenced = self.image.broker(broker).is_some_and(|broker| broker.fenced);
+        is_fenced && self.sessions.has_recent_contact(broker)
     }
 
     /// Installs the image that results from the decided records.

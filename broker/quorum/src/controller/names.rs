@@ -36,11 +36,11 @@ pub enum NameError {
 /// # Errors
 /// See [`NameError`] (all but `Collides`).
 pub fn check_topic_name(name: &str) -> Result<(), NameError> {
-    let allowed = |c: u8| c.is_ascii_alphanumeric() || matches!(c, b'.' | b'_' | b'-');
+    let is_allowed = |c: u8| c.is_ascii_alphanumeric() || matches!(c, b'.' | b'_' | b'-');
     match name {
         "" => Err(NameError::Empty),
         "." | ".." => Err(NameError::Dots),
-        _ if !name.bytes().all(allowed) => Err(NameError::Character(name.to_owned())),
+        _ if !name.bytes().all(is_allowed) => Err(NameError::Character(name.to_owned())),
         _ if name.len() > MAX_NAME_LENGTH => Err(NameError::TooLong(name.to_owned())),
         _ => Ok(()),
     }
@@ -52,8 +52,9 @@ pub(super) fn check_collision(name: &str, topics: &TopicsImage) -> Result<(), Na
     // Spellings of the prefix so far that match an existing topic.
     let mut spellings = Vec::from_iter(parts.next().map(str::to_owned));
     for part in parts {
-        let longer = |begun: &String| ['.', '_'].map(|mark| format!("{begun}{mark}{part}"));
-        spellings = spellings.iter().flat_map(longer).filter(|s| topics.has_prefix(s)).collect();
+        let extend =
+            |prefix: &String| ['.', '_'].map(|separator| format!("{prefix}{separator}{part}"));
+        spellings = spellings.iter().flat_map(extend).filter(|s| topics.has_prefix(s)).collect();
     }
     match spellings.into_iter().find(|other| other != name && topics.by_name(other).is_some()) {
         None => Ok(()),

@@ -78,13 +78,13 @@ impl<'a> PartitionEdit<'a> {
 
     /// Prevents an unclean election while an eligible replica is starting. If it never becomes
     /// active, the second `ElectMissingLeaders` round from then elects another.
-    pub(super) fn waiting_for(self, starts: impl Fn(i32) -> bool) -> Self {
-        let waits = self.before.elr.iter().any(|id| starts(*id));
-        if waits { self.election(Election::Online) } else { self }
+    pub(super) fn wait_for_starting(self, is_starting: impl Fn(i32) -> bool) -> Self {
+        let should_wait = self.before.elr.iter().any(|id| is_starting(*id));
+        if should_wait { self.election(Election::Online) } else { self }
     }
 
     /// Requests `broker` as the leader if it is in sync and active.
-    pub(super) fn led_by(mut self, broker: i32) -> Self {
+    pub(super) fn with_leader(mut self, broker: i32) -> Self {
         self.chosen = Some(broker);
         self
     }
@@ -102,7 +102,7 @@ impl<'a> PartitionEdit<'a> {
     }
 
     /// Allows `broker` to lead although it is not yet active.
-    pub(super) fn expecting(mut self, broker: i32) -> Self {
+    pub(super) fn allow_leader(mut self, broker: i32) -> Self {
         self.included = Some(broker);
         self
     }
@@ -154,13 +154,15 @@ impl<'a> PartitionEdit<'a> {
         }
         let State { replicas, isr, emptied, .. } = &mut self.after;
         emptied.retain(|id| replicas.contains(id) && !isr.contains(id));
-        let moved = leader != self.before.leader;
+        let has_new_leader = leader != self.before.leader;
         // A removed replica must be fenced by a new leader epoch.
-        let fewer = self.before.replicas.iter().any(|id| !self.after.replicas.contains(id));
+        let has_removed_replica =
+            self.before.replicas.iter().any(|id| !self.after.replicas.contains(id));
         self.after.leader = leader;
-        let bump = moved || ((self.new_epoch || fewer) && leader >= 0);
+        let should_bump_epoch =
+            has_new_leader || ((self.new_epoch || has_removed_replica) && leader >= 0);
         let before = State::of(self.before);
-        if before == self.after && !bump {
+        if before == self.after && !should_bump_epoch {
             return None;
         }
         let after = self.after;
@@ -168,7 +170,7 @@ impl<'a> PartitionEdit<'a> {
         Some(PartitionChange {
             topic_id: self.topic_id,
             partition: self.partition,
-            leader: bump.then_some(leader),
+            leader: should_bump_epoch.then_some(leader),
             isr: changed(before.isr, after.isr),
             replicas: changed(before.replicas, after.replicas),
             elr: changed(before.elr, after.elr),
@@ -186,15 +188,15 @@ impl<'a> PartitionEdit<'a> {
         if after.adding.is_empty() && after.removing.is_empty() {
             return;
         }
-        let stays = |id: &i32| !after.removing.contains(id);
-        let isr: Vec<i32> = after.isr.iter().copied().filter(stays).collect();
+        let is_retained = |id: &i32| !after.removing.contains(id);
+        let isr: Vec<i32> = after.isr.iter().copied().filter(is_retained).collect();
         planted!(ReassignedBeforeInSync, isr => [after.adding.clone(), isr].concat());
         if isr.is_empty() || !after.adding.iter().all(|id| isr.contains(id)) {
             return;
         }
-        let replicas: Vec<i32> = after.replicas.iter().copied().filter(stays).collect();
-        let enough = self.rules.min_insync_replicas.min(replicas.len()).max(1);
-        if replicas.is_empty() || (!after.removing.is_empty() && isr.len() < enough) {
+        let replicas: Vec<i32> = after.replicas.iter().copied().filter(is_retained).collect();
+        let min_isr = self.rules.min_insync_replicas.min(replicas.len()).max(1);
+        if replicas.is_empty() || (!after.removing.is_empty() && isr.len() < min_isr) {
             return;
         }
         after.isr = isr;

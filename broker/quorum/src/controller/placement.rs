@@ -33,14 +33,14 @@ pub(super) fn place(
     count: usize,
     replication_factor: i16,
 ) -> Result<Vec<Vec<i32>>, PlacementError> {
-    let wanted = usize::try_from(replication_factor).unwrap_or(0);
-    if wanted == 0 {
+    let factor = usize::try_from(replication_factor).unwrap_or(0);
+    if factor == 0 {
         return Err(PlacementError::NotPositive);
     }
-    let there = interleaved_by_rack(image, true);
-    let away = interleaved_by_rack(image, false);
-    let registered = there.len() + away.len();
-    if wanted > registered || there.is_empty() {
+    let active = interleaved_by_rack(image, true);
+    let inactive = interleaved_by_rack(image, false);
+    let registered = active.len() + inactive.len();
+    if factor > registered || active.is_empty() {
         return Err(PlacementError::TooFewBrokers {
             wanted: replication_factor,
             brokers: registered,
@@ -51,12 +51,12 @@ pub(super) fn place(
     let start = image.topics().len();
     let replicas = |partition: usize| {
         let from = start + partition;
-        let round = |ids: &[i32], n: usize| -> Vec<i32> {
+        let round_robin = |ids: &[i32], n: usize| -> Vec<i32> {
             (0..n).map(|r| ids[(from + r) % ids.len()]).collect()
         };
         // Use offline brokers only as a last resort. They are expected to return.
-        let mut replicas = round(&there, wanted.min(there.len()));
-        replicas.extend(round(&away, wanted - replicas.len()));
+        let mut replicas = round_robin(&active, factor.min(active.len()));
+        replicas.extend(round_robin(&inactive, factor - replicas.len()));
         replicas
     };
     Ok((first_partition..first_partition + count).map(replicas).collect())
@@ -68,7 +68,7 @@ pub(super) fn check_assignment(
     replicas: &[i32],
     replication_factor: Option<usize>,
 ) -> Result<(), PlacementError> {
-    let reject = |why: String| Err(PlacementError::Assignment(why));
+    let reject = |reason: String| Err(PlacementError::Assignment(reason));
     if replicas.is_empty() {
         return reject(
             "The manual partition assignment includes an empty replica list.".to_owned(),
@@ -90,8 +90,8 @@ pub(super) fn check_assignment(
         ));
     }
     match replication_factor {
-        Some(others) if others != replicas.len() => reject(format!(
-            "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with previous partitions, which have {others} replica(s).",
+        Some(expected) if expected != replicas.len() => reject(format!(
+            "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with previous partitions, which have {expected} replica(s).",
             replicas.len()
         )),
         _ => Ok(()),

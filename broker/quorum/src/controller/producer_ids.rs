@@ -4,7 +4,7 @@ use super::{Command, Controller, Decision, Entropy};
 use crate::record::MetadataRecord;
 
 /// Producer ids per block, as in Kafka.
-const BLOCK: i32 = 1000;
+const BLOCK_SIZE: i32 = 1000;
 
 /// Allocates a block of producer ids to a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,11 +29,11 @@ impl Command for AllocateProducerIds {
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let first = controller.image.next_producer_id();
-        match first.checked_add(i64::from(BLOCK)) {
+        match first.checked_add(i64::from(BLOCK_SIZE)) {
             None => Decision { records: Vec::new(), answer: Err(ProducerIdError) },
             Some(next_producer_id) => Decision {
                 records: vec![MetadataRecord::ProducerIds { next_producer_id }],
-                answer: Ok(ProducerIdBlock { first, len: BLOCK }),
+                answer: Ok(ProducerIdBlock { first, len: BLOCK_SIZE }),
             },
         }
     }

@@ -68,9 +68,9 @@ impl Command for AlterReassignments {
 
     fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
         let mut draft = Draft::of(controller);
-        let change_factor = self.allow_replication_factor_change;
+        let allow_factor_change = self.allow_replication_factor_change;
         let answer = self.partitions.iter().map(|request| {
-            let record = reassign(controller, &draft.image, request, change_factor)?;
+            let record = reassign(controller, &draft.image, request, allow_factor_change)?;
             draft.add(record.into_iter().collect());
             Ok(())
         });
@@ -83,7 +83,7 @@ fn reassign(
     controller: &Controller,
     image: &MetadataImage,
     request: &Reassignment,
-    change_factor: bool,
+    allow_factor_change: bool,
 ) -> Result<Option<MetadataRecord>, ReassignError> {
     let topic = image.topic(&request.topic).ok_or(ReassignError::Unknown)?;
     let before = topic.partition(request.partition).ok_or(ReassignError::Unknown)?;
@@ -92,7 +92,7 @@ fn reassign(
     let edit = match &request.replicas {
         Some(target) => {
             let original = originals(before);
-            if !change_factor && original.len() != target.len() {
+            if !allow_factor_change && original.len() != target.len() {
                 return Err(ReassignError::FactorChange(original.len(), target.len()));
             }
             check_assignment(image, target, None)?;
@@ -106,8 +106,8 @@ fn reassign(
 
 /// Returns the replicas from before the current reassignment.
 fn originals(partition: &PartitionImage) -> Vec<i32> {
-    let was = |id: &&i32| !partition.adding_replicas.contains(id);
-    partition.replicas.iter().filter(was).copied().collect()
+    let is_original = |id: &&i32| !partition.adding_replicas.contains(id);
+    partition.replicas.iter().filter(is_original).copied().collect()
 }
 
 /// Returns the original replicas. If the ISR would fall below the minimum, also keeps added
@@ -119,24 +119,24 @@ fn kept(
     target: &[i32],
     min_insync_replicas: usize,
 ) -> Vec<i32> {
-    let stays = |id: &i32| original.contains(id) || target.contains(id);
-    let in_sync = before.isr.iter().filter(|id| stays(id)).count();
+    let is_retained = |id: &i32| original.contains(id) || target.contains(id);
+    let in_sync = before.isr.iter().filter(|id| is_retained(id)).count();
     let enough_stay_in_sync = in_sync >= min_insync_replicas.min(target.len()).max(1);
     if enough_stay_in_sync {
         return original;
     }
     let holders = before.isr.iter().chain(&*before.elr).chain(&*before.last_known_elr);
-    let last_holders: Vec<i32> = holders.copied().filter(|id| !stays(id)).collect();
+    let last_holders: Vec<i32> = holders.copied().filter(|id| !is_retained(id)).collect();
     original.into_iter().chain(last_holders).collect()
 }
 
 /// Starts a reassignment. Replicas that an overridden one brought into the ISR immediately count as
 /// added (see `PartitionEdit::build`).
 fn start<'a>(edit: PartitionEdit<'a>, original: &[i32], target: &[i32]) -> PartitionEdit<'a> {
-    let without = |ids: &[i32], of: &[i32]| -> Vec<i32> {
-        ids.iter().filter(|id| !of.contains(id)).copied().collect()
+    let difference = |ids: &[i32], excluded: &[i32]| -> Vec<i32> {
+        ids.iter().filter(|id| !excluded.contains(id)).copied().collect()
     };
-    let (adding, removing) = (without(target, original), without(original, target));
+    let (adding, removing) = (difference(target, original), difference(original, target));
     let mut replicas = target.to_vec();
     replicas.extend(&removing);
     edit.reassign(replicas, adding, removing)

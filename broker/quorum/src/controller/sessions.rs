@@ -12,7 +12,7 @@ pub(super) struct Sessions {
     /// When each session was started or renewed.
     last_contact_ms: BTreeMap<i32, u64>,
     /// Last actual contact with each broker, excluding sessions granted on failover.
-    first_contact_ms: BTreeMap<i32, u64>,
+    observed_contact_ms: BTreeMap<i32, u64>,
     /// Fenced brokers that have no movable leaderships until their next contact.
     without_leaderships: BTreeSet<i32>,
 }
@@ -23,7 +23,7 @@ impl Sessions {
         Self {
             timeout_ms,
             last_contact_ms: BTreeMap::new(),
-            first_contact_ms: BTreeMap::new(),
+            observed_contact_ms: BTreeMap::new(),
             without_leaderships: BTreeSet::new(),
         }
     }
@@ -31,20 +31,20 @@ impl Sessions {
     /// Discards all sessions after another controller has been active.
     pub(super) fn clear(&mut self) {
         self.last_contact_ms.clear();
-        self.first_contact_ms.clear();
+        self.observed_contact_ms.clear();
         self.without_leaderships.clear();
     }
 
     pub(super) fn touch(&mut self, broker: i32, now_ms: u64) {
         let last = self.last_contact_ms.entry(broker).or_default();
         *last = now_ms.max(*last);
-        self.first_contact_ms.insert(broker, *last);
+        self.observed_contact_ms.insert(broker, *last);
         self.without_leaderships.remove(&broker);
     }
 
     pub(super) fn forget(&mut self, broker: i32) {
         self.last_contact_ms.remove(&broker);
-        self.first_contact_ms.remove(&broker);
+        self.observed_contact_ms.remove(&broker);
     }
 
     /// Returns whether the session is unexpired. A broker not yet seen counts as alive.
@@ -55,10 +55,10 @@ impl Sessions {
 
     /// Returns whether the broker was seen within one session of the latest contact with any
     /// broker.
-    pub(super) fn has_had_contact(&self, broker: i32) -> bool {
-        let latest = self.first_contact_ms.values().max().copied().unwrap_or_default();
-        let heard = self.first_contact_ms.get(&broker);
-        heard.is_some_and(|heard| latest.saturating_sub(*heard) < self.timeout_ms)
+    pub(super) fn has_recent_contact(&self, broker: i32) -> bool {
+        let latest = self.observed_contact_ms.values().max().copied().unwrap_or_default();
+        let contact_ms = self.observed_contact_ms.get(&broker);
+        contact_ms.is_some_and(|contact_ms| latest.saturating_sub(*contact_ms) < self.timeout_ms)
     }
 
     /// Returns unfenced brokers with expired sessions, and starts sessions for unseen ones. If
@@ -69,11 +69,12 @@ impl Sessions {
         let expired = self.silent(image, now_ms, false);
         let silent_ms = |id: i32| now_ms.saturating_sub(self.last_contact_ms[&id]);
         let half_ms = self.timeout_ms / 2;
-        let others = image.brokers().filter(|of| !of.fenced && !expired.contains(&of.id));
-        let mut silences = others.map(|of| silent_ms(of.id));
-        let waits = silences.any(|silent| silent > half_ms)
+        let others =
+            image.brokers().filter(|broker| !broker.fenced && !expired.contains(&broker.id));
+        let mut silences = others.map(|broker| silent_ms(broker.id));
+        let should_wait = silences.any(|silent| silent > half_ms)
             && !expired.iter().any(|id| silent_ms(*id) >= self.timeout_ms + half_ms);
-        if waits { Vec::new() } else { expired }
+        if should_wait { Vec::new() } else { expired }
     }
 
     /// Returns fenced brokers with expired sessions that may have movable leaderships.

@@ -7,7 +7,7 @@ use crate::image::{MetadataImage, PartitionImage};
 use crate::record::MetadataRecord;
 
 /// Maximum partitions listed in the error. The rest are only counted.
-const MAX_NAMED: usize = 5;
+const MAX_LISTED_PARTITIONS: usize = 5;
 
 /// Removes a broker permanently (UnregisterBroker).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,7 +59,7 @@ impl Command for UnregisterBroker {
             return Decision::rejection(Err(error));
         }
         let mut draft = Draft::of(controller);
-        fencing::unregistered(controller, &mut draft, broker_id);
+        fencing::handle_unregistered(controller, &mut draft, broker_id);
         draft.add(vec![MetadataRecord::UnregisterBroker { broker_id }]);
         draft.add(controller.image.endpoints().removal(broker_id).into_iter().collect());
         controller.sessions.forget(broker_id);
@@ -75,7 +75,7 @@ fn sole_replicas_on(image: &MetadataImage, broker: i32) -> (usize, Vec<String>) 
             topic.iter().filter(|(_, partition)| is_sole_replica_on(partition, broker))
         {
             count += 1;
-            if named.len() < MAX_NAMED {
+            if named.len() < MAX_LISTED_PARTITIONS {
                 named.push(format!("{}-{index}", topic.name));
             }
         }

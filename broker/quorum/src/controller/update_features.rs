@@ -23,10 +23,14 @@ pub struct UpdateFeatures {
 
 impl UpdateFeatures {
     /// Returns whether this update disables transactions.
-    pub fn turns_transactions_off(&self, now: &MetadataImage) -> bool {
-        let ends = |of: &FeatureUpdate| of.name == TRANSACTIONS && of.level == 0;
-        let is_requested = self.updates.iter().any(|update| ends(update) && update.allow_downgrade);
-        is_requested && now.feature_level(TRANSACTIONS) > 0
+    pub fn turns_transactions_off(&self, image: &MetadataImage) -> bool {
+        let disables_transactions =
+            |update: &FeatureUpdate| update.name == TRANSACTIONS && update.level == 0;
+        let is_requested = self
+            .updates
+            .iter()
+            .any(|update| disables_transactions(update) && update.allow_downgrade);
+        is_requested && image.feature_level(TRANSACTIONS) > 0
     }
 }
 
@@ -119,8 +123,8 @@ impl Command for UpdateFeaturesUnsafely {
 fn update(command: &UpdateFeatures, controller: &Controller) -> Decision<Result<(), FeatureError>> {
     let mut draft = Draft::of(controller);
     for (i, update) in command.updates.iter().enumerate() {
-        let twice = command.updates[..i].iter().any(|before| before.name == update.name);
-        let checked = if twice {
+        let is_duplicate = command.updates[..i].iter().any(|before| before.name == update.name);
+        let checked = if is_duplicate {
             Err(FeatureError::Twice(update.name.clone()))
         } else {
             check(&draft.image, update).and_then(|()| check_brokers(controller, update))
@@ -140,16 +144,16 @@ fn check(image: &MetadataImage, update: &FeatureUpdate) -> Result<(), FeatureErr
         return Err(FeatureError::Unknown(name));
     };
     let (min, max, level) = (feature.min, feature.max, update.level);
-    let removes = level == 0 && feature.may_be_off;
-    if !removes && !(min..=max).contains(&level) {
+    let is_disabling = level == 0 && feature.may_be_off;
+    if !is_disabling && !(min..=max).contains(&level) {
         return Err(FeatureError::Level { name, level, min, max });
     }
-    let now = image.feature_level(&name);
-    if level < now && !update.allow_downgrade {
-        return Err(FeatureError::Downgrade { name, now, level });
+    let current = image.feature_level(&name);
+    if level < current && !update.allow_downgrade {
+        return Err(FeatureError::Downgrade { name, now: current, level });
     }
-    if level > now && update.allow_downgrade {
-        return Err(FeatureError::NotLower { name, now, level });
+    if level > current && update.allow_downgrade {
+        return Err(FeatureError::NotLower { name, now: current, level });
     }
     Ok(())
 }
@@ -160,12 +164,12 @@ fn check_brokers(controller: &Controller, update: &FeatureUpdate) -> Result<(), 
     if level <= image.feature_level(name) {
         return Ok(());
     }
-    let lacks = |of: &BrokerImage| {
-        let is_there = !of.fenced || controller.is_starting(of.id);
-        let supports = of.features.get(name).is_some_and(|max| *max >= level);
-        is_there && !of.features.is_empty() && !supports
+    let lacks_support = |broker: &BrokerImage| {
+        let is_live = !broker.fenced || controller.is_starting(broker.id);
+        let is_supported = broker.features.get(name).is_some_and(|max| *max >= level);
+        is_live && !broker.features.is_empty() && !is_supported
     };
-    image.brokers().find(|of| lacks(of)).map_or(Ok(()), |of| {
-        Err(FeatureError::Unsupported { broker_id: of.id, name: name.clone(), level })
+    image.brokers().find(|broker| lacks_support(broker)).map_or(Ok(()), |broker| {
+        Err(FeatureError::Unsupported { broker_id: broker.id, name: name.clone(), level })
     })
 }

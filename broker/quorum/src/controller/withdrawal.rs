@@ -27,6 +27,9 @@ pub(super) fn decide(
     let partition = topic.partition(change.partition)?;
     let rules = TopicRules::of(controller, image, topic);
     let edit = PartitionEdit::new(image, rules, topic.id, change.partition, partition);
-    let starts = |id: i32| id != broker && controller.is_starting(id);
-    edit.waiting_for(starts).lost_disk(broker).build().map(MetadataRecord::PartitionChange)
+    let is_starting = |id: i32| id != broker && controller.is_starting(id);
+    edit.wait_for_starting(is_starting)
+        .lost_disk(broker)
+        .build()
+        .map(MetadataRecord::PartitionChange)
 }

@@ -84,8 +84,11 @@ impl CredentialsImage {
         planted!(SnapshotOmitsCredentials, return);
         records.extend(self.has_initial_users.then(Self::initial_users_record));
         for (user, credentials) in &self.users {
-            records
-                .extend(credentials.iter().map(|(hash, of)| Self::record(user, *hash, Some(of))));
+            records.extend(
+                credentials
+                    .iter()
+                    .map(|(hash, credential)| Self::record(user, *hash, Some(credential))),
+            );
         }
     }
 }

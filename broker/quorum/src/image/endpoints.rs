@@ -71,8 +71,9 @@ impl EndpointsImage {
         if endpoints.len() <= 1 {
             return self.removal(broker_id);
         }
-        let known = self.brokers.get(&broker_id);
-        let is_same = known.is_some_and(|(epoch, of)| *epoch == broker_epoch && of == endpoints);
+        let current = self.brokers.get(&broker_id);
+        let is_same = current
+            .is_some_and(|(epoch, registered)| *epoch == broker_epoch && registered == endpoints);
         (!is_same).then(|| record(broker_id, broker_epoch, endpoints))
     }
 
@@ -102,7 +103,8 @@ impl EndpointsImage {
 
 fn record(broker_id: i32, broker_epoch: i64, endpoints: &[Endpoint]) -> MetadataRecord {
     let endpoints = endpoints.iter();
-    let endpoints = endpoints.map(|of| (of.listener.to_string(), of.host.to_string(), of.port));
+    let endpoints = endpoints
+        .map(|endpoint| (endpoint.listener.to_string(), endpoint.host.to_string(), endpoint.port));
     let row = Row { broker_epoch, endpoints: endpoints.collect() };
     Table::Endpoints.set(broker_id.to_string(), &row)
 }

@@ -86,7 +86,8 @@ impl MetadataImage {
     pub(crate) fn with_rows_of(&self, older: &Self) -> Self {
         let mut records = Vec::new();
         self.tables.to_records(&mut records);
-        let tables = older.with(&records).map_or_else(|_| self.tables.clone(), |of| of.tables);
+        let tables =
+            older.with(&records).map_or_else(|_| self.tables.clone(), |image| image.tables);
         Self { tables, ..self.clone() }
     }
 }

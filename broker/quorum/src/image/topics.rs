@@ -60,8 +60,8 @@ impl PartitionImage {
 
     /// Returns the replicas after any ongoing reassignment completes.
     pub fn target_replicas(&self) -> Vec<i32> {
-        let stays = |id: &&i32| !self.removing_replicas.contains(id);
-        self.replicas.iter().filter(stays).copied().collect()
+        let is_retained = |id: &&i32| !self.removing_replicas.contains(id);
+        self.replicas.iter().filter(is_retained).copied().collect()
     }
 
     /// Returns `configured` (`min.insync.replicas`) capped at the replica count. Adding replicas
@@ -110,8 +110,8 @@ impl PartitionImage {
 
 /// Like [`PartitionImage::effective_min_isr`], for a state under construction.
 pub(crate) fn effective_min_isr(configured: usize, replicas: &[i32], adding: &[i32]) -> usize {
-    let there = replicas.iter().filter(|id| !adding.contains(id)).count();
-    configured.min(there).max(1)
+    let count = replicas.iter().filter(|id| !adding.contains(id)).count();
+    configured.min(count).max(1)
 }
 
 /// All topics, by name and by id.
@@ -171,8 +171,8 @@ impl TopicsImage {
         let mut changes = Vec::new();
         for change in self.by_name.differences(&before.by_name, Arc::ptr_eq) {
             match change {
-                (Some(was), Some(is)) if was.id != is.id => {
-                    changes.extend([(Some(was), None), (None, Some(is))]);
+                (Some(old), Some(new)) if old.id != new.id => {
+                    changes.extend([(Some(old), None), (None, Some(new))]);
                 }
                 change => changes.push(change),
             }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use storage::disk::{DiskFailure, OpenMode};
 
-use super::frames::{Mark, Recent};
+use super::frames::{Mark, RecentFrames};
 use super::{
     COMPACT_RATIO, LogError, MetadataLog, SnapshotId, create_log, log_name, read_range, snapshot,
 };
@@ -46,14 +46,15 @@ impl MetadataLog {
         {
             return Ok(false);
         }
-        let behind = self.marks.partition_point(|mark| mark.first_offset < offset);
-        let Some(last) = behind.checked_sub(1).and_then(|index| self.marks.get(index)) else {
+        let covered_frames = self.marks.partition_point(|mark| mark.first_offset < offset);
+        let Some(last) = covered_frames.checked_sub(1).and_then(|index| self.marks.get(index))
+        else {
             return Ok(false);
         };
         let id = SnapshotId { offset, epoch: last.epoch };
-        let snapshot_at = self.marks.get(behind).map_or(self.end, |mark| mark.at);
+        let snapshot_at = self.marks.get(covered_frames).map_or(self.end, |mark| mark.at);
         let kept_from = snapshot_at.saturating_sub(keep_bytes);
-        let first_kept = self.marks.partition_point(|mark| mark.at < kept_from).min(behind);
+        let first_kept = self.marks.partition_point(|mark| mark.at < kept_from).min(covered_frames);
         let bytes = snapshot::encode(image, id.epoch, voters)?;
         if !self.write_if_space(&snapshot::name(offset), &bytes)? {
             return Ok(false);
@@ -101,7 +102,7 @@ impl MetadataLog {
                 self.no_space_until = 0;
                 Ok(true)
             }
-            Err(error) if error.is_transient() && !self.replaces_present(name) => {
+            Err(error) if error.is_transient() && !self.is_log_replaced(name) => {
                 tracing::warn!("the metadata log is not compacted yet: {error}");
                 self.no_space_until = self.end + self.end / RETRY_GROWTH_DIVISOR;
                 self.disk.remove(&self.dir.join(format!("{name}.tmp")))?;
@@ -117,7 +118,7 @@ impl MetadataLog {
     /// Returns whether a new log file is already in place, so that the next start would read it.
     /// This happens if only the directory sync failed. A new snapshot is harmless, since the
     /// current log continues it.
-    fn replaces_present(&self, name: &str) -> bool {
+    fn is_log_replaced(&self, name: &str) -> bool {
         name.ends_with(".log") && self.disk.exists(&self.dir.join(name)).unwrap_or(true)
     }
 
@@ -135,8 +136,8 @@ impl MetadataLog {
         let path = self.dir.join(snapshot::name(target.offset));
         let read = snapshot::decode(&path, bytes)?;
         if (read.image.offset(), read.epoch) != (target.offset, target.epoch) {
-            let why = "the snapshot is not the one that was asked for".to_owned();
-            return Err(LogError::Corrupt { path, at: 0, why });
+            let reason = "the snapshot is not the one that was asked for".to_owned();
+            return Err(LogError::Corrupt { path, at: 0, why: reason });
         }
         self.poisoned = true;
         self.disk.write_file_atomically(&path, bytes)?;
@@ -147,7 +148,7 @@ impl MetadataLog {
         self.end = 0;
         self.buffer.clear();
         self.marks.clear();
-        self.recent = Recent::default();
+        self.recent = RecentFrames::default();
         self.durable_offset = target.offset;
         self.next_offset = target.offset;
         self.snapshot_bytes = bytes.len() as u64;

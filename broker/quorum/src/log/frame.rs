@@ -6,14 +6,14 @@
 //! 8   4  CRC-32C of everything that follows, big endian
 //! 12  8  offset of the first record, big endian
 //! 20  4  epoch of the leader that wrote it, big endian
-//! 24  …  payload: a JSON array of records, and in a log file one white space: see [`Place`]
+//! 24  …  payload: a JSON array of records, and in a log file one white space: see [`WritePosition`]
 //! ```
 //!
 //! # Torn writes
 //! One write can contain several frames. After a power failure any subset of its unsynced sectors
 //! may survive, so intact frames can follow a broken one. Such a tail is truncated. Corruption of
 //! *synced* data looks similar but must never be truncated, because other nodes rely on it.
-//! [`Place`] distinguishes the two. A write starts only after the previous sync, so its first frame
+//! [`WritePosition`] distinguishes the two. A write starts only after the previous sync, so its first frame
 //! proves that everything earlier was durable. Unwritten sectors read as zeros, because the file
 //! ends at its last write and is truncated durably before a rewrite. A tail is therefore torn if
 //! all frames after the break continue the same write and the break contains a zeroed sector.
@@ -37,14 +37,14 @@ const SECTOR_BYTES: usize = 512;
 /// A frame's position in its write. Encoded as whitespace after the JSON, which older versions
 /// ignore and do not write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum WritePosition {
     /// First: everything before it had been synced.
     Begins,
     /// After another frame of the same write.
     Continues,
 }
 
-impl Place {
+impl WritePosition {
     fn byte(self) -> u8 {
         match self {
             Self::Begins => b' ',
@@ -53,20 +53,20 @@ impl Place {
     }
 }
 
-/// Strips the [`Place`] marker from a payload.
+/// Strips the [`WritePosition`] marker from a payload.
 pub(super) fn json(payload: &[u8]) -> &[u8] {
     payload.trim_ascii_end()
 }
 
 /// Returns the frame's position in its write, or `None` if an older version wrote it.
-pub(super) fn place(payload: &[u8]) -> Option<Place> {
+pub(super) fn place(payload: &[u8]) -> Option<WritePosition> {
     let last = *payload.last()?;
-    [Place::Begins, Place::Continues].into_iter().find(|place| place.byte() == last)
+    [WritePosition::Begins, WritePosition::Continues].into_iter().find(|place| place.byte() == last)
 }
 
 /// The result of decoding at a file position.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Found<'a> {
+pub(super) enum Decoded<'a> {
     /// An intact frame of `len` bytes in total.
     Frame {
         first_offset: u64,
@@ -91,7 +91,7 @@ pub(super) fn encode(
 /// Appends a frame of a log file to `out`.
 pub(super) fn encode_at(
     out: &mut Vec<u8>,
-    place: Place,
+    place: WritePosition,
     first_offset: u64,
     epoch: i32,
     payload: &[u8],
@@ -122,14 +122,14 @@ fn encode_parts(
 }
 
 /// Reads the frame at the beginning of `bytes`.
-pub(super) fn decode(bytes: &[u8]) -> Found<'_> {
+pub(super) fn decode(bytes: &[u8]) -> Decoded<'_> {
     if bytes.is_empty() {
-        return Found::End;
+        return Decoded::End;
     }
     match parts(bytes) {
-        Err(why) => Found::Broken(why),
+        Err(reason) => Decoded::Broken(reason),
         Ok((first_offset, epoch, payload, len)) => {
-            Found::Frame { first_offset, epoch, payload, len }
+            Decoded::Frame { first_offset, epoch, payload, len }
         }
     }
 }
@@ -157,8 +157,8 @@ fn parts(bytes: &[u8]) -> Result<(u64, i32, &[u8], usize), &'static str> {
     if epoch < 0 {
         return Err("a frame's epoch is negative");
     }
-    let whole = HEAD_BYTES + fields.len() + len;
-    Ok((u64::from_be_bytes(*offset), epoch, payload, whole))
+    let total_len = HEAD_BYTES + fields.len() + len;
+    Ok((u64::from_be_bytes(*offset), epoch, payload, total_len))
 }
 
 /// The classification of the bytes after the intact frames.
@@ -166,7 +166,7 @@ fn parts(bytes: &[u8]) -> Result<(u64, i32, &[u8], usize), &'static str> {
 pub(super) enum Tail {
     /// An interrupted write.
     Torn,
-    /// Either torn or corrupt: an older version wrote it without a [`Place`].
+    /// Either torn or corrupt: an older version wrote it without a [`WritePosition`].
     Ambiguous,
     /// Corruption of synced data.
     Damaged,
@@ -179,10 +179,10 @@ pub(super) fn tail(rest: &[u8]) -> Tail {
     while let Some(found) = rest.get(at..).and_then(next_magic) {
         at += found;
         match decode(&rest[at..]) {
-            Found::Frame { payload, len, .. } => {
+            Decoded::Frame { payload, len, .. } => {
                 match place(payload) {
-                    Some(Place::Begins) => return Tail::Damaged,
-                    Some(Place::Continues) => {}
+                    Some(WritePosition::Begins) => return Tail::Damaged,
+                    Some(WritePosition::Continues) => {}
                     None => tail = Tail::Ambiguous,
                 }
                 damaged.get_or_insert(&rest[..at]);
@@ -225,21 +225,21 @@ mod tests {
         encode(&mut bytes, 7, 3, b"[]").unwrap();
         assert_eq!(
             decode(&bytes),
-            Found::Frame { first_offset: 7, epoch: 3, payload: b"[]", len: 26 }
+            Decoded::Frame { first_offset: 7, epoch: 3, payload: b"[]", len: 26 }
         );
         for bit in 0..bytes.len() * 8 {
             let mut damaged = bytes.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
-            assert!(matches!(decode(&damaged), Found::Broken(_)), "bit {bit}");
+            assert!(matches!(decode(&damaged), Decoded::Broken(_)), "bit {bit}");
         }
         for len in 1..bytes.len() {
-            assert!(matches!(decode(&bytes[..len]), Found::Broken(_)), "{len} bytes");
+            assert!(matches!(decode(&bytes[..len]), Decoded::Broken(_)), "{len} bytes");
         }
-        assert_eq!(decode(&[]), Found::End);
+        assert_eq!(decode(&[]), Decoded::End);
     }
 
     /// A broken frame, then a whole one.
-    fn broken_then_intact(place: Option<Place>, broken: &[u8]) -> Vec<u8> {
+    fn broken_then_intact(place: Option<WritePosition>, broken: &[u8]) -> Vec<u8> {
         let mut bytes = broken.to_vec();
         match place {
             Some(place) => encode_at(&mut bytes, place, 1, 0, b"[]").unwrap(),
@@ -257,18 +257,18 @@ mod tests {
         for (broken, missing) in [(&[0; 40][..], true), (&late_zeros, true), (written, false)] {
             let or_damaged = |of: Tail| if missing { of } else { Tail::Damaged };
             let of = |place| tail(&broken_then_intact(place, broken));
-            assert_eq!(of(Some(Place::Continues)), or_damaged(Tail::Torn));
-            assert_eq!(of(Some(Place::Begins)), Tail::Damaged, "it had been synced");
+            assert_eq!(of(Some(WritePosition::Continues)), or_damaged(Tail::Torn));
+            assert_eq!(of(Some(WritePosition::Begins)), Tail::Damaged, "it had been synced");
             assert_eq!(of(None), or_damaged(Tail::Ambiguous), "an older version does not say");
         }
     }
 
     #[test]
     fn older_versions_ignore_write_position_marker() {
-        for place in [Place::Begins, Place::Continues] {
+        for place in [WritePosition::Begins, WritePosition::Continues] {
             let mut bytes = Vec::new();
             encode_at(&mut bytes, place, 7, 3, b"[1]").unwrap();
-            let Found::Frame { payload, .. } = decode(&bytes) else { panic!("{bytes:?}") };
+            let Decoded::Frame { payload, .. } = decode(&bytes) else { panic!("{bytes:?}") };
             assert_eq!(serde_json::from_slice::<Vec<u8>>(payload).unwrap(), [1]);
             assert_eq!(json(payload), b"[1]");
         }
@@ -282,7 +282,7 @@ mod tests {
         bytes.extend(2_u32.to_be_bytes());
         bytes.extend(checksum(&[&fields]).to_be_bytes());
         bytes.extend(&fields);
-        let found = Found::Frame { first_offset: 7, epoch: 0, payload: b"[]", len: 22 };
+        let found = Decoded::Frame { first_offset: 7, epoch: 0, payload: b"[]", len: 22 };
         assert_eq!(decode(&bytes), found);
     }
 }

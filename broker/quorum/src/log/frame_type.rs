@@ -41,8 +41,8 @@ impl Frame {
         let payload = payload.slice(..frame::json(&payload).len());
         let records: Vec<MetadataRecord> =
             serde_json::from_slice(&payload).map_err(|e| e.to_string())?;
-        let fits = first_offset.checked_add(records.len() as u64).is_some();
-        if records.is_empty() || !fits {
+        let is_in_range = first_offset.checked_add(records.len() as u64).is_some();
+        if records.is_empty() || !is_in_range {
             return Err("a frame without records, or with an offset out of range".to_owned());
         }
         Ok(Self { first_offset, epoch, payload, records: records.into() })

@@ -19,12 +19,12 @@ pub struct Mark {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Recent {
+pub(super) struct RecentFrames {
     frames: VecDeque<Frame>,
     bytes: usize,
 }
 
-impl Recent {
+impl RecentFrames {
     /// Adds a frame. Frames at or after `durable_offset` are never evicted.
     pub(super) fn push(&mut self, frame: Frame, durable_offset: u64) {
         self.bytes += frame.payload().len();

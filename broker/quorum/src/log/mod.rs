@@ -32,8 +32,8 @@ pub use frame_type::Frame;
 pub use frames::Mark;
 pub use recovery::{Opened, Recovery};
 
-use frame::Place;
-use frames::Recent;
+use frame::WritePosition;
+use frames::RecentFrames;
 
 use crate::identity::REJOIN;
 use crate::image::{ApplyError, MetadataImage};
@@ -67,7 +67,7 @@ pub struct MetadataLog {
     buffer: Vec<u8>,
     /// All frames, including buffered ones.
     marks: VecDeque<Mark>,
-    recent: Recent,
+    recent: RecentFrames,
     /// Offset before which everything is on disk.
     durable_offset: u64,
     next_offset: u64,
@@ -263,8 +263,8 @@ impl MetadataLog {
         }
         let at = self.end + self.buffer.len() as u64;
         let (offset, epoch, payload) = (frame.first_offset(), frame.epoch(), frame.payload());
-        let begins = self.buffer.is_empty();
-        let place = if begins { Place::Begins } else { Place::Continues };
+        let is_first = self.buffer.is_empty();
+        let place = if is_first { WritePosition::Begins } else { WritePosition::Continues };
         frame::encode_at(&mut self.buffer, place, offset, epoch, payload)?;
         let mark = Mark { first_offset: frame.first_offset(), epoch: frame.epoch(), at };
         self.marks.push_back(mark);
@@ -288,8 +288,8 @@ impl MetadataLog {
         if let Err(e) = self.file.write_at(&mut [IoSlice::new(&self.buffer)], self.end) {
             // Durably remove the partial write, so that sectors missing from a later torn write
             // read as zeros.
-            let cut = self.file.truncate(self.end).and_then(|()| self.file.sync());
-            self.poisoned = e.failure != DiskFailure::Full || cut.is_err();
+            let truncated = self.file.truncate(self.end).and_then(|()| self.file.sync());
+            self.poisoned = e.failure != DiskFailure::Full || truncated.is_err();
             self.drop_buffer();
             return Err(e.into());
         }
@@ -306,11 +306,11 @@ impl MetadataLog {
 
     fn drop_buffer(&mut self) {
         self.buffer.clear();
-        self.forget_from(self.durable_offset);
+        self.drop_state_from(self.durable_offset);
     }
 
     /// Drops the in-memory state of frames at or after `offset`.
-    fn forget_from(&mut self, offset: u64) {
+    fn drop_state_from(&mut self, offset: u64) {
         while self.marks.pop_back_if(|mark| mark.first_offset >= offset).is_some() {}
         self.recent.truncate(offset);
         self.next_offset = offset;
@@ -331,12 +331,12 @@ impl MetadataLog {
             return Err(LogError::Truncate { offset, snapshot: self.snapshot.offset });
         };
         let at = mark.at;
-        let cut = self.file.truncate(at).and_then(|()| self.file.sync());
-        self.poisoned = cut.is_err();
-        cut?;
+        let truncated = self.file.truncate(at).and_then(|()| self.file.sync());
+        self.poisoned = truncated.is_err();
+        truncated?;
         self.end = at;
         self.durable_offset = offset;
-        self.forget_from(offset);
+        self.drop_state_from(offset);
         Ok(())
     }
 
@@ -348,12 +348,12 @@ impl MetadataLog {
     pub fn frames(&self, offset: u64, max_bytes: usize) -> Result<Vec<Frame>, LogError> {
         if let Some(recent) = self.recent.from(offset) {
             let mut bytes = 0;
-            let fits = |frame: &&Frame| {
+            let is_within_limit = |frame: &&Frame| {
                 let first = bytes == 0;
                 bytes += frame.payload().len();
                 first || bytes <= max_bytes
             };
-            return Ok(recent.take_while(fits).cloned().collect());
+            return Ok(recent.take_while(is_within_limit).cloned().collect());
         }
         let index = self.marks.binary_search_by_key(&offset, |mark| mark.first_offset);
         let Some((index, first)) = index.ok().and_then(|i| Some((i, self.marks.get(i)?))) else {
@@ -368,18 +368,19 @@ impl MetadataLog {
 
     fn read_frames(&self, from: u64, to: u64) -> Result<Vec<Frame>, LogError> {
         let bytes = read_range(&*self.file, from, (to - from) as usize)?;
-        let corrupt = |why: String| LogError::Corrupt { path: self.path(), at: from, why };
+        let corrupt =
+            |reason: String| LogError::Corrupt { path: self.path(), at: from, why: reason };
         let mut frames = Vec::new();
         let mut at = 0;
         while at < bytes.len() {
             match frame::decode(bytes.get(at..).unwrap_or_default()) {
-                frame::Found::Frame { first_offset, epoch, payload, len } => {
+                frame::Decoded::Frame { first_offset, epoch, payload, len } => {
                     let payload = Bytes::copy_from_slice(payload);
                     frames.push(Frame::parse(first_offset, epoch, payload).map_err(corrupt)?);
                     at += len;
                 }
-                frame::Found::Broken(why) => return Err(corrupt(why.to_owned())),
-                frame::Found::End => break,
+                frame::Decoded::Broken(reason) => return Err(corrupt(reason.to_owned())),
+                frame::Decoded::End => break,
             }
         }
         Ok(frames)

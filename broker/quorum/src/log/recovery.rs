@@ -8,8 +8,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use storage::disk::{Disk, DiskFile, OpenMode};
 
-use super::frame::{Place, Tail};
-use super::frames::{Mark, Recent};
+use super::frame::{Tail, WritePosition};
+use super::frames::{Mark, RecentFrames};
 use super::{Frame, LogError, MetadataLog, SnapshotId, create_log, frame, log_name, snapshot};
 use crate::image::MetadataImage;
 use crate::raft::VoterSet;
@@ -80,7 +80,7 @@ pub(super) fn open(
         Some(content) => content,
         None => Content::empty(create_log(&*disk, dir, base_offset)?, base_offset),
     };
-    let mut recent = Recent::default();
+    let mut recent = RecentFrames::default();
     for frame in &content.tail {
         recent.push(frame.clone(), u64::MAX);
     }
@@ -105,8 +105,8 @@ pub(super) fn open(
     Ok(Opened { log, image, voters, tail: content.tail, recovery })
 }
 
-pub(super) fn offset_of(name: &str, end: &str) -> Option<u64> {
-    name.strip_suffix(end)?.parse().ok()
+pub(super) fn offset_of(name: &str, suffix: &str) -> Option<u64> {
+    name.strip_suffix(suffix)?.parse().ok()
 }
 
 /// Removes superseded and temporary files.
@@ -118,10 +118,10 @@ fn remove_leftovers(
     snapshot_offset: u64,
 ) -> Result<(), LogError> {
     for name in names {
-        let old_log = offset_of(name, ".log").is_some_and(|offset| offset != base_offset);
-        let old_snapshot =
+        let is_old_log = offset_of(name, ".log").is_some_and(|offset| offset != base_offset);
+        let is_old_snapshot =
             offset_of(name, ".snapshot").is_some_and(|offset| offset < snapshot_offset);
-        if name.ends_with(".tmp") || old_log || old_snapshot {
+        if name.ends_with(".tmp") || is_old_log || is_old_snapshot {
             disk.remove(&dir.join(name))?;
         }
     }
@@ -145,16 +145,16 @@ impl Content {
     /// Keeps the log only if a frame ends at the snapshot's offset and epoch. Otherwise it is left
     /// over from a crash while installing a leader's snapshot.
     fn matching_snapshot(mut self, snapshot: SnapshotId) -> Option<Self> {
-        let reaches = self.next_offset >= snapshot.offset;
-        let ends_there = self.tail.iter().find(|frame| frame.end_offset() >= snapshot.offset);
-        let same = match ends_there {
+        let reaches_snapshot = self.next_offset >= snapshot.offset;
+        let boundary_frame = self.tail.iter().find(|frame| frame.end_offset() >= snapshot.offset);
+        let matches_snapshot = match boundary_frame {
             Some(frame) if frame.first_offset() < snapshot.offset => {
                 frame.end_offset() == snapshot.offset && frame.epoch() == snapshot.epoch
             }
             _ => true,
         };
         self.tail.retain(|frame| frame.first_offset() >= snapshot.offset);
-        (reaches && same).then_some(self)
+        (reaches_snapshot && matches_snapshot).then_some(self)
     }
 }
 
@@ -174,8 +174,8 @@ fn read_log(
     loop {
         let rest = bytes.get(at..).unwrap_or_default();
         match frame::decode(rest) {
-            frame::Found::End => break,
-            frame::Found::Broken(why) => match frame::tail(rest) {
+            frame::Decoded::End => break,
+            frame::Decoded::Broken(why) => match frame::tail(rest) {
                 Tail::Torn => {
                     // The append that a crash interrupted; it was never acknowledged.
                     recovery.truncated_bytes = rest.len() as u64;
@@ -183,18 +183,19 @@ fn read_log(
                     break;
                 }
                 Tail::Ambiguous => {
-                    return Err(corrupt(at, format!("{why}; {}", unfinished(&path, at))));
+                    return Err(corrupt(at, format!("{why}; {}", torn_write_advice(&path, at))));
                 }
                 Tail::Damaged => return Err(corrupt(at, why.to_owned())),
             },
-            frame::Found::Frame { first_offset, epoch: of, payload, len } => {
-                if first_offset != content.next_offset || of < epoch {
+            frame::Decoded::Frame { first_offset, epoch: frame_epoch, payload, len } => {
+                if first_offset != content.next_offset || frame_epoch < epoch {
                     let expected = content.next_offset;
-                    let why =
-                        format!("found record {first_offset} of epoch {of}, expected {expected}");
+                    let why = format!(
+                        "found record {first_offset} of epoch {frame_epoch}, expected {expected}"
+                    );
                     return Err(corrupt(at, why));
                 }
-                epoch = of;
+                epoch = frame_epoch;
                 let read = Frame::parse(first_offset, epoch, Bytes::copy_from_slice(payload))
                     .map_err(|why| corrupt(at, why))?;
                 content.marks.push_back(Mark { first_offset, epoch, at: at as u64 });
@@ -202,7 +203,7 @@ fn read_log(
                 content.tail.push(read);
                 // Earlier versions did not mark write boundaries, so all their trailing frames may
                 // be one write.
-                if frame::place(payload) == Some(Place::Begins) {
+                if frame::place(payload) == Some(WritePosition::Begins) {
                     last_write = at;
                 }
                 at += len;
@@ -215,7 +216,7 @@ fn read_log(
 }
 
 /// Returns advice for an administrator, who may know whether the write was interrupted.
-fn unfinished(path: &Path, at: usize) -> String {
+fn torn_write_advice(path: &Path, at: usize) -> String {
     format!(
         "if the power failed while an earlier version was running, this is only an incomplete \
          write and can be truncated: `truncate -s {at} {}`",

@@ -64,12 +64,12 @@ pub(super) fn decode(path: &Path, bytes: &[u8]) -> Result<Snapshot, LogError> {
     let corrupt =
         |at: usize, why: String| LogError::Corrupt { path: path.to_owned(), at: at as u64, why };
     let next = |at: &mut usize| match frame::decode(bytes.get(*at..).unwrap_or_default()) {
-        frame::Found::Frame { payload, len, .. } => {
+        frame::Decoded::Frame { payload, len, .. } => {
             *at += len;
             Ok(payload)
         }
-        frame::Found::End => Err(corrupt(*at, "the snapshot is incomplete".to_owned())),
-        frame::Found::Broken(why) => Err(corrupt(*at, why.to_owned())),
+        frame::Decoded::End => Err(corrupt(*at, "the snapshot is incomplete".to_owned())),
+        frame::Decoded::Broken(why) => Err(corrupt(*at, why.to_owned())),
     };
     let payload = next(&mut at)?;
     let head: Head = serde_json::from_slice(payload).map_err(|e| corrupt(0, e.to_string()))?;

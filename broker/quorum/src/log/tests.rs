@@ -232,7 +232,7 @@ fn frames_are_read_from_memory_and_from_disk() {
         assert_eq!(log.frames(0, 500).unwrap(), all[..1]);
         assert!(log.frames(4, 1).unwrap().is_empty(), "no frame begins there");
         assert!(log.frames(9, 1).unwrap().is_empty());
-        log.recent = Recent::default();
+        log.recent = RecentFrames::default();
     }
     let opened = replica(&dir, u64::MAX);
     assert_eq!((opened.tail, opened.image.offset()), (all, 0));

@@ -19,9 +19,9 @@ pub(crate) enum WireError {
     Records(String),
 }
 
-pub(crate) fn put(out: &mut Vec<u8>, of: &Frame) {
+pub(crate) fn put(out: &mut Vec<u8>, frame: &Frame) {
     // A frame's payload is bounded when it is made, so this cannot fail.
-    let put = frame::encode(out, of.first_offset(), of.epoch(), of.payload());
+    let put = frame::encode(out, frame.first_offset(), frame.epoch(), frame.payload());
     debug_assert!(put.is_ok());
 }
 
@@ -33,9 +33,9 @@ pub(crate) fn get_all(mut bytes: &[u8]) -> Result<Vec<Frame>, WireError> {
     let mut frames = Vec::new();
     loop {
         match frame::decode(bytes) {
-            frame::Found::End => return Ok(frames),
-            frame::Found::Broken(why) => return Err(WireError::Corrupt(why)),
-            frame::Found::Frame { first_offset, epoch, payload, len } => {
+            frame::Decoded::End => return Ok(frames),
+            frame::Decoded::Broken(reason) => return Err(WireError::Corrupt(reason)),
+            frame::Decoded::Frame { first_offset, epoch, payload, len } => {
                 if payload.len() > MAX_FRAME_BYTES || frames.len() >= MAX_FRAMES {
                     return Err(WireError::TooLarge);
                 }

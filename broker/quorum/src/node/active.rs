@@ -20,7 +20,7 @@ pub(super) struct Active {
     /// Set once the leader's first frame is committed.
     pub(super) controller: Option<Controller>,
     /// Proposals received before the first commit.
-    early: Vec<Proposal>,
+    queued: Vec<Proposal>,
     /// Waiters and the offsets they need committed, in ascending order.
     waiting: VecDeque<(u64, Waiter)>,
     changes: Vec<(u64, ChangeDone)>,
@@ -28,16 +28,16 @@ pub(super) struct Active {
 
 impl Active {
     /// Queues a proposal until the leader is active, or returns it if the queue is full.
-    pub(super) fn keep(&mut self, proposal: Proposal) -> Option<Proposal> {
-        if self.early.len() >= MAX_QUEUED {
+    pub(super) fn enqueue(&mut self, proposal: Proposal) -> Option<Proposal> {
+        if self.queued.len() >= MAX_QUEUED {
             return Some(proposal);
         }
-        self.early.push(proposal);
+        self.queued.push(proposal);
         None
     }
 
     pub(super) fn take_queued(&mut self) -> Vec<Proposal> {
-        std::mem::take(&mut self.early)
+        std::mem::take(&mut self.queued)
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -58,24 +58,29 @@ impl Active {
         &mut self,
         result: Result<u64, ChangeVotersError>,
     ) -> Option<Done> {
-        let index = self.changes.iter().position(|(at, _)| *at == NOT_APPENDED)?;
+        let index =
+            self.changes.iter().position(|(commit_offset, _)| *commit_offset == NOT_APPENDED)?;
         match result {
             Ok(offset) => {
                 self.changes[index].0 = offset;
                 None
             }
-            Err(error) => Some(self.changes.remove(index).1.later(Err(error))),
+            Err(error) => Some(self.changes.remove(index).1.defer(Err(error))),
         }
     }
 
     /// Completes the waiters at or below `offset`.
-    pub(super) fn done_up_to(&mut self, offset: u64) -> Vec<Done> {
+    pub(super) fn complete_up_to(&mut self, offset: u64) -> Vec<Done> {
         let mut done = Vec::new();
-        while let Some((_, waiter)) = self.waiting.pop_front_if(|(at, _)| *at <= offset) {
+        while let Some((_, waiter)) =
+            self.waiting.pop_front_if(|(commit_offset, _)| *commit_offset <= offset)
+        {
             done.push(waiter.done(Ok(())));
         }
-        for (_, change) in self.changes.extract_if(.., |(at, _)| *at <= offset) {
-            done.push(change.later(Ok(())));
+        for (_, change) in
+            self.changes.extract_if(.., |(commit_offset, _)| *commit_offset <= offset)
+        {
+            done.push(change.defer(Ok(())));
         }
         done
     }
@@ -88,14 +93,14 @@ impl Active {
     ) -> Vec<Done> {
         self.controller = None;
         let mut done = Vec::new();
-        for proposal in self.early.drain(..) {
+        for proposal in self.queued.drain(..) {
             done.push(proposal.reject(ProposeError::NotLeader { leader }));
         }
         for (_, waiter) in self.waiting.drain(..) {
             done.push(waiter.done(result.clone()));
         }
         for (_, change) in self.changes.drain(..) {
-            done.push(change.later(Err(ChangeVotersError::Lost)));
+            done.push(change.defer(Err(ChangeVotersError::Lost)));
         }
         done
     }

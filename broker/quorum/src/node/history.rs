@@ -20,7 +20,7 @@ const COMPARED_FRAMES: usize = 16;
 #[derive(Debug, Default)]
 pub(super) struct LeaderCheck {
     /// The verified leader's node id and epoch.
-    same: Option<(i32, i32)>,
+    verified: Option<(i32, i32)>,
     /// The id, destination and request of the fetch deferred by the check.
     deferred_fetch: Option<(u64, i32, Request)>,
 }
@@ -35,10 +35,10 @@ impl LeaderCheck {
         log: &MetadataLog,
     ) -> Request {
         let Call::Fetch { max_bytes, .. } = request.call else { return request };
-        if leader != Some(to) || self.same == Some((to, request.epoch)) {
+        if leader != Some(to) || self.verified == Some((to, request.epoch)) {
             return request;
         }
-        let Some((offset, last_epoch)) = beginning(log) else { return request };
+        let Some((offset, last_epoch)) = comparison_start(log) else { return request };
         // Ask for an immediate response.
         let call = Call::Fetch { offset, last_epoch, max_bytes, max_wait_ms: 0, high_watermark: 0 };
         let probe = Request { call, ..request.clone() };
@@ -47,7 +47,7 @@ impl LeaderCheck {
     }
 
     /// Resets the check, since an unreachable leader may return with another log in the same epoch.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn invalidate(&mut self) {
         *self = Self::default();
     }
 
@@ -56,7 +56,7 @@ impl LeaderCheck {
     ///
     /// # Errors
     /// If the leader has different records at the same offset and epoch.
-    pub(super) fn after(
+    pub(super) fn on_response(
         &mut self,
         from: i32,
         id: u64,
@@ -64,7 +64,7 @@ impl LeaderCheck {
         log: &MetadataLog,
     ) -> Result<Option<Request>, NodeError> {
         let Some((_, _, request)) =
-            self.deferred_fetch.take_if(|(of, to, _)| (*of, *to) == (id, from))
+            self.deferred_fetch.take_if(|(request_id, to, _)| (*request_id, *to) == (id, from))
         else {
             return Ok(None);
         };
@@ -75,25 +75,27 @@ impl LeaderCheck {
         if let Fetched::Frames(frames) = fetched {
             compare(frames, from, log)?;
         }
-        self.same = Some((from, request.epoch));
+        self.verified = Some((from, request.epoch));
         Ok(Some(request))
     }
 }
 
 /// Returns the comparison's start offset and the epoch of the preceding frame.
-fn beginning(log: &MetadataLog) -> Option<(u64, i32)> {
+fn comparison_start(log: &MetadataLog) -> Option<(u64, i32)> {
     let skipped = log.marks().len().saturating_sub(COMPARED_FRAMES);
     let offset = log.marks().nth(skipped)?.first_offset;
     Some((offset, log.epoch_before(offset)?))
 }
 
 /// Compares frames. Uncommitted tails may diverge, but only with different epochs.
-fn compare(theirs: &[Frame], leader: i32, log: &MetadataLog) -> Result<(), NodeError> {
-    for frame in theirs {
+fn compare(leader_frames: &[Frame], leader: i32, log: &MetadataLog) -> Result<(), NodeError> {
+    for frame in leader_frames {
         let offset = frame.first_offset();
-        let own = log.frames(offset, 1)?;
-        let Some(own) = own.first().filter(|own| own.epoch() == frame.epoch()) else { break };
-        if own.records() != frame.records() {
+        let local = log.frames(offset, 1)?;
+        let Some(local) = local.first().filter(|local| local.epoch() == frame.epoch()) else {
+            break;
+        };
+        if local.records() != frame.records() {
             return Err(NodeError::OtherHistory { leader, offset, epoch: frame.epoch() });
         }
     }

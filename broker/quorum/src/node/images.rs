@@ -27,9 +27,9 @@ impl Images {
 
     /// Returns broker addresses, including uncommitted ones.
     pub(super) fn addresses(&self) -> BTreeMap<i32, (String, u16)> {
-        let known = self.committed.brokers();
+        let brokers = self.committed.brokers();
         let mut addresses: BTreeMap<i32, (String, u16)> =
-            known.map(|broker| (broker.id, (broker.host.to_string(), broker.port))).collect();
+            brokers.map(|broker| (broker.id, (broker.host.to_string(), broker.port))).collect();
         for record in self.tail() {
             if let MetadataRecord::RegisterBroker(broker) = record {
                 addresses.insert(broker.broker_id, (broker.host.clone(), broker.port));

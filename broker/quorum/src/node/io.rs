@@ -119,7 +119,7 @@ impl ChangeDone {
     }
 
     /// Defers the callback to the end of the batch.
-    pub(super) fn later(self, result: Result<(), ChangeVotersError>) -> Done {
+    pub(super) fn defer(self, result: Result<(), ChangeVotersError>) -> Done {
         Waiter::new(move |_| self.call(result)).done(Ok(()))
     }
 

@@ -118,7 +118,7 @@ pub struct QuorumNode {
     outputs: Vec<Output>,
     /// Proposals committed or rejected in this batch.
     done: Vec<Done>,
-    published: bool,
+    needs_publish: bool,
 }
 
 impl QuorumNode {
@@ -187,7 +187,7 @@ impl QuorumNode {
             self.execute_effects(now_ms, entropy)?;
         }
         for input in inputs {
-            self.feed(now_ms, input, entropy)?;
+            self.handle_input(now_ms, input, entropy)?;
             self.execute_effects(now_ms, entropy)?;
         }
         // Check timeouts last, so that messages delayed by a slow disk count as timely. Ticking
@@ -197,10 +197,10 @@ impl QuorumNode {
         // Persisting may commit, and a commit may append more frames (a voter's directory id).
         while self.make_durable()? || !self.raft.is_durable() {
             self.raft.persisted(now_ms);
-            planted!(AckBeforeMajority, self.done.extend(self.active.done_up_to(u64::MAX)));
+            planted!(AckBeforeMajority, self.done.extend(self.active.complete_up_to(u64::MAX)));
             self.execute_effects(now_ms, entropy)?;
         }
-        if self.published {
+        if self.needs_publish {
             let (image, tail) = (self.images.committed(), self.images.tail());
             self.dir_version.committed(&*self.disk, image, tail)?;
         }
@@ -208,7 +208,7 @@ impl QuorumNode {
         Ok(self.take_outputs())
     }
 
-    fn feed(
+    fn handle_input(
         &mut self,
         now_ms: u64,
         input: Input,
@@ -221,21 +221,21 @@ impl QuorumNode {
                 self.raft.request(now_ms, from, id, &request);
             }
             Input::Response { from, id, response } => {
-                match self.leader_check.after(from, id, &response, &self.log)? {
+                match self.leader_check.on_response(from, id, &response, &self.log)? {
                     Some(request) => self.outputs.push(Output::Request { to: from, id, request }),
                     None => self.raft.response(now_ms, from, id, response),
                 }
             }
             Input::RequestFailed { to, id, why } => {
                 if self.raft.leader() == Some(to) {
-                    self.leader_check.forget();
+                    self.leader_check.invalidate();
                 }
                 self.raft.request_failed(now_ms, to, id, why);
             }
             Input::Propose(proposal) => self.propose(proposal, entropy),
             Input::ChangeVoters { change, done } => match self.raft.change_voters(now_ms, change) {
                 Ok(()) => self.active.wait_for_change(done),
-                Err(e) => self.done.push(done.later(Err(e))),
+                Err(e) => self.done.push(done.defer(Err(e))),
             },
             Input::Transfer { to } => self.raft.transfer(now_ms, to),
             Input::Resign => self.raft.resign(now_ms),
@@ -245,8 +245,9 @@ impl QuorumNode {
 
     /// Checks that a replica that bootstrapped the log does not lead a node with more metadata.
     fn check_history(&self, request: &Request) -> Result<(), NodeError> {
-        let ours = request.cluster_id == self.cluster_id && request.from.id != self.raft.me().id;
-        if ours
+        let is_from_peer =
+            request.cluster_id == self.cluster_id && request.from.id != self.raft.me().id;
+        if is_from_peer
             && self.has_complete_log()
             && self.raft.voters().has_sole_voter_history(self.raft.me())
             && history::is_contradicted(request, self.raft.epoch(), &self.log)
@@ -279,13 +280,13 @@ impl QuorumNode {
             return self.done.push(proposal.reject(ProposeError::Log(error)));
         }
         let leader = self.raft.leader();
-        let leads = leader == Some(self.raft.me().id);
+        let is_leader = leader == Some(self.raft.me().id);
         let Some(controller) = self.active.controller.as_mut().filter(|_| self.raft.is_active())
         else {
-            let rejected = if leads { self.active.keep(proposal) } else { Some(proposal) };
+            let rejected = if is_leader { self.active.enqueue(proposal) } else { Some(proposal) };
             // Do not redirect to this node while it is not yet active or is transferring
             // leadership.
-            let leader = leader.filter(|_| !leads);
+            let leader = leader.filter(|_| !is_leader);
             let error = ProposeError::NotLeader { leader };
             self.done.extend(rejected.map(|proposal| proposal.reject(error)));
             return;
@@ -319,12 +320,12 @@ impl QuorumNode {
                 continue;
             }
             // Only now has the controller seen every frame that is in the log.
-            let serves = self.active.controller.is_some() && self.raft.is_active();
-            let early = if serves { self.active.take_queued() } else { Vec::new() };
-            if early.is_empty() {
+            let is_serving = self.active.controller.is_some() && self.raft.is_active();
+            let queued = if is_serving { self.active.take_queued() } else { Vec::new() };
+            if queued.is_empty() {
                 return Ok(());
             }
-            for proposal in early {
+            for proposal in queued {
                 self.propose(proposal, entropy);
             }
         }
@@ -384,7 +385,7 @@ impl QuorumNode {
                 self.done.append(&mut self.active.end(&result, self.raft.leader()));
             }
             Effect::LeaderChanged { leader, epoch } => {
-                self.leader_check.forget();
+                self.leader_check.invalidate();
                 leader.map_or(Ok(()), |leader| self.check_leader(leader))?;
                 self.outputs.push(Output::LeaderChanged { leader, epoch });
             }
@@ -417,8 +418,8 @@ impl QuorumNode {
     fn commit(&mut self, offset: u64) -> Result<(), NodeError> {
         let newest = self.active.controller.as_ref().map(Controller::image);
         let committed = self.images.commit(offset, newest);
-        self.published |= committed.map_err(|(at, e)| self.log.cannot_apply(at, e))?;
-        self.done.append(&mut self.active.done_up_to(offset));
+        self.needs_publish |= committed.map_err(|(at, e)| self.log.cannot_apply(at, e))?;
+        self.done.append(&mut self.active.complete_up_to(offset));
         Ok(())
     }
 
@@ -432,7 +433,7 @@ impl QuorumNode {
             Ok((image, voters)) => {
                 planted!(SnapshotKeepsRows, image => image.with_rows_of(self.images.committed()));
                 self.images.reset(image);
-                self.published = true;
+                self.needs_publish = true;
                 self.raft.installed(now_ms, Some((id, voters)));
                 Ok(())
             }
@@ -477,7 +478,7 @@ impl QuorumNode {
     /// Returns the image first, then completions, then other outputs.
     fn take_outputs(&mut self) -> Vec<Output> {
         let mut outputs = Vec::with_capacity(self.outputs.len() + self.done.len() + 1);
-        if std::mem::take(&mut self.published) {
+        if std::mem::take(&mut self.needs_publish) {
             outputs.push(Output::Published(Arc::clone(self.images.committed())));
         }
         outputs.extend(self.done.drain(..).map(Output::Done));

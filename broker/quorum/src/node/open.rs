@@ -79,16 +79,16 @@ impl QuorumNode {
         }
         if !had_log && bootstrap == Founding::Forbidden {
             // Persist this first, because an existing log means that the choice is final.
-            let joins = SavedState { join_only: true, ..found.unwrap_or_default() };
+            let join_only_state = SavedState { join_only: true, ..found.unwrap_or_default() };
             disk.create_dir(dir)?;
-            state_file::write(&*disk, dir, &joins)?;
-            found = Some(joins);
+            state_file::write(&*disk, dir, &join_only_state)?;
+            found = Some(join_only_state);
         }
         let opened = MetadataLog::open_replica(Arc::clone(&disk), dir, limits.compact_from_bytes)?;
         if let Some(missing) = missing(found.as_ref(), &opened.log) {
             return Err(OpenError::NotWhole { dir: dir.to_owned(), missing });
         }
-        let saved = remember(&*disk, dir, found, bootstrap, &opened)?;
+        let saved = persist_bootstrap_mode(&*disk, dir, found, bootstrap, &opened)?;
         let first_voters = config.initial_voters.iter().copied().filter(|_| !saved.join_only);
         let mut voters = VoterHistory::new(opened.voters, VoterSet::new(first_voters));
         for frame in &opened.tail {
@@ -122,7 +122,7 @@ impl QuorumNode {
             keep_bytes: limits.keep_bytes,
             outputs: Vec::new(),
             done: Vec::new(),
-            published: false,
+            needs_publish: false,
         })
     }
 }
@@ -151,7 +151,7 @@ fn missing(state: Option<&SavedState>, log: &MetadataLog) -> Option<String> {
 }
 
 /// Decides whether this directory may bootstrap a cluster, and persists that first.
-fn remember(
+fn persist_bootstrap_mode(
     disk: &dyn Disk,
     dir: &Path,
     found: Option<SavedState>,
@@ -160,9 +160,10 @@ fn remember(
 ) -> Result<SavedState, DiskError> {
     let state = found.unwrap_or_default();
     // A log without a state predates the quorum, so this node has the only copy.
-    let before_quorum = found.is_none() && opened.log.next_offset() > 0;
-    let joins = bootstrap == Founding::Forbidden && !before_quorum && !names_voters(opened);
-    let state = SavedState { join_only: state.join_only || joins, ..state };
+    let predates_quorum = found.is_none() && opened.log.next_offset() > 0;
+    let is_join_only =
+        bootstrap == Founding::Forbidden && !predates_quorum && !names_voters(opened);
+    let state = SavedState { join_only: state.join_only || is_join_only, ..state };
     if found != Some(state) {
         state_file::write(disk, dir, &state)?;
     }

@@ -23,12 +23,12 @@ impl QuorumStatus {
     /// Returns whether to trust the sender's address. A voter's replaced directory is not trusted.
     /// The leader always is, since the local log may not have its new directory id yet.
     pub fn shows_place(&self, request: &Request) -> bool {
-        let leads = request.call == Call::BeginEpoch && request.epoch >= self.epoch;
-        let voter = self.voters.iter().find(|of| of.id == request.from.id);
-        let is_its_disk = |of: &ReplicaStatus| {
-            of.directory_id.is_zero() || of.directory_id == request.from.directory_id
+        let is_leader = request.call == Call::BeginEpoch && request.epoch >= self.epoch;
+        let voter = self.voters.iter().find(|voter| voter.id == request.from.id);
+        let is_same_directory = |voter: &ReplicaStatus| {
+            voter.directory_id.is_zero() || voter.directory_id == request.from.directory_id
         };
-        leads || voter.is_none_or(is_its_disk)
+        is_leader || voter.is_none_or(is_same_directory)
     }
 }
 
@@ -49,19 +49,24 @@ pub struct ReplicaStatus {
 
 pub(super) fn of(raft: &Raft) -> QuorumStatus {
     let voters = raft.voters().current();
-    let leads = raft.leader() == Some(raft.me().id);
+    let is_leader = raft.leader() == Some(raft.me().id);
     let row = |replica: Voter| {
-        let progress = raft.replicas().find(|(of, _)| **of == replica).map(|(_, of)| *of);
-        let own = replica.id == raft.me().id;
+        let progress =
+            raft.replicas().find(|(voter, _)| **voter == replica).map(|(_, progress)| *progress);
+        let is_local = replica.id == raft.me().id;
         ReplicaStatus {
             id: replica.id,
             directory_id: replica.directory_id,
-            log_end_offset: progress.map(|of| of.offset).or(own.then_some(raft.log().end())),
+            log_end_offset: progress
+                .map(|progress| progress.offset)
+                .or(is_local.then_some(raft.log().end())),
             last_fetch_ms: progress
-                .map(|of| of.last_fetch_ms)
-                .or((own && leads).then_some(raft.now())),
+                .map(|progress| progress.last_fetch_ms)
+                .or((is_local && is_leader).then_some(raft.now())),
             last_caught_up_ms: progress
-                .map_or((own && leads).then_some(raft.now()), |of| of.last_caught_up_ms),
+                .map_or((is_local && is_leader).then_some(raft.now()), |progress| {
+                    progress.last_caught_up_ms
+                }),
         }
     };
     QuorumStatus {
@@ -71,8 +76,8 @@ pub(super) fn of(raft: &Raft) -> QuorumStatus {
         voters: voters.iter().map(row).collect(),
         observers: raft
             .replicas()
-            .map(|(of, _)| *of)
-            .filter(|of| !voters.contains(*of))
+            .map(|(replica, _)| *replica)
+            .filter(|replica| !voters.contains(*replica))
             .map(row)
             .collect(),
     }

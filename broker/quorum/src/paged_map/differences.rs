@@ -27,10 +27,13 @@ impl<K: Ord, V> PagedMap<K, V> {
                 (None, Some(_)) => Ordering::Greater,
                 (None, None) => return found,
             };
-            let was = if order.is_le() { old.take() } else { None };
-            let is = if order.is_ge() { new.take() } else { None };
-            if !was.zip(is).is_some_and(|(was, is)| is_same(was, is)) {
-                found.push((was, is));
+            let old_value = if order.is_le() { old.take() } else { None };
+            let new_value = if order.is_ge() { new.take() } else { None };
+            if !old_value
+                .zip(new_value)
+                .is_some_and(|(old_value, new_value)| is_same(old_value, new_value))
+            {
+                found.push((old_value, new_value));
             }
         }
     }

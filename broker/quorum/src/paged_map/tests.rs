@@ -59,6 +59,9 @@ fn one_change_copies_and_compares_one_page() {
             a == b
         });
         assert_eq!(differences, [(None, Some(&number))]);
-        assert!(own <= 2 && compared <= PAGE, "{own} pages copied, {compared} values compared");
+        assert!(
+            own <= 2 && compared <= PAGE_SIZE,
+            "{own} pages copied, {compared} values compared"
+        );
     }
 }

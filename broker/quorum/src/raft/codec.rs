@@ -166,8 +166,8 @@ impl Response {
         let mut input = Reader::new(bytes)?;
         let from = input.voter()?;
         let epoch = input.epoch()?;
-        let known = input.bool()?;
-        let leader = Some(input.i32()?).filter(|id| known && *id >= 0);
+        let has_leader = input.bool()?;
+        let leader = Some(input.i32()?).filter(|id| has_leader && *id >= 0);
         let answer = match input.u8()? {
             0 => Answer::Vote { pre_vote: input.bool()?, granted: input.bool()? },
             1 => Answer::Noted,

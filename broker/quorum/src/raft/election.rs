@@ -56,9 +56,9 @@ impl Raft {
     /// replica only for an empty log.
     fn may_vote_for(&self, request: &Request, log: (i32, u64)) -> bool {
         planted!(DirectoryIdIgnored, return true);
-        let begins = self.is_bootstrapping() && self.is_counted(self.me);
+        let is_bootstrap_voter = self.is_bootstrapping() && self.is_recorded_voter(self.me);
         request.to_directory == self.me.directory_id
-            || (begins && (self.log.end() > 0 || log.1 == 0))
+            || (is_bootstrap_voter && (self.log.end() > 0 || log.1 == 0))
     }
 
     /// Grants this epoch's single vote.
@@ -75,15 +75,15 @@ impl Raft {
         }
     }
 
-    pub(super) fn on_vote_response(&mut self, from: Voter, of_pre_vote: bool, yes: bool) {
-        if !self.is_counted(from) {
+    pub(super) fn on_vote_response(&mut self, from: Voter, is_pre_vote: bool, is_granted: bool) {
+        if !self.is_recorded_voter(from) {
             return;
         }
         let Role::Campaign { pre_vote, granted, rejected, .. } = &mut self.role else { return };
-        if *pre_vote != of_pre_vote {
+        if *pre_vote != is_pre_vote {
             return;
         }
-        if yes {
+        if is_granted {
             granted.insert(from.id, from.directory_id);
         } else {
             rejected.insert(from.id);
@@ -96,15 +96,15 @@ impl Raft {
         let majority = voters.majority();
         let Role::Campaign { pre_vote, granted, rejected, .. } = &self.role else { return };
         let is_voter = |id: &&i32| voters.directory(**id).is_some();
-        let won = granted.keys().filter(is_voter).count() >= majority;
-        let lost = rejected.iter().filter(is_voter).count() >= majority;
-        match (won, *pre_vote) {
+        let has_won = granted.keys().filter(is_voter).count() >= majority;
+        let has_lost = rejected.iter().filter(is_voter).count() >= majority;
+        match (has_won, *pre_vote) {
             (true, true) => self.campaign(false),
             (true, false) => {
                 let votes = granted.clone();
                 self.become_leader(&votes);
             }
-            (false, _) if lost => self.back_off(),
+            (false, _) if has_lost => self.back_off(),
             (false, _) => {}
         }
     }
@@ -156,7 +156,7 @@ impl Raft {
         let mut voters: Vec<(u64, i32)> = self
             .replicas()
             .filter(|(replica, _)| **replica != self.me)
-            .filter(|(replica, _)| self.is_counted(**replica))
+            .filter(|(replica, _)| self.is_recorded_voter(**replica))
             .map(|(replica, progress)| (progress.offset, replica.id))
             .collect();
         voters.sort_unstable_by(|a, b| b.cmp(a));

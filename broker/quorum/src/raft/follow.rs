@@ -61,11 +61,11 @@ impl Fetcher {
         self.outstanding.map_or(self.next_at, |outstanding| outstanding.until)
     }
 
-    fn failed(&mut self, to: i32, id: u64, next_at: u64, why: NoAnswer) {
-        if self.outstanding.is_some_and(|of| (of.to, of.id) == (to, id)) {
+    fn on_failure(&mut self, to: i32, id: u64, next_at: u64, reason: NoAnswer) {
+        if self.outstanding.is_some_and(|request| (request.to, request.id) == (to, id)) {
             self.outstanding = None;
             self.next_at = next_at;
-            self.connect_failures = match why {
+            self.connect_failures = match reason {
                 NoAnswer::Silence => 0,
                 NoAnswer::Refused => self.connect_failures.saturating_add(1),
             };
@@ -103,9 +103,9 @@ impl Raft {
     }
 
     /// Handles a failed request.
-    pub fn request_failed(&mut self, now: u64, to: i32, id: u64, why: NoAnswer) {
+    pub fn request_failed(&mut self, now: u64, to: i32, id: u64, reason: NoAnswer) {
         self.at(now);
-        self.fetcher.failed(to, id, self.now + self.timing.retry_backoff_ms, why);
+        self.fetcher.on_failure(to, id, self.now + self.timing.retry_backoff_ms, reason);
         if self.fetcher.connect_failures >= MAX_CONNECT_FAILURES && self.leader() == Some(to) {
             self.on_leader_dead();
         }
@@ -143,7 +143,7 @@ impl Raft {
 
     /// Handles a fetch response or rejection.
     pub(super) fn on_fetch_response(&mut self, from: i32, id: u64, epoch: i32, answer: Answer) {
-        if self.fetcher.outstanding.is_none_or(|of| (of.to, of.id) != (from, id)) {
+        if self.fetcher.outstanding.is_none_or(|request| (request.to, request.id) != (from, id)) {
             return;
         }
         self.fetcher.outstanding = None;
@@ -152,11 +152,11 @@ impl Raft {
         // Back off unless the response makes progress.
         self.fetcher.next_at = now + backoff;
         let timeout = self.timing.fetch_timeout_ms;
-        let from_leader = epoch == self.hard.epoch;
+        let is_current_epoch = epoch == self.hard.epoch;
         match &mut self.role {
-            Role::Follower { leader, gone_at } if *leader == from && from_leader => {
+            Role::Follower { leader, fetch_deadline } if *leader == from && is_current_epoch => {
                 if matches!(answer, Answer::Fetch { .. } | Answer::Snapshot { .. }) {
-                    *gone_at = now + timeout;
+                    *fetch_deadline = now + timeout;
                 }
             }
             _ => return,
@@ -168,7 +168,7 @@ impl Raft {
                 }
                 self.fetcher.next_at = now;
                 match fetched {
-                    Fetched::Frames(frames) => self.take_frames(frames, high_watermark),
+                    Fetched::Frames(frames) => self.append_frames(frames, high_watermark),
                     Fetched::Diverging { epoch, end_offset } => {
                         self.truncate_divergent(epoch, end_offset);
                     }
@@ -179,7 +179,7 @@ impl Raft {
             }
             Answer::Snapshot { offset, snapshot_epoch, position, total_bytes, bytes } => {
                 let id = SnapshotId { offset, epoch: snapshot_epoch };
-                self.take_chunk(id, position, total_bytes, &bytes);
+                self.append_chunk(id, position, total_bytes, &bytes);
             }
             Answer::Refused(super::Refusal::NotLeader) => {
                 // The leader of this epoch has stepped down.
@@ -191,14 +191,14 @@ impl Raft {
         }
     }
 
-    fn take_frames(&mut self, frames: Vec<Frame>, high_watermark: u64) {
+    fn append_frames(&mut self, frames: Vec<Frame>, high_watermark: u64) {
         for frame in frames {
             let epochs = self.log.last_epoch()..=self.hard.epoch;
             if frame.first_offset() != self.log.end() || !epochs.contains(&frame.epoch()) {
                 self.fetcher.next_at = self.now + self.timing.retry_backoff_ms;
                 break;
             }
-            self.take_frame(&frame);
+            self.track_frame(&frame);
             self.push(Effect::Append(frame));
         }
         self.fetcher.leader_high_watermark = high_watermark;
@@ -249,21 +249,21 @@ impl Raft {
         self.fetcher.download = Some(Download { id, bytes: BytesMut::new() });
     }
 
-    fn take_chunk(&mut self, id: SnapshotId, position: u64, total_bytes: u64, bytes: &Bytes) {
+    fn append_chunk(&mut self, id: SnapshotId, position: u64, total_bytes: u64, bytes: &Bytes) {
         let Some(download) = &mut self.fetcher.download else { return };
         if download.id != id || download.bytes.len() as u64 != position {
             return;
         }
         self.fetcher.next_at = self.now;
         download.bytes.extend_from_slice(bytes);
-        let have = download.bytes.len() as u64;
-        if have > MAX_SNAPSHOT_BYTES
-            || have > total_bytes
-            || (bytes.is_empty() && have < total_bytes)
+        let downloaded = download.bytes.len() as u64;
+        if downloaded > MAX_SNAPSHOT_BYTES
+            || downloaded > total_bytes
+            || (bytes.is_empty() && downloaded < total_bytes)
         {
             self.fetcher.download = None;
             self.fetcher.next_at = self.now + self.timing.retry_backoff_ms.max(1);
-        } else if have == total_bytes {
+        } else if downloaded == total_bytes {
             let bytes = std::mem::take(&mut download.bytes).freeze();
             self.fetcher.download = None;
             self.push(Effect::Install { id, bytes });
@@ -291,8 +291,8 @@ impl Raft {
 
     /// Sends a request and returns its id. Only vote requests target a specific directory.
     pub(super) fn send_request(&mut self, to: i32, epoch: i32, call: Call) -> u64 {
-        let votes = matches!(call, Call::Vote { .. });
-        let directory = self.voters.current().directory(to).filter(|_| votes);
+        let is_vote = matches!(call, Call::Vote { .. });
+        let directory = self.voters.current().directory(to).filter(|_| is_vote);
         self.send_to_replica(
             Voter { id: to, directory_id: directory.unwrap_or_default() },
             epoch,
@@ -324,7 +324,7 @@ impl Raft {
     pub(super) fn any_contact(&mut self) -> Option<i32> {
         let mut all: BTreeSet<i32> = self.peers().into_iter().collect();
         all.extend(self.contacts.iter().copied().filter(|id| *id != self.me.id));
-        self.any_of(&all)
+        self.choose_random(&all)
     }
 
     /// Picks a non-voter contact, in case all known voters were replaced while this replica was
@@ -333,10 +333,10 @@ impl Raft {
         let voters = self.voters.current();
         let others = self.contacts.iter().copied().filter(|id| voters.directory(*id).is_none());
         let others: BTreeSet<i32> = others.filter(|id| *id != self.me.id).collect();
-        self.any_of(&others)
+        self.choose_random(&others)
     }
 
-    fn any_of(&mut self, ids: &BTreeSet<i32>) -> Option<i32> {
+    fn choose_random(&mut self, ids: &BTreeSet<i32>) -> Option<i32> {
         if ids.is_empty() {
             return None;
         }
@@ -347,14 +347,14 @@ impl Raft {
     /// Applies a peer's leader hint. A lost leader is accepted again only by direct contact, so
     /// that two voters cannot keep reviving it for each other.
     pub(super) fn learn_leader(&mut self, from: i32, epoch: i32, leader: Option<i32>) {
-        let lost = self.lost_epoch == Some(epoch) && self.can_campaign();
-        let leader = leader.filter(|of| *of != self.me.id);
+        let is_lost = self.lost_epoch == Some(epoch) && self.can_campaign();
+        let leader = leader.filter(|id| *id != self.me.id);
         match leader {
             Some(leader)
                 if epoch > self.hard.epoch
                     || (epoch == self.hard.epoch && self.leader().is_none()) =>
             {
-                if !lost || leader == from {
+                if !is_lost || leader == from {
                     self.become_follower(epoch, leader);
                 } else {
                     self.probe_lost_leader(leader);

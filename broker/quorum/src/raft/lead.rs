@@ -96,7 +96,8 @@ impl Raft {
     /// Returns whether this replica leads, has committed in its epoch and is not transferring
     /// leadership.
     pub fn is_active(&self) -> bool {
-        self.leadership().is_some_and(|of| of.active && of.transfer.is_none())
+        self.leadership()
+            .is_some_and(|leadership| leadership.active && leadership.transfer.is_none())
     }
 
     /// Appends records as one frame and returns its end offset. Non-leaders do nothing and
@@ -114,12 +115,12 @@ impl Raft {
     pub(super) fn append_records(&mut self, records: Vec<MetadataRecord>) -> Result<u64, LogError> {
         let offset = self.log.end();
         let frame = Frame::new(offset, self.hard.epoch, records)?;
-        self.take_frame(&frame);
+        self.track_frame(&frame);
         self.push(Effect::Append(frame));
         Ok(self.log.end())
     }
 
-    pub(super) fn take_frame(&mut self, frame: &Frame) {
+    pub(super) fn track_frame(&mut self, frame: &Frame) {
         self.log.push(frame.epoch(), frame.end_offset());
         self.voters.take(frame);
     }
@@ -155,7 +156,7 @@ impl Raft {
     /// Records contact with a voter for check-quorum, regardless of its lag.
     pub(super) fn record_contact(&mut self, replica: Voter) {
         let now = self.now;
-        if !self.is_counted(replica) {
+        if !self.is_recorded_voter(replica) {
             return;
         }
         if let Some(leadership) = self.leadership_mut() {
@@ -171,7 +172,7 @@ impl Raft {
 
     /// Returns a voter's durable offset, or 0 while its directory id is unrecorded.
     fn durable_at(&self, leadership: &Leadership, voter: Voter) -> u64 {
-        if voter.id == self.me.id && self.is_counted(self.me) {
+        if voter.id == self.me.id && self.is_recorded_voter(self.me) {
             return self.durable_end;
         }
         let progress = leadership.replicas.get(&voter);
@@ -189,9 +190,9 @@ impl Raft {
         planted!(ObserverCounted, durable.extend(leadership.replicas.values().map(|r| r.offset)));
         durable.sort_unstable_by(|a, b| b.cmp(a));
         let Some(&committed) = durable.get(voters.majority() - 1) else { return };
-        let counts = committed > leadership.epoch_start;
-        planted!(CommitOfOlderEpoch, counts => true);
-        if counts && committed > self.high_watermark {
+        let is_in_current_epoch = committed > leadership.epoch_start;
+        planted!(CommitOfOlderEpoch, is_in_current_epoch => true);
+        if is_in_current_epoch && committed > self.high_watermark {
             self.commit(committed);
         }
     }
@@ -205,7 +206,7 @@ impl Raft {
             self.push(Effect::Active);
         }
         self.wake_parked();
-        if !self.is_changing_voters() && !self.is_counted(self.me) {
+        if !self.is_changing_voters() && !self.is_recorded_voter(self.me) {
             // Its own removal is committed (KIP-853).
             return self.end_leadership(&self.best_followers());
         }
@@ -215,17 +216,21 @@ impl Raft {
     /// Returns the check-quorum deadline. Every voter counts as seen at the start of the epoch.
     fn quorum_lost_at(&self, leadership: &Leadership) -> u64 {
         let voters = self.voters.current();
-        let heard = |voter: Voter| {
+        let last_contact = |voter: Voter| {
             if voter.id == self.me.id {
                 return u64::MAX;
             }
-            let same = |of: &Voter| VoterSet::new([voter]).contains(*of);
-            let contacts = leadership.contacts.iter().filter(|(of, _)| same(of)).map(|(_, at)| *at);
+            let is_same_voter = |replica: &Voter| VoterSet::new([voter]).contains(*replica);
+            let contacts = leadership
+                .contacts
+                .iter()
+                .filter(|(replica, _)| is_same_voter(replica))
+                .map(|(_, at)| *at);
             contacts.max().unwrap_or_default().max(leadership.began)
         };
-        let mut heard: Vec<u64> = voters.iter().map(heard).collect();
-        heard.sort_unstable_by(|a, b| b.cmp(a));
-        let last = heard.get(voters.majority() - 1).copied().unwrap_or(u64::MAX);
+        let mut contact_times: Vec<u64> = voters.iter().map(last_contact).collect();
+        contact_times.sort_unstable_by(|a, b| b.cmp(a));
+        let last = contact_times.get(voters.majority() - 1).copied().unwrap_or(u64::MAX);
         last.saturating_add(self.timing.fetch_timeout_ms + self.timing.fetch_timeout_ms / 2)
     }
 
@@ -247,15 +252,15 @@ impl Raft {
             // Another leader may exist. Step down so that clients do not wait indefinitely.
             return self.become_unattached(self.hard.epoch);
         }
-        let announce = now >= leadership.announce_at;
+        let should_announce = now >= leadership.announce_at;
         let next = now + (self.timing.fetch_timeout_ms / 2).max(1);
         if let Some(leadership) = self.leadership_mut() {
             leadership.transfer = leadership.transfer.filter(|(_, until)| now < *until);
-            if announce {
+            if should_announce {
                 leadership.announce_at = next;
             }
         }
-        if announce {
+        if should_announce {
             self.announce();
         }
         self.try_change();
@@ -266,11 +271,11 @@ impl Raft {
     fn announce(&mut self) {
         let Some(leadership) = self.leadership() else { return };
         let recently = self.now.saturating_sub(self.timing.fetch_timeout_ms / 2);
-        let fetches = |voter: &Voter| {
+        let is_fetching = |voter: &Voter| {
             leadership.progress(*voter).is_some_and(|progress| progress.last_fetch_ms >= recently)
         };
         let others = self.voters.current().iter().filter(|voter| voter.id != self.me.id);
-        let silent: Vec<i32> = others.filter(|v| !fetches(v)).map(|v| v.id).collect();
+        let silent: Vec<i32> = others.filter(|v| !is_fetching(v)).map(|v| v.id).collect();
         for id in silent {
             self.send_request(id, self.hard.epoch, Call::BeginEpoch);
         }
@@ -285,7 +290,8 @@ impl Raft {
                 || now.saturating_sub(progress.last_fetch_ms) < OBSERVER_SESSION_MS
         });
         while leadership.replicas.len() > MAX_REPLICAS {
-            let observers = leadership.replicas.iter().filter(|(of, _)| !voters.contains(**of));
+            let observers =
+                leadership.replicas.iter().filter(|(replica, _)| !voters.contains(**replica));
             let silent = observers.min_by_key(|(_, progress)| progress.last_fetch_ms);
             let Some(silent) = silent.map(|(replica, _)| *replica) else { return };
             leadership.replicas.remove(&silent);
@@ -312,8 +318,9 @@ impl Raft {
         let Some(leadership) = self.leadership() else { return };
         let Some((to, _)) = leadership.transfer else { return };
         let mut best = self.best_followers();
-        let has_all = |(of, progress): (&Voter, &Progress)| of.id == to && progress.offset >= end;
-        if best.contains(&to) && leadership.replicas.iter().any(has_all) {
+        let is_caught_up =
+            |(replica, progress): (&Voter, &Progress)| replica.id == to && progress.offset >= end;
+        if best.contains(&to) && leadership.replicas.iter().any(is_caught_up) {
             best.retain(|id| *id != to);
             best.insert(0, to);
             self.end_leadership(&best);
@@ -362,9 +369,10 @@ impl Raft {
     /// Returns the response for a fetcher whose log does not end within this one.
     fn check_divergence(&mut self, offset: u64, last_epoch: i32) -> Option<Fetched> {
         let snapshot = self.log.snapshot();
-        let whole = Fetched::Snapshot { offset: snapshot.offset, epoch: snapshot.epoch };
+        let snapshot_response =
+            Fetched::Snapshot { offset: snapshot.offset, epoch: snapshot.epoch };
         if !self.log.reaches_back_to(offset) {
-            return Some(whole);
+            return Some(snapshot_response);
         }
         if self.log.epoch_before(offset) == Some(last_epoch) {
             return None;
@@ -372,7 +380,7 @@ impl Raft {
         planted!(LeaderTruncates, self.truncate(self.log.common_end(last_epoch, offset)));
         Some(match self.log.end_of(last_epoch) {
             Some((epoch, end_offset)) => Fetched::Diverging { epoch, end_offset },
-            None => whole,
+            None => snapshot_response,
         })
     }
 
@@ -384,11 +392,11 @@ impl Raft {
     pub(super) fn wake_parked(&mut self) {
         let (now, end, high_watermark) = (self.now, self.log.end(), self.high_watermark);
         let Some(leadership) = self.leadership_mut() else { return };
-        let due = |_: &Voter, parked: &mut Parked| {
+        let is_due = |_: &Voter, parked: &mut Parked| {
             parked.offset < end || parked.high_watermark < high_watermark || parked.until <= now
         };
-        let due: Vec<_> = leadership.parked.extract_if(.., due).collect();
-        for (replica, parked) in due {
+        let ready: Vec<_> = leadership.parked.extract_if(.., is_due).collect();
+        for (replica, parked) in ready {
             let Parked { id, offset, last_epoch, max_bytes, .. } = parked;
             let answer = self.fetch_response(offset, last_epoch, Fetched::Frames(Vec::new()));
             let response = self.response_with(answer);
@@ -406,7 +414,9 @@ impl Raft {
         let now = self.now;
         if let Some(leadership) = self.leadership_mut() {
             let parked = leadership.parked.iter_mut();
-            parked.filter(|(of, _)| voters.contains(**of)).for_each(|(_, of)| of.until = now);
+            parked
+                .filter(|(replica, _)| voters.contains(**replica))
+                .for_each(|(_, fetch)| fetch.until = now);
             self.wake_parked();
         }
     }

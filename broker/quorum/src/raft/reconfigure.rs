@@ -66,7 +66,7 @@ impl Raft {
         change: VoterChange,
     ) -> Result<(), ChangeVotersError> {
         self.at(now);
-        let next = match self.changed(change) {
+        let next = match self.validate_change(change) {
             // It may have restarted as a controller, so probe it again.
             Err(ChangeVotersError::NeverVotes(id)) => {
                 if let VoterChange::Add(voter) = change {
@@ -88,14 +88,14 @@ impl Raft {
     }
 
     /// Validates the change and returns the new set.
-    fn changed(&self, change: VoterChange) -> Result<VoterSet, ChangeVotersError> {
+    fn validate_change(&self, change: VoterChange) -> Result<VoterSet, ChangeVotersError> {
         let set = self.voters.current();
         let Some(leadership) = self.leadership() else {
             return Err(ChangeVotersError::NotLeader { leader: self.leader() });
         };
-        let changing = self.is_changing_voters() || leadership.change.is_some();
-        planted!(OverlappingVoterChanges, changing => false);
-        if changing || !self.is_active() {
+        let is_changing = self.is_changing_voters() || leadership.change.is_some();
+        planted!(OverlappingVoterChanges, is_changing => false);
+        if is_changing || !self.is_active() {
             return Err(ChangeVotersError::Busy);
         }
         let next = match change {
@@ -139,10 +139,11 @@ impl Raft {
 
     /// Records a fetch for the pending voter change.
     pub(super) fn record_presence(&mut self, replica: Voter) {
-        let near = self.progress_of(replica).is_some_and(|progress| self.is_caught_up(progress));
-        let leadership = self.leadership_mut().filter(|_| near);
-        if let Some(is_probed) = leadership.and_then(|leadership| leadership.change.as_mut()) {
-            is_probed.present.insert(replica);
+        let is_caught_up =
+            self.progress_of(replica).is_some_and(|progress| self.is_caught_up(progress));
+        let leadership = self.leadership_mut().filter(|_| is_caught_up);
+        if let Some(pending) = leadership.and_then(|leadership| leadership.change.as_mut()) {
+            pending.present.insert(replica);
             self.try_change();
         }
     }
@@ -154,7 +155,7 @@ impl Raft {
         else {
             return;
         };
-        let result = self.changed(change).and_then(|next| {
+        let result = self.validate_change(change).and_then(|next| {
             let live = next.iter().filter(|voter| present.contains(voter)).count();
             let needed = next.majority();
             planted!(OverlappingVoterChanges, needed => 0);
@@ -187,11 +188,13 @@ impl Raft {
     /// Builds the voter record for a new cluster's first frame. It names the majority of
     /// directories that elected the leader. From then on, only recorded directories count.
     pub(super) fn first_voters(&self, votes: &BTreeMap<i32, Uuid>) -> MetadataRecord {
-        let named = |voter: Voter| match votes.get(&voter.id) {
+        let with_directory = |voter: Voter| match votes.get(&voter.id) {
             Some(&directory_id) if voter.directory_id.is_zero() => Voter { directory_id, ..voter },
             _ => voter,
         };
-        MetadataRecord::Voters { voters: self.voters.current().iter().map(named).collect() }
+        MetadataRecord::Voters {
+            voters: self.voters.current().iter().map(with_directory).collect(),
+        }
     }
 
     /// Records directory ids learned from fetches. A voter with an unknown directory counts as
@@ -204,8 +207,8 @@ impl Raft {
         let set = self.voters.current();
         let mut next = set.clone();
         for voter in set.iter().filter(|voter| voter.directory_id.is_zero()) {
-            let known = self.replicas().filter(|(of, _)| of.id == voter.id);
-            let newest = known.max_by_key(|(_, progress)| progress.last_fetch_ms);
+            let replicas = self.replicas().filter(|(replica, _)| replica.id == voter.id);
+            let newest = replicas.max_by_key(|(_, progress)| progress.last_fetch_ms);
             if let Some(replica) = newest.map(|(replica, _)| *replica) {
                 next = next.with(replica);
             }
@@ -221,12 +224,12 @@ impl Raft {
             return;
         }
         let Some(progress) = self.progress_of(replica).copied() else { return };
-        let due = match progress.capability {
+        let is_due = match progress.capability {
             VoterCapability::Unknown => true,
             VoterCapability::Probing { until, .. } => self.now >= until,
             VoterCapability::Votes | VoterCapability::NeverVotes => false,
         };
-        if due && self.is_caught_up(&progress) {
+        if is_due && self.is_caught_up(&progress) {
             let id = self.send_to_replica(replica, self.hard.epoch, self.vote_call(true));
             let until = self.now + self.timing.request_timeout_ms;
             self.set_capability(replica, VoterCapability::Probing { id, until });
@@ -260,7 +263,9 @@ impl Raft {
 
     fn set_capability(&mut self, replica: Voter, capability: VoterCapability) {
         let leadership = self.leadership_mut();
-        if let Some(progress) = leadership.and_then(|of| of.replicas.get_mut(&replica)) {
+        if let Some(progress) =
+            leadership.and_then(|leadership| leadership.replicas.get_mut(&replica))
+        {
             progress.capability = capability;
         }
     }

@@ -63,7 +63,7 @@ pub(super) enum Role {
     Follower {
         leader: i32,
         /// The fetch timeout deadline.
-        gone_at: u64,
+        fetch_deadline: u64,
     },
     Leader(Box<Leadership>),
 }
@@ -201,7 +201,7 @@ impl Raft {
             Role::Unattached { election_at } | Role::Campaign { election_at, .. } => {
                 if self.can_campaign() { *election_at } else { self.fetcher.due_at() }
             }
-            Role::Follower { gone_at, .. } => (*gone_at).min(self.fetcher.due_at()),
+            Role::Follower { fetch_deadline, .. } => (*fetch_deadline).min(self.fetcher.due_at()),
             Role::Leader(leadership) => self.leader_deadline(leadership),
         };
         role.max(self.now)
@@ -216,8 +216,8 @@ impl Raft {
                     self.campaign(true);
                 }
             }
-            Role::Follower { gone_at, .. } => {
-                if self.now >= *gone_at {
+            Role::Follower { fetch_deadline, .. } => {
+                if self.now >= *fetch_deadline {
                     self.lose_leader();
                 }
             }
@@ -268,14 +268,16 @@ impl Raft {
     /// Handles a response.
     pub fn response(&mut self, now: u64, from: i32, id: u64, response: Response) {
         self.at(now);
-        let other = response.answer == Answer::Refused(Refusal::OtherCluster);
-        let other = other || response.from.id != from || response.epoch < 0;
-        if !other {
+        let is_foreign = response.answer == Answer::Refused(Refusal::OtherCluster);
+        let is_foreign = is_foreign || response.from.id != from || response.epoch < 0;
+        if !is_foreign {
             self.learn_leader(from, response.epoch, response.leader);
             self.on_probe_response(response.from, id, &response.answer);
         }
         match response.answer {
-            Answer::Vote { pre_vote, granted } if !other && response.epoch == self.hard.epoch => {
+            Answer::Vote { pre_vote, granted }
+                if !is_foreign && response.epoch == self.hard.epoch =>
+            {
                 self.on_vote_response(response.from, pre_vote, granted);
             }
             Answer::Vote { .. } | Answer::Noted => {}
@@ -315,21 +317,21 @@ impl Raft {
 
     /// Whether this replica is a voter that may lead, so that it may ask for votes.
     pub(super) fn can_campaign(&self) -> bool {
-        self.is_voter && self.is_counted(self.me)
+        self.is_voter && self.is_recorded_voter(self.me)
     }
 
     /// A node in the voter set votes even if it never leads, or elections could fail permanently.
     pub(super) fn may_vote(&self) -> bool {
-        self.is_voter || (self.voters.in_log() && self.is_counted(self.me))
+        self.is_voter || (self.voters.in_log() && self.is_recorded_voter(self.me))
     }
 
     /// Returns whether the latest voter set has the replica's node *and* directory id. Without a
     /// recorded directory, any disk could claim to be the voter. Node ids suffice only during
     /// bootstrap, when there is no committed data to lose.
-    pub(super) fn is_counted(&self, replica: Voter) -> bool {
-        self.voters.current().directory(replica.id).is_some_and(|named| {
+    pub(super) fn is_recorded_voter(&self, replica: Voter) -> bool {
+        self.voters.current().directory(replica.id).is_some_and(|recorded| {
             planted!(DirectoryIdIgnored, return true);
-            named == replica.directory_id || (named.is_zero() && self.is_bootstrapping())
+            recorded == replica.directory_id || (recorded.is_zero() && self.is_bootstrapping())
         })
     }
 
@@ -372,8 +374,8 @@ impl Raft {
     }
 
     pub(super) fn become_follower(&mut self, epoch: i32, leader: i32) {
-        let gone_at = self.now + self.timing.fetch_timeout_ms;
-        self.change_role(epoch, Role::Follower { leader, gone_at });
+        let fetch_deadline = self.now + self.timing.fetch_timeout_ms;
+        self.change_role(epoch, Role::Follower { leader, fetch_deadline });
     }
 
     /// Handles a fetch timeout.

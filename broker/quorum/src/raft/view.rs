@@ -72,11 +72,14 @@ impl LogView {
     /// The last epoch that is not above `epoch`, and the offset after its last frame; `None` when
     /// that is before the beginning of the log.
     pub(super) fn end_of(&self, epoch: i32) -> Option<(i32, u64)> {
-        let after = self.frames.partition_point(|(_, of)| *of <= epoch);
+        let after = self.frames.partition_point(|(_, found_epoch)| *found_epoch <= epoch);
         let end = self.frames.get(after).map_or(self.end, |(first, _)| *first);
         match after.checked_sub(1).and_then(|index| self.frames.get(index)) {
-            Some((_, of)) => Some((*of, end)),
-            None => self.start_epoch().filter(|of| *of <= epoch).map(|of| (of, self.start)),
+            Some((_, found_epoch)) => Some((*found_epoch, end)),
+            None => self
+                .start_epoch()
+                .filter(|found_epoch| *found_epoch <= epoch)
+                .map(|found_epoch| (found_epoch, self.start)),
         }
     }
 
@@ -85,7 +88,7 @@ impl LogView {
     /// shorter end. Epochs that the leader lacks are dropped entirely.
     pub(super) fn common_end(&self, epoch: i32, end_offset: u64) -> u64 {
         let end = match self.end_of(epoch) {
-            Some((own, own_end)) if own == epoch => own_end.min(end_offset),
+            Some((local_epoch, local_end)) if local_epoch == epoch => local_end.min(end_offset),
             Some((_, older_end)) => older_end,
             None => self.start,
         };

@@ -98,48 +98,48 @@ fn check_partition(
     (topic, index, partition): (&TopicImage, i32, &PartitionImage),
     min_isr: impl Fn(&TopicImage, &PartitionImage) -> usize,
 ) {
-    let goes = |id: &i32| brokers.contains(id);
+    let is_stopping = |id: &i32| brokers.contains(id);
     if brokers.contains(&partition.leader) {
         *assessment.leaders.entry(partition.leader).or_default() += 1;
     }
-    let going = partition.replicas.iter().filter(|id| goes(id)).count();
-    if going == 0 {
+    let stopping = partition.replicas.iter().filter(|id| is_stopping(id)).count();
+    if stopping == 0 {
         return;
     }
     let min = min_isr(topic, partition);
-    let stays = partition.isr.iter().filter(|id| !goes(id) && image.is_active(**id));
-    let left = stays.count();
+    let remaining = partition.isr.iter().filter(|id| !is_stopping(id) && image.is_active(**id));
+    let left = remaining.count();
     if left >= min {
         return;
     }
     let reason = Reason::Partition { topic: topic.name.clone(), partition: index, left, min };
     // Stopping a single broker is the least disruptive option.
-    let possible = partition.replicas.len() - if brokers.len() == 1 { 1 } else { going };
+    let max_remaining = partition.replicas.len() - if brokers.len() == 1 { 1 } else { stopping };
     // Wait for a lagging replica, since it can catch up.
-    let is_unavoidable = brokers.len() == 1 && possible < min && left >= possible;
-    let of = if is_unavoidable || partition.is_unelectable() {
+    let is_unavoidable = brokers.len() == 1 && max_remaining < min && left >= max_remaining;
+    let reasons = if is_unavoidable || partition.is_unelectable() {
         &mut assessment.unavoidable
     } else {
         &mut assessment.reasons
     };
-    of.push(reason);
+    reasons.push(reason);
 }
 
 fn check_quorum(quorum: &QuorumStatus, brokers: &[i32]) -> Option<Reason> {
     let voters = &quorum.voters;
-    let touched = voters.iter().any(|voter| brokers.contains(&voter.id));
+    let is_affected = voters.iter().any(|voter| brokers.contains(&voter.id));
     // A quorum of one or two has no spare voter, so the outage is unavoidable.
-    if !touched || (voters.len() < 3 && brokers.len() == 1) {
+    if !is_affected || (voters.len() < 3 && brokers.len() == 1) {
         return None;
     }
     let needed = voters.len() / 2 + 1;
-    let stays = voters.iter().filter(|voter| !brokers.contains(&voter.id));
-    let left = stays.filter(|voter| is_caught_up(quorum, voter)).count();
+    let remaining = voters.iter().filter(|voter| !brokers.contains(&voter.id));
+    let left = remaining.filter(|voter| is_caught_up(quorum, voter)).count();
     (left < needed).then_some(Reason::Quorum { left, needed })
 }
 
 fn is_caught_up(quorum: &QuorumStatus, voter: &ReplicaStatus) -> bool {
-    let leader = quorum.voters.iter().find(|of| Some(of.id) == quorum.leader);
+    let leader = quorum.voters.iter().find(|voter| Some(voter.id) == quorum.leader);
     let now_ms = leader.and_then(|leader| leader.last_fetch_ms);
     let silence = now_ms.zip(voter.last_fetch_ms).map(|(now, last)| now.saturating_sub(last));
     let is_caught_up =

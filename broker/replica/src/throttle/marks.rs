@@ -23,7 +23,7 @@ impl ThrottledReplicas {
         Self::Listed(text.split(',').filter_map(replica).collect())
     }
 
-    fn has(&self, partition: i32, broker: i32) -> bool {
+    fn includes(&self, partition: i32, broker: i32) -> bool {
         match self {
             Self::All => true,
             Self::Listed(replicas) => replicas.contains(&(partition, broker)),
@@ -66,8 +66,8 @@ impl Marks {
         adding: &Arc<[i32]>,
     ) -> Self {
         Self {
-            leader: leaders.has(index, node_id),
-            follower: followers.has(index, node_id),
+            leader: leaders.includes(index, node_id),
+            follower: followers.includes(index, node_id),
             adding: Arc::clone(adding),
         }
     }
@@ -101,8 +101,13 @@ mod tests {
     #[test]
     fn lists_name_partitions_and_brokers() {
         let list = ThrottledReplicas::parse("0:1, 2:3");
-        assert!(list.has(0, 1) && list.has(2, 3) && !list.has(0, 3) && !list.has(1, 1));
-        assert!(ThrottledReplicas::parse("*").has(7, 7));
+        assert!(
+            list.includes(0, 1)
+                && list.includes(2, 3)
+                && !list.includes(0, 3)
+                && !list.includes(1, 1)
+        );
+        assert!(ThrottledReplicas::parse("*").includes(7, 7));
         let none = ThrottledReplicas::parse("");
         assert_eq!(none, ThrottledReplicas::Listed(Vec::new()));
         let marks = Marks::of((1, 0), (&list, &none), &Arc::from([5]));

@@ -44,7 +44,7 @@ impl ByteRate {
 
     /// Changes the rate.
     pub fn set_rate(&mut self, bytes_per_second: u64, now_ms: u64) {
-        self.fill(now_ms);
+        self.refill(now_ms);
         self.bytes_per_second = bytes_per_second;
         // Clamp, so that a level from the old rate causes neither a long stall nor a burst.
         let second = i128::from(bytes_per_second) * 1_000;
@@ -53,7 +53,7 @@ impl ByteRate {
 
     /// Returns the allowance at monotonic time `now_ms`.
     pub fn allowance(&mut self, now_ms: u64) -> Allowance {
-        self.fill(now_ms);
+        self.refill(now_ms);
         if self.bytes_per_second >= UNLIMITED {
             return Allowance::Bytes(u64::MAX);
         }
@@ -70,18 +70,18 @@ impl ByteRate {
 
     /// Records transferred bytes.
     pub fn took(&mut self, bytes: u64, now_ms: u64) {
-        self.fill(now_ms);
+        self.refill(now_ms);
         if self.bytes_per_second < UNLIMITED {
             self.level -= i128::from(bytes) * 1_000;
         }
     }
 
-    fn fill(&mut self, now_ms: u64) {
+    fn refill(&mut self, now_ms: u64) {
         let rate = i128::from(self.bytes_per_second);
-        let passed = i128::from(now_ms.saturating_sub(self.at_ms));
+        let elapsed_ms = i128::from(now_ms.saturating_sub(self.at_ms));
         self.at_ms = self.at_ms.max(now_ms);
         // Bytes per second equal thousandths of a byte per millisecond.
-        self.level = (self.level + rate * passed).min(rate * i128::from(BURST_MS));
+        self.level = (self.level + rate * elapsed_ms).min(rate * i128::from(BURST_MS));
     }
 }
 

@@ -100,13 +100,13 @@ async fn wait_for_more(
         let until = retry.map_or(deadline, |at| at.min(deadline));
         // A timeout means that the deadline passed or a throttle expired.
         tokio::time::timeout_at(until, fetch.session.events.woken()).await.ok();
-        let expired = Instant::now() >= deadline || fetch.session.events.is_closed();
+        let is_expired = Instant::now() >= deadline || fetch.session.events.is_closed();
         let result = fetch.read(true);
         retry_after_ms = result.retry_after_ms;
         if result.must_block {
             return read_blocking(fetch).await;
         }
-        if expired || fetch.is_complete(&result) {
+        if is_expired || fetch.is_complete(&result) {
             return fetch.encode(result);
         }
     }
@@ -152,8 +152,8 @@ impl SessionFetch {
             }
         }
         if self.fetch.request.session_epoch == next_id_or_epoch(FIRST_EPOCH) {
-            let (joins, failed) = state.apply_deferred_follower_state(self.fetch.reader);
-            may_join |= joins;
+            let (any_may_join, failed) = state.apply_deferred_follower_state(self.fetch.reader);
+            may_join |= any_may_join;
             rejected.extend(failed);
         }
         for (key, code) in rejected {

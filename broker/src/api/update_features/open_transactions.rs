@@ -29,8 +29,8 @@ pub(super) async fn check(
     command: &UpdateFeatures,
 ) -> Option<String> {
     let image = cluster.image();
-    let disables = command.turns_transactions_off(&image);
-    let topic = image.topic(TRANSACTIONS_TOPIC).filter(|_| disables)?;
+    let is_disabling = command.turns_transactions_off(&image);
+    let topic = image.topic(TRANSACTIONS_TOPIC).filter(|_| is_disabling)?;
     let is_up = |id: i32| image.broker(id).is_some_and(|leader| !leader.fenced);
     if let Some((index, _)) = topic.iter().find(|(_, partition)| !is_up(partition.leader)) {
         return Some(format!(

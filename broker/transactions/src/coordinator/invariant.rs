@@ -16,7 +16,8 @@ impl<W> Coordinator<W> {
         let entry = self.ids.get(id);
         let current = entry.and_then(|entry| entry.committed.as_ref());
         let is_pending = entry.is_some_and(|entry| entry.change.is_some());
-        let is_valid = current.map_or(next.state == State::Empty, |current| follows(current, next));
+        let is_valid = current
+            .map_or(next.state == State::Empty, |current| is_valid_transition(current, next));
         if !self.is_stopped && (is_pending || !is_valid) {
             self.is_stopped = true;
             let message = format!(
@@ -34,7 +35,7 @@ impl<W> Coordinator<W> {
 }
 
 /// Returns whether `next` is a valid successor. `current` may be any state that a log can hold.
-fn follows(current: &Transaction, next: &Transaction) -> bool {
+fn is_valid_transition(current: &Transaction, next: &Transaction) -> bool {
     use State::*;
     let is_valid_state = match (current.state, next.state) {
         (Empty | CompleteCommit | CompleteAbort, Empty | Ongoing | PrepareAbort) => true,

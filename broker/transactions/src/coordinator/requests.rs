@@ -147,7 +147,7 @@ impl<W> Coordinator<W> {
             Err(ErrorCode::INVALID_REQUEST)
         } else {
             self.stable_transaction(transactional_id)
-                .and_then(|of| of.add(producer, partitions, version, now.wall_ms))
+                .and_then(|transaction| transaction.add(producer, partitions, version, now.wall_ms))
                 .and_then(|next| match next {
                     Some(_) if is_disabled => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
                     next => Ok(next),
@@ -159,7 +159,7 @@ impl<W> Coordinator<W> {
                 let waiting = Some((waiter, Answer::Added(Ok(()))));
                 self.change(transactional_id, next, waiting, now, &mut out);
             }
-            done => out.push(Output::Answer(waiter, Answer::Added(done.map(|_| ())))),
+            result => out.push(Output::Answer(waiter, Answer::Added(result.map(|_| ())))),
         }
         out
     }
@@ -178,7 +178,7 @@ impl<W> Coordinator<W> {
             let entry = self.ids.get(transactional_id).and_then(|entry| entry.committed.as_ref());
             entry
                 .ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
-                .and_then(|of| of.verify(producer, partitions))
+                .and_then(|transaction| transaction.verify(producer, partitions))
         };
         verified.unwrap_or_else(|error| vec![error; partitions.len()])
     }
@@ -209,16 +209,16 @@ impl<W> Coordinator<W> {
         });
         let response = match ended {
             Ok(Ended::Now(next)) => {
-                let continues =
+                let next_producer =
                     version.raises_epoch().then(|| next.completed(now.wall_ms).producer);
-                self.change(id, next, Some((waiter, Answer::Ended(Ok(continues)))), now, out);
+                self.change(id, next, Some((waiter, Answer::Ended(Ok(next_producer)))), now, out);
                 return;
             }
             Err(Refusal::NeedsProducerId) => {
                 self.allocate_producer_id(PendingOperation::End(Str::copy(id), end, waiter), out);
                 return;
             }
-            Ok(Ended::Before(continues)) => Ok(continues),
+            Ok(Ended::Before(next_producer)) => Ok(next_producer),
             Err(Refusal::Error(error)) => Err(error),
         };
         out.push(Output::Answer(waiter, Answer::Ended(response)));
@@ -270,17 +270,19 @@ impl<W> Coordinator<W> {
             return unknown(ErrorCode::INVALID_REQUEST);
         }
         let entry = self.ids.get(transactional_id).and_then(|entry| entry.committed.as_ref());
-        let Some(of) = entry else { return unknown(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) };
+        let Some(transaction) = entry else {
+            return unknown(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND);
+        };
         let topic = |(topic, partitions)| described::TopicData { topic, partitions };
         described::TransactionState {
             error_code: ErrorCode::NONE.0,
             transactional_id: transactional_id.clone(),
-            transaction_state: of.state.name().into(),
-            transaction_timeout_ms: of.timeout_ms,
-            transaction_start_time_ms: of.started_ms.unwrap_or(-1),
-            producer_id: of.producer.id,
-            producer_epoch: of.producer.epoch,
-            topics: by_topic(&of.partitions).into_iter().map(topic).collect(),
+            transaction_state: transaction.state.name().into(),
+            transaction_timeout_ms: transaction.timeout_ms,
+            transaction_start_time_ms: transaction.started_ms.unwrap_or(-1),
+            producer_id: transaction.producer.id,
+            producer_epoch: transaction.producer.epoch,
+            topics: by_topic(&transaction.partitions).into_iter().map(topic).collect(),
         }
     }
 
@@ -292,22 +294,23 @@ impl<W> Coordinator<W> {
         matches: impl Fn(&str) -> bool,
         now: Now,
     ) -> Vec<listed::TransactionState> {
-        let is_in = |name: &str, names: &[Str]| names.is_empty() || names.iter().any(|n| n == name);
+        let matches_filter =
+            |name: &str, names: &[Str]| names.is_empty() || names.iter().any(|n| n == name);
         let ids = self.ids.iter().filter_map(|(id, entry)| Some((id, entry.committed.as_ref()?)));
-        let passing = ids.filter(|(id, of)| {
+        let matching = ids.filter(|(id, transaction)| {
             let producers = &filters.producer_id_filters;
             // As in Kafka, an id without a transaction counts as open indefinitely.
-            let open_ms = now.wall_ms.saturating_sub(of.started_ms.unwrap_or(-1));
-            is_in(of.state.name(), &filters.state_filters)
-                && (producers.is_empty() || producers.contains(&of.producer.id))
+            let open_ms = now.wall_ms.saturating_sub(transaction.started_ms.unwrap_or(-1));
+            matches_filter(transaction.state.name(), &filters.state_filters)
+                && (producers.is_empty() || producers.contains(&transaction.producer.id))
                 && (filters.duration_filter < 0 || open_ms > filters.duration_filter)
                 && matches(id)
         });
-        let mut states: Vec<_> = passing
-            .map(|(id, of)| listed::TransactionState {
+        let mut states: Vec<_> = matching
+            .map(|(id, transaction)| listed::TransactionState {
                 transactional_id: id.clone(),
-                producer_id: of.producer.id,
-                transaction_state: of.state.name().into(),
+                producer_id: transaction.producer.id,
+                transaction_state: transaction.state.name().into(),
             })
             .collect();
         states.sort_by(|a, b| a.transactional_id.cmp(&b.transactional_id));

@@ -97,8 +97,8 @@ impl<W> Coordinator<W> {
             );
         }
         let record = record::encode(id, Some(&to));
-        let known = self.ids.get_key_value(id).map(|(id, _)| id.clone());
-        let id = known.unwrap_or_else(|| Str::copy(id));
+        let existing_id = self.ids.get_key_value(id).map(|(id, _)| id.clone());
+        let id = existing_id.unwrap_or_else(|| Str::copy(id));
         let entry = self.ids.entry(id.clone()).or_insert_with(|| IdState::new(None));
         entry.change = Some(PendingTransition { to: Some(to), waiting });
         match record {
@@ -168,8 +168,8 @@ impl<W> Coordinator<W> {
         let Some(entry) = self.ids.get_mut(id) else { return };
         let Some(change) = entry.change.take() else { return };
         out.extend(change.waiting.map(|(waiter, response)| Output::Answer(waiter, response)));
-        let is_open = |of: &Option<Transaction>| {
-            of.as_ref().is_some_and(|transaction| transaction.state == State::Ongoing)
+        let is_open = |state: &Option<Transaction>| {
+            state.as_ref().is_some_and(|transaction| transaction.state == State::Ongoing)
         };
         let was_open = is_open(&entry.committed);
         entry.delivery = None;

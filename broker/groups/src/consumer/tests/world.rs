@@ -14,7 +14,7 @@ use crate::consumer::{
 use crate::coordinator::{Answer, Output, WriteId};
 use crate::record::KeyValue;
 use crate::streams::StreamsConfigs;
-use crate::uncommitted::Logged;
+use crate::uncommitted::LogEntry;
 use crate::{Coordinator, GroupSettings, Now, Replay};
 
 pub(crate) const GROUP: &str = "g";
@@ -271,7 +271,7 @@ impl World {
 pub(crate) fn replay(log: &[KeyValue]) -> Replay {
     let mut replay = Replay::default();
     for (offset, (key, value)) in log.iter().enumerate() {
-        replay.take(Logged::read((key, value.as_ref()), offset as i64, None).unwrap());
+        replay.apply_logged(LogEntry::read((key, value.as_ref()), offset as i64, None).unwrap());
     }
     replay
 }

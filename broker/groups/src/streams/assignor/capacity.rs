@@ -2,37 +2,39 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap};
 
 use super::loads::{Loads, per_thread};
-use super::{Placed, Thread};
+use super::{TaskPlacement, Thread};
 use crate::streams::task::Role;
 
 /// Remaining active task capacity by process and member. Zeros are not stored.
 pub(super) struct Capacity(BTreeMap<(usize, usize), usize>);
 
 impl Capacity {
-    pub(super) fn new(tasks: &[Placed], loads: &Loads) -> Self {
-        let (each, extra) = (tasks.len() / loads.members.len(), tasks.len() % loads.members.len());
-        let (mut had, mut copied) =
+    pub(super) fn new(tasks: &[TaskPlacement], loads: &Loads) -> Self {
+        let (base_quota, extra) =
+            (tasks.len() / loads.members.len(), tasks.len() % loads.members.len());
+        let (mut active_counts, mut standby_counts) =
             (HashMap::<usize, usize>::new(), HashMap::<usize, usize>::new());
         for (role, thread) in tasks.iter().flat_map(|task| &task.before) {
-            let counts = if *role == Role::Active { &mut had } else { &mut copied };
+            let counts =
+                if *role == Role::Active { &mut active_counts } else { &mut standby_counts };
             *counts.entry(thread.member).or_default() += 1;
         }
         // For the extra task, prefer members that already have it, then those with most standbys.
-        let claim = |thread: &Thread| {
+        let priority = |thread: &Thread| {
             let count = |counts: &HashMap<usize, usize>| counts.get(&thread.member).copied();
-            Reverse((count(&had).unwrap_or(0) > each, count(&copied)))
+            Reverse((count(&active_counts).unwrap_or(0) > base_quota, count(&standby_counts)))
         };
         let mut queue = BinaryHeap::new();
         for (_, threads) in &loads.processes {
             let mut threads: Vec<Thread> = threads.iter().map(|(_, thread)| *thread).collect();
-            threads.sort_by_key(claim);
+            threads.sort_by_key(priority);
             for (rank, thread) in threads.iter().enumerate() {
-                queue.push(Reverse((per_thread(rank, threads.len()), claim(thread), *thread)));
+                queue.push(Reverse((per_thread(rank, threads.len()), priority(thread), *thread)));
             }
         }
         let ranked = std::iter::from_fn(|| queue.pop()).enumerate();
         let quotas = ranked.map(|(rank, Reverse((_, _, thread)))| {
-            ((thread.process, thread.member), each + usize::from(rank < extra))
+            ((thread.process, thread.member), base_quota + usize::from(rank < extra))
         });
         Self(quotas.filter(|(_, quota)| *quota > 0).collect())
     }

@@ -26,8 +26,8 @@ impl Loads {
             by_process.entry(candidate.process).or_default().push(member);
         }
         let (mut members, mut processes) = (Vec::new(), Vec::new());
-        for (process, numbers) in by_process.into_values().enumerate() {
-            let threads = numbers.into_iter().map(|member| Thread { member, process });
+        for (process, indexes) in by_process.into_values().enumerate() {
+            let threads = indexes.into_iter().map(|member| Thread { member, process });
             members.extend(threads.clone().map(|thread| (thread, 0)));
             processes.push((0, threads.map(|thread| (0, thread)).collect()));
         }
@@ -45,15 +45,15 @@ impl Loads {
     }
 
     pub(super) fn add(&mut self, thread: Thread) {
-        let (Some((_, load)), Some((all, threads))) =
+        let (Some((_, load)), Some((process_load, threads))) =
             (self.members.get_mut(thread.member), self.processes.get_mut(thread.process))
         else {
             return;
         };
         threads.remove(&(*load, thread));
         threads.insert((*load + 1, thread));
-        self.order.remove(&(per_thread(*all, threads.len()), thread.process));
-        self.order.insert((per_thread(*all + 1, threads.len()), thread.process));
-        (*load, *all) = (*load + 1, *all + 1);
+        self.order.remove(&(per_thread(*process_load, threads.len()), thread.process));
+        self.order.insert((per_thread(*process_load + 1, threads.len()), thread.process));
+        (*load, *process_load) = (*load + 1, *process_load + 1);
     }
 }

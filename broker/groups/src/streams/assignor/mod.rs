@@ -55,7 +55,7 @@ struct Thread {
     process: usize,
 }
 
-struct Placed {
+struct TaskPlacement {
     id: TaskId,
     is_stateful: bool,
     /// Previous owners, active first.
@@ -64,17 +64,17 @@ struct Placed {
     copies: Vec<Thread>,
 }
 
-impl Placed {
+impl TaskPlacement {
     fn is_in(&self, process: usize) -> bool {
         self.copies.iter().any(|copy| copy.process == process)
     }
 
-    fn was_active_at(&self) -> Option<Thread> {
+    fn previous_active(&self) -> Option<Thread> {
         self.before.first().filter(|(role, _)| *role == Role::Active).map(|(_, thread)| *thread)
     }
 }
 
-fn tasks(stages: &[Stage], members: &[Candidate<'_>], loads: &Loads) -> Vec<Placed> {
+fn tasks(stages: &[Stage], members: &[Candidate<'_>], loads: &Loads) -> Vec<TaskPlacement> {
     let mut before: HashMap<&TaskId, Vec<(Role, Thread)>> = HashMap::new();
     for (candidate, (thread, _)) in members.iter().zip(&loads.members) {
         for (role, id) in candidate.target {
@@ -87,49 +87,54 @@ fn tasks(stages: &[Stage], members: &[Candidate<'_>], loads: &Loads) -> Vec<Plac
             let id = TaskId { subtopology: stage.subtopology.clone(), partition };
             let mut before = before.get(&id).cloned().unwrap_or_default();
             before.sort_unstable();
-            tasks.push(Placed { id, is_stateful: stage.is_stateful, before, copies: Vec::new() });
+            tasks.push(TaskPlacement {
+                id,
+                is_stateful: stage.is_stateful,
+                before,
+                copies: Vec::new(),
+            });
         }
     }
     tasks
 }
 
-fn assign_active(tasks: &mut [Placed], loads: &mut Loads) {
+fn assign_active(tasks: &mut [TaskPlacement], loads: &mut Loads) {
     let mut capacity = Capacity::new(tasks, loads);
     // Order by partition, so an overloaded member keeps tasks of every subtopology.
-    let mut by_partition: Vec<&mut Placed> = tasks.iter_mut().collect();
+    let mut by_partition: Vec<&mut TaskPlacement> = tasks.iter_mut().collect();
     by_partition.sort_by_key(|task| task.id.partition);
     for task in by_partition {
-        task.copies.extend(task.was_active_at().filter(|thread| capacity.take(*thread)));
+        task.copies.extend(task.previous_active().filter(|thread| capacity.take(*thread)));
     }
     for task in tasks.iter_mut().filter(|task| task.copies.is_empty()) {
         let mut before = task.before.iter().map(|(_, thread)| *thread);
-        let near = |thread| {
+        let take_sticky = |thread| {
             if capacity.take(thread) {
                 Some(thread)
             } else {
                 capacity.take_in_process(thread.process)
             }
         };
-        task.copies.extend(before.find_map(near));
+        task.copies.extend(before.find_map(take_sticky));
     }
     // Assign round-robin by subtopology, so every member gets tasks of each.
-    let mut open = capacity.round_robin();
+    let mut free_slots = capacity.round_robin();
     for task in tasks.iter_mut() {
         if task.copies.is_empty() {
-            task.copies.extend(open.next());
+            task.copies.extend(free_slots.next());
         }
         task.copies.iter().for_each(|thread| loads.add(*thread));
     }
 }
 
-fn assign_standby(tasks: &mut [Placed], loads: &mut Loads, replicas: usize) {
+fn assign_standby(tasks: &mut [TaskPlacement], loads: &mut Loads, replicas: usize) {
     let copies = tasks.len() + replicas * tasks.iter().filter(|task| task.is_stateful).count();
-    let share = copies.div_ceil(loads.members.len());
+    let quota = copies.div_ceil(loads.members.len());
     for task in tasks.iter_mut().filter(|task| task.is_stateful) {
         for &(_, thread) in &task.before {
             if task.copies.len() <= replicas
                 && !task.is_in(thread.process)
-                && loads.of(thread) < share
+                && loads.of(thread) < quota
             {
                 task.copies.push(thread);
                 loads.add(thread);
@@ -138,7 +143,7 @@ fn assign_standby(tasks: &mut [Placed], loads: &mut Loads, replicas: usize) {
     }
     for task in tasks.iter_mut().filter(|task| task.is_stateful) {
         while task.copies.len() <= replicas
-            && let Some(thread) = next_standby(task, loads, share)
+            && let Some(thread) = next_standby(task, loads, quota)
         {
             task.copies.push(thread);
             loads.add(thread);
@@ -148,11 +153,15 @@ fn assign_standby(tasks: &mut [Placed], loads: &mut Loads, replicas: usize) {
 
 /// Picks the member for the next standby. State moves to another process only for a member below
 /// its quota.
-fn next_standby(task: &Placed, loads: &Loads, share: usize) -> Option<Thread> {
+fn next_standby(task: &TaskPlacement, loads: &Loads, quota: usize) -> Option<Thread> {
     let before = task.before.iter().map(|(_, thread)| *thread);
     let mut before = before.filter(|thread| !task.is_in(thread.process));
-    let least = loads.order.iter().find(|(_, process)| !task.is_in(*process));
-    let least = least.and_then(|(_, process)| loads.least_loaded_in(*process));
-    let near = before.clone().filter_map(|thread| loads.least_loaded_in(thread.process));
-    near.chain(least).find(|thread| loads.of(*thread) < share).or(before.next()).or(least)
+    let least_loaded = loads.order.iter().find(|(_, process)| !task.is_in(*process));
+    let least_loaded = least_loaded.and_then(|(_, process)| loads.least_loaded_in(*process));
+    let sticky = before.clone().filter_map(|thread| loads.least_loaded_in(thread.process));
+    sticky
+        .chain(least_loaded)
+        .find(|thread| loads.of(*thread) < quota)
+        .or(before.next())
+        .or(least_loaded)
 }

@@ -38,7 +38,7 @@ fn topology(mut subtopologies: Vec<Subtopology>) -> Result<Topology, ErrorCode> 
     for (number, of) in subtopologies.iter_mut().enumerate() {
         of.subtopology_id = number.to_string().into();
     }
-    Topology::of_request(&Sent { epoch: 0, subtopologies }).map_err(|append_error| append_error.0)
+    Topology::from_request(&Sent { epoch: 0, subtopologies }).map_err(|append_error| append_error.0)
 }
 
 /// Returns the topics to create, or the error.

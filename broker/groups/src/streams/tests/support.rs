@@ -11,7 +11,7 @@ use protocol::{ErrorCode, Str};
 pub(super) use crate::consumer::tests::world::{GROUP, World, replay};
 use crate::coordinator::Answer;
 use crate::record::KeyValue;
-use crate::streams::task::{Role, Tasks, by_subtopology, of_partitions};
+use crate::streams::task::{Role, Tasks, by_subtopology, tasks_for_partitions};
 use crate::streams::{StreamsAnswer, StreamsGroup, StreamsHeartbeat, StreamsSettings};
 
 pub(super) type Request = StreamsGroupHeartbeatRequest;
@@ -149,7 +149,7 @@ pub(super) fn assigned(response: &Response) -> Option<Tasks> {
         [(Role::Active, &response.active_tasks), (Role::Standby, &response.standby_tasks)]
     {
         for of in ids.as_ref()? {
-            tasks.extend(of_partitions(role, &of.subtopology_id, &of.partitions));
+            tasks.extend(tasks_for_partitions(role, &of.subtopology_id, &of.partitions));
         }
     }
     Some(tasks)

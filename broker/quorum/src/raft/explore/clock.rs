@@ -24,7 +24,7 @@ impl Raft {
             Role::Unattached { election_at } | Role::Campaign { election_at, .. } => {
                 *election_at = ROLE_TIMEOUT;
             }
-            Role::Follower { gone_at, .. } => *gone_at = ROLE_TIMEOUT,
+            Role::Follower { fetch_deadline, .. } => *fetch_deadline = ROLE_TIMEOUT,
             Role::Leader(leadership) => {
                 leadership.contacts.clear();
                 leadership.began = 0;

@@ -52,15 +52,16 @@ impl SessionFetch {
             let is_throttled = read_request.range.max_bytes == 0 && !read_request.range.min_one;
             let read = entry.partition.read(&read_request, cached);
             result.must_block |= read.must_block;
-            let failed = read.error != ErrorCode::NONE;
-            result.has_updates |= failed || read.diverging.is_some();
+            let has_failed = read.error != ErrorCode::NONE;
+            result.has_updates |= has_failed || read.diverging.is_some();
             let offsets = (read.high_watermark, read.log_start_offset);
-            let has_content = failed || read.diverging.is_some() || read.slice.len > 0;
-            let moved = entry.last_sent != Some(offsets);
+            let has_content = has_failed || read.diverging.is_some() || read.slice.len > 0;
+            let has_new_offsets = entry.last_sent != Some(offsets);
             // DeleteRecords waits for all replicas to advance their log start.
             result.has_updates |= entry.last_sent.is_some_and(|(_, start)| start != offsets.1);
-            result.has_updates |=
-                moved && entry.last_sent.is_some() && self.fetch.broker.fetch_from_follower;
+            result.has_updates |= has_new_offsets
+                && entry.last_sent.is_some()
+                && self.fetch.broker.fetch_from_follower;
             if read.slice.len == 0 && (result.bytes > 0 || is_throttled) {
                 state.skipped.push(*slot);
             }
@@ -68,7 +69,7 @@ impl SessionFetch {
                 result.limited.push((limits, read.slice.len));
             }
             result.bytes += read.slice.len;
-            if has_content || moved || self.full {
+            if has_content || has_new_offsets || self.full {
                 let topic_id = entry.topic_id;
                 result.push(topic_id, self.fetch.partition_data(entry.request.partition, read));
             }
@@ -104,7 +105,7 @@ impl SessionFetch {
                 read_request.range.max_bytes = 0;
                 read_request.range.min_one = false;
                 result.retry_after_ms =
-                    Some(result.retry_after_ms.map_or(ms, |least| least.min(ms)));
+                    Some(result.retry_after_ms.map_or(ms, |earliest| earliest.min(ms)));
             }
         }
         limits
