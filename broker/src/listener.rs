@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`syntax`], [`layout`], [`checks`] | parsing and validation of listener configs |
-//! | [`open`], [`socket`] | opens the sockets at the start |
+//! | [`setup`], [`socket`] | opens the sockets at the start |
 //! | [`listeners`] | the listeners that are open, and where their clients find other brokers |
 //! | [`accept`] | accepts connections and gives each a task |
 //! | [`context`] | that task: the TLS handshake, then [`crate::connection`] |

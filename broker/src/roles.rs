@@ -57,7 +57,8 @@ impl Roles {
         }
     }
 
-    /// Validates the voters for this node. `servers` is whether bootstrap servers are configured.
+    /// Validates the voters for this node. `has_servers` is whether bootstrap servers are
+    /// configured.
     ///
     /// # Errors
     /// [`RolesError`].

@@ -30,8 +30,8 @@ pub const SUPPORTED: &[Feature] = &[
     Feature { name: "transaction.version", min: 1, max: 2, may_be_off: true },
 ];
 
-/// Returns whether a finalized level exceeds `known`, a broker's maximum levels. If an earlier
-/// version registered the broker, `known` is empty and only mandatory features are assumed.
+/// Returns whether a finalized level exceeds `max_levels`, a broker's maximum levels. If an earlier
+/// version registered the broker, `max_levels` is empty and only mandatory features are assumed.
 pub(crate) fn is_any_unknown(
     finalized: &BTreeMap<String, i16>,
     max_levels: &BTreeMap<String, i16>,

@@ -118,7 +118,7 @@ impl Places {
         previous
     }
 
-    /// Records that the node responded at `place`.
+    /// Records that the node responded at `address`.
     pub fn answered(&mut self, node: i32, address: &Address) {
         if self.is_expected(node, address) {
             self.confirmed.remove(&node);
@@ -136,13 +136,13 @@ impl Places {
         }
     }
 
-    /// Returns whether `place` ranks first even without being confirmed.
+    /// Returns whether `address` ranks first even without being confirmed.
     fn is_expected(&self, node: i32, address: &Address) -> bool {
         let has_moved = self.announced.get(&node).is_some_and(|announced| announced != address);
         self.expected(node) == Some(address) && !has_moved
     }
 
-    /// Records that the node is unreachable at `place`.
+    /// Records that the node is unreachable at `address`.
     pub fn failed(&mut self, node: i32, address: &Address) {
         if self.confirmed.get(&node) == Some(address) {
             self.confirmed.remove(&node);

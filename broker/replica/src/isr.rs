@@ -193,8 +193,8 @@ impl Replica {
         self.log.producers_mut().committed(high_watermark.offset);
     }
 
-    /// Returns the minimum log start offset of the leader and the followers selected by `counts`,
-    /// or `None` on non-leaders.
+    /// Returns the minimum log start offset of the leader and the followers selected by
+    /// `is_included`, or `None` on non-leaders.
     pub fn low_watermark(&self, is_included: impl Fn(i32) -> bool) -> Option<i64> {
         let Role::Leader(leader) = &self.role else { return None };
         let followers = leader.followers.iter().filter(|follower| is_included(follower.id));

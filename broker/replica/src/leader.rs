@@ -43,7 +43,8 @@ impl FollowerState {
     /// Records a fetch. Offset and broker epoch change together, because an earlier registration's
     /// disk may be gone.
     ///
-    /// `held` is the end of the prefix known to match the leader's log, which ends at `leader_end`.
+    /// `matching_end` is the end of the prefix known to match the leader's log, which ends at
+    /// `leader_end`.
     pub(crate) fn record_fetch(
         &mut self,
         fetch: &FollowerFetch,

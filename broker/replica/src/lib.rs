@@ -4,12 +4,12 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `replica` | [`Replica`]: log, role, watermark; taking a new assignment; who may write and read here: epochs fence ([`ServeError`]); taking records as leader; what is on disk; the log goes to another directory of this node |
+//! | `replica` | [`Replica`]: roles, epoch fencing ([`ServeError`]), appends, log moves |
 //! | `assignment` | [`Assignment`], [`Rules`]: metadata and configs |
 //! | `leader` | follower progress |
-//! | `isr` | [`IsrProposal`]: who leaves and who joins the in-sync replicas; how far records are committed |
-//! | `fetch` | reading: consumers up to the high watermark, followers up to the end; where a follower diverges |
-//! | `follower` | the next fetch; taking records from the leader; cutting off what the leader does not have; whether a follower can still learn what was deleted |
+//! | `isr` | [`IsrProposal`]: ISR changes and the high watermark |
+//! | `fetch` | consumer and follower reads, divergence detection |
+//! | `follower` | fetching from the leader and truncation |
 //! | `invariant` | run-time checks of the invariants below |
 //! | [`throttle`] | replication throttling |
 //!

@@ -3,10 +3,8 @@
 //! ```text
 //! start ──► registering ──► catching up ──► active ──► stopping ──► may stop
 //!                ▲                             │
-//!                └──── the controller does not know this registration any more
+//!                └──── registration unknown ───┘
 //! ```
-//!
-//! Waits for a broker to apply its registration and load its logs.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -28,7 +28,7 @@ pub(crate) struct Messenger {
 }
 
 impl Messenger {
-    /// Sends a message and passes the response or error to `then`.
+    /// Sends a message and passes the response or error to `on_complete`.
     pub(crate) fn send(
         &self,
         to: i32,

@@ -84,8 +84,8 @@ async fn run_loop(cluster: &Cluster) {
     }
 }
 
-/// Waits for a disconnect and returns whether the reconnect is rejected. `reached` is whether the
-/// address was ever reachable.
+/// Waits for a disconnect and returns whether the reconnect is rejected. `was_reachable` is whether
+/// the address was ever reachable.
 async fn wait_for_refused_reconnect(host: &str, port: u16, was_reachable: bool) -> bool {
     match timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(mut stream)) => {

@@ -1,12 +1,5 @@
-//! Runs a coordinator for each `__consumer_offsets` partition that this broker leads.
-//!
-//! Applies metadata changes to the group coordinator.
-//!
-//! Loads groups and offsets when this broker becomes a partition's leader.
-//!
-//! Wakes groups when their deadlines come.
-//!
-//! Appends group records and waits for their commit.
+//! Runs a coordinator for each `__consumer_offsets` partition that this broker leads: loads its
+//! state, applies metadata changes, fires timers and appends records.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};

@@ -2,11 +2,11 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`coordinator`] | the partitions that are led here; carries out what groups decide; reads a partition when its leadership begins; wakes groups when a deadline comes; appends records, and waits until they are committed |
-//! | [`metadata`] | follows the cluster's metadata; what groups know of it |
-//! | [`operations`] | what members ask, of the three protocols |
+//! | [`coordinator`] | leadership, loading, timers and log writes |
+//! | [`metadata_cache`] | the cluster metadata that groups use |
+//! | [`operations`] | classic, consumer and streams group requests |
 //! | [`expressions`] | regex subscriptions |
-//! | [`offsets`] | commits, reads and deletions of offsets; commits of offsets within transactions, and the ends of these |
+//! | [`offsets`] | offset commits, fetches and deletions |
 //! | [`settings`] | configs of groups |
 //!
 //! # Invariants

@@ -1,6 +1,4 @@
-//! Offset commits, fetches and deletions.
-//!
-//! Transactional offset commits and their completion.
+//! Offset commits, fetches and deletions, including transactional commits.
 
 use std::collections::HashSet;
 

@@ -1,8 +1,4 @@
-//! Classic group requests.
-//!
-//! Consumer group requests.
-//!
-//! Streams group requests.
+//! Classic, consumer and streams group requests.
 
 use groups::consumer::unserved_consumer;
 use groups::coordinator::{Answer, Output, unserved_heartbeat};

@@ -25,7 +25,7 @@ const WARN_INTERVAL: Duration = Duration::from_secs(10);
 /// An authenticated connection, and the lifetime of its session.
 type Secured = (Stream, Option<Duration>);
 
-/// Connects to the first reachable address, calling `failed` for unreachable ones. Returns the
+/// Connects to the first reachable address, calling `on_failure` for unreachable ones. Returns the
 /// first address's error, or `None` if there are no addresses.
 pub(super) async fn connect_to_any(
     addresses: Vec<Address>,

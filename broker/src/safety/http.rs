@@ -125,7 +125,7 @@ fn require_ready(slot: &Slot) -> Result<Arc<Safety>, Box<Response>> {
     slot.get().ok_or_else(|| Box::new(not_active(None)))
 }
 
-/// Runs `$ask` with the broker and the ids of the query.
+/// Runs `$body` with the broker and the ids of the query.
 macro_rules! with_brokers {
     ($slot:ident, $query:ident, |$safety:ident, $ids:ident| $body:expr) => {{
         let ($safety, $ids) = match (require_ready(&$slot), $query.ids()) {

@@ -26,7 +26,7 @@
 //! |---|---|
 //! | [`http`] | paths, queries, status codes |
 //! | [`access`] | authorization |
-//! | [`results`] | JSON response types |
+//! | [`responses`] | JSON response types |
 //! | [`queries`], [`actions`] | handlers |
 //! | [`bandwidth`] | the reassignment throttle |
 //! | [`features`] | levels of features |

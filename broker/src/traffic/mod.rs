@@ -50,7 +50,7 @@ impl PartitionTraffic {
         self.bytes_out.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// Updates the averages at monotonic time `now_ms`. `leads` is whether this replica is the
+    /// Updates the averages at monotonic time `now_ms`. `is_leader` is whether this replica is the
     /// leader.
     pub(crate) fn sample(&self, is_leader: bool, now_ms: u64) {
         let meters = &mut *self.meters.lock();

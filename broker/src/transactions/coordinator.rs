@@ -1,10 +1,5 @@
-//! Runs a coordinator for each `__transaction_state` partition that this broker leads.
-//!
-//! Loads transaction state when this broker becomes a partition's leader.
-//!
-//! Appends transaction state records and waits for their commit.
-//!
-//! Producer and admin requests to the transaction coordinator.
+//! Runs a coordinator for each `__transaction_state` partition that this broker leads: loads its
+//! state, handles requests and appends records.
 
 use std::collections::VecDeque;
 use std::future::Future;

@@ -2,7 +2,7 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`coordinator`] | follows which partitions of `__transaction_state` are led here; carries out what their coordinators decide; reads a partition when its leadership begins; appends records, and waits until they are committed; what producers and administrators ask |
+//! | [`coordinator`] | leadership, loading, requests and log writes |
 //! | [`features`] | the `transaction.version` feature |
 //! | [`markers`] | sends markers to partition leaders |
 //! | [`verify`] | verifies that local partitions were added to a transaction |

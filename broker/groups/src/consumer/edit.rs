@@ -1,6 +1,4 @@
-//! Resolution of regex subscriptions.
-//!
-//! Computation of the target assignment.
+//! Consumer group updates, including regex resolution and target assignment.
 use std::collections::{BTreeSet, HashMap};
 
 use protocol::messages::ConsumerGroupHeartbeatResponse;

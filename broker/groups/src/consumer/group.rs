@@ -1,6 +1,4 @@
-//! Validation of offset commits and fetches.
-//!
-//! ConsumerGroupDescribe.
+//! Persisted consumer group state, offset validation and ConsumerGroupDescribe.
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use planted_bugs::planted;

@@ -1,6 +1,4 @@
-//! Handles ConsumerGroupHeartbeat for new and existing members.
-//!
-//! Heartbeat validation and member admission.
+//! Validates and handles ConsumerGroupHeartbeat for new and existing members.
 
 use protocol::messages::consumer_group_heartbeat_request::TopicPartitions as OwnedPartitions;
 use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};

@@ -1,7 +1,7 @@
 //! Consumer groups (KIP-848): members send heartbeats and the coordinator assigns partitions.
 //!
 //! ```text
-//!  a change (members, subscriptions, topics) ──▶ group epoch ──▶ target assignment ──▶ each member goes there by its own heartbeats
+//!  member or topic change ──▶ group epoch ──▶ target assignment ──▶ reconciliation
 //! ```
 //!
 //! | module | purpose |

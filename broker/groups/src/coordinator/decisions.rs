@@ -1,6 +1,5 @@
-//! Consumer and streams group updates: applied in memory, appended, and acknowledged on commit.
-//!
-//! The write path of a [`Coordinator`].
+//! The write path of a [`Coordinator`]. Consumer and streams group updates are applied in memory,
+//! appended, and acknowledged on commit.
 
 use protocol::{EncodeError, ErrorCode, Str};
 

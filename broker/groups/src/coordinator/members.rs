@@ -1,10 +1,5 @@
-//! Classic protocol requests to a [`Coordinator`].
-//!
-//! Consumer group requests to a [`Coordinator`].
-//!
-//! Members that use the classic protocol in a consumer group, see [`crate::consumer`].
-//!
-//! Protocol migration as part of a group update.
+//! Classic and consumer group requests to a [`Coordinator`], and migration between the two
+//! protocols (see [`crate::consumer`]).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -39,7 +34,7 @@ pub(super) struct Downgrade {
 }
 
 impl<W> Coordinator<W> {
-    /// Handles JoinGroup and responds to `who` after the rebalance. Assigns the request id.
+    /// Handles JoinGroup and responds to `waiter` after the rebalance. Assigns the request id.
     pub fn join(&mut self, group_id: &Str, join: Join, waiter: W, now: Now) -> Vec<Output<W>> {
         let reject = |member_id, error| Answer::Joined(JoinAnswer::error(member_id, error));
         if !join.member_id.is_empty() && !self.shard.cells.contains_key(group_id) {
@@ -66,8 +61,8 @@ impl<W> Coordinator<W> {
         out
     }
 
-    /// Handles SyncGroup and responds to `who` once the leader's assignment is committed. Assigns
-    /// the request id.
+    /// Handles SyncGroup and responds to `waiter` once the leader's assignment is committed.
+    /// Assigns the request id.
     pub fn sync(&mut self, group_id: &Str, sync: Sync, waiter: W, now: Now) -> Vec<Output<W>> {
         if self.has_consumers(group_id) {
             return self.sync_consumers(group_id, &sync, waiter, now);
@@ -102,7 +97,7 @@ impl<W> Coordinator<W> {
         }
     }
 
-    /// Handles LeaveGroup and responds to `who` with one error code per member.
+    /// Handles LeaveGroup and responds to `waiter` with one error code per member.
     pub fn leave(
         &mut self,
         group_id: &Str,
@@ -136,7 +131,7 @@ impl<W> Coordinator<W> {
         self.consumers = configs;
     }
 
-    /// Handles ConsumerGroupHeartbeat and responds to `who` once the changes are committed. The
+    /// Handles ConsumerGroupHeartbeat and responds to `waiter` once the changes are committed. The
     /// caller must validate any regular expression.
     pub fn consumer_heartbeat(
         &mut self,

@@ -1,7 +1,7 @@
 //! [`Coordinator`]: the groups of one partition of `__consumer_offsets` under one leadership, without I/O.
 //!
 //! ```text
-//!  requests, deadlines, what became of writes  ──▶  Coordinator  ──▶  Output: append, answer, wake
+//!  requests, deadlines, write results  ──▶  Coordinator  ──▶  Output: append, answer, wake
 //! ```
 //!
 //! The owner must execute each call's [`Output`]s in order and before the next call, so that log

@@ -42,8 +42,8 @@ pub struct Committer {
 }
 
 impl<W> Coordinator<W> {
-    /// Commits offsets and responds to `who` on commit or timeout. A timed-out write may still be
-    /// committed.
+    /// Commits offsets and responds to `waiter` on commit or timeout. A timed-out write may still
+    /// be committed.
     pub fn commit(
         &mut self,
         committer: &Committer,
@@ -107,10 +107,10 @@ impl<W> Coordinator<W> {
     }
 
     /// Deletes committed offsets. The returned per-partition codes apply only if the deletion
-    /// commits, which is reported to `who`.
+    /// commits, which is reported to `waiter`.
     ///
     /// # Errors
-    /// If the request is rejected. Nothing is deleted and `who` gets no response.
+    /// If the request is rejected. Nothing is deleted and `waiter` gets no response.
     pub fn delete_offsets(
         &mut self,
         group_id: &Str,
@@ -146,7 +146,7 @@ impl<W> Coordinator<W> {
         Ok((codes, vec![self.write(records, PendingWrite::Deletion(waiter))]))
     }
 
-    /// Deletes an empty group and its offsets, and responds to `who` on commit.
+    /// Deletes an empty group and its offsets, and responds to `waiter` on commit.
     pub fn delete(&mut self, group_id: &Str, waiter: W) -> Vec<Output<W>> {
         let records = match self.cell(group_id) {
             None => Err(ErrorCode::GROUP_ID_NOT_FOUND),

@@ -22,7 +22,7 @@ impl<W> Coordinator<W> {
         self.streams = configs;
     }
 
-    /// Handles StreamsGroupHeartbeat and responds to `who` once the changes are committed. The
+    /// Handles StreamsGroupHeartbeat and responds to `waiter` once the changes are committed. The
     /// caller must check that the topology's topic names are allowed.
     pub fn streams_heartbeat(
         &mut self,

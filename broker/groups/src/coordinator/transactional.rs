@@ -17,7 +17,7 @@ const MAX_PENDING_OFFSET_BYTES: usize = 64 * 1024 * 1024;
 
 impl<W> Coordinator<W> {
     /// Adds offsets to a producer's open transaction. They take effect when it commits. Responds to
-    /// `who` when the write is committed or times out.
+    /// `waiter` when the write is committed or times out.
     pub fn commit_within(
         &mut self,
         producer: TransactionalProducer,

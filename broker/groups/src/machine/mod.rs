@@ -16,8 +16,6 @@
 //!
 //! Source: Kafka's `GroupCoordinator` and `ClassicGroup`; KIP-345 (static members), KIP-394
 //! (MEMBER_ID_REQUIRED), KIP-134 (initial delay), KIP-814 (skip assignment).
-//!
-//! Migration to and from the KIP-848 protocol.
 
 mod join;
 mod member;

@@ -81,7 +81,7 @@ impl Cell {
             && self.streams.as_ref().is_none_or(|streams| streams.is_committed(member_id))
     }
 
-    /// Returns tombstones for this group's records in all protocols except `stays`.
+    /// Returns tombstones for this group's records in all protocols except `retained`.
     pub(crate) fn tombstones_except(
         &self,
         retained: Protocol,

@@ -1,10 +1,8 @@
-//! Offset validation and retention for streams groups.
+//! Streams group state, offset validation and interactive query endpoints.
 //!
-//! Reconciles a member with its target, using the same states as consumer groups. It first revokes
-//! tasks, then receives those released by others. A task that changes role is revoked and
+//! A member reconciles with its target using the same states as in consumer groups. It first
+//! revokes tasks, then receives those released by others. A task that changes role is revoked and
 //! reassigned.
-//!
-//! Maps interactive query endpoints (`application.server`) to partitions.
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;

@@ -1,10 +1,5 @@
-//! Handles StreamsGroupHeartbeat.
-//!
-//! Heartbeat validation and member admission.
-//!
-//! Member metadata from heartbeats.
-//!
-//! Heartbeat response statuses, which explain why a member has no tasks or must stop.
+//! Validates and handles StreamsGroupHeartbeat. Response statuses explain why a member has no tasks
+//! or must stop.
 
 use std::sync::Arc;
 

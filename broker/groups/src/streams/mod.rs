@@ -1,13 +1,13 @@
 //! Streams groups (KIP-1071): members send their topology and the coordinator assigns tasks.
 //!
 //! ```text
-//!  topology + topics ──▶ layout (tasks, internal topics) ──▶ target assignment ──▶ each member goes there by its own heartbeats
+//!  topology + topics ──▶ layout (tasks, internal topics) ──▶ target assignment ──▶ reconciliation
 //! ```
 //!
 //! | module | purpose |
 //! |---|---|
 //! | `group`, `member`, `task` | persisted state, changed only by applying records |
-//! | `topology`, `layout` | what an application reads and writes; how many tasks and partitions follow from that |
+//! | `topology`, `layout` | an application's topics, tasks and partition counts |
 //! | `assignor` | task assignment |
 //! | `edit` | an update and its records |
 //! | `heartbeat` | the steps of a heartbeat |

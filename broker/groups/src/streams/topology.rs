@@ -1,6 +1,5 @@
-//! The application topology that members send when they join.
-//!
-//! Partition counts of repartition topics.
+//! The application topology that members send when they join, and the partition counts of its
+//! repartition topics.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 

@@ -89,7 +89,7 @@ pub(super) struct Swap {
     pub(super) takes: Option<usize>,
 }
 
-/// Applies all worthwhile steps and returns their count. The excess of `first` never grows.
+/// Applies all worthwhile steps and returns their count. The excess of `prior_goal` never grows.
 pub(super) fn even_out(
     placement: &mut Placement,
     resource: Resource,
@@ -154,7 +154,8 @@ pub(super) fn find(
     None
 }
 
-/// Returns the swap with the highest gain, then the least copying. `alone` allows one-way moves.
+/// Returns the swap with the highest gain, then the least copying. `allow_one_way` allows one-way
+/// moves.
 pub(super) fn best(
     placement: &Placement,
     resource: Resource,

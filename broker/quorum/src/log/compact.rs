@@ -122,7 +122,7 @@ impl MetadataLog {
         name.ends_with(".log") && self.disk.exists(&self.dir.join(name)).unwrap_or(true)
     }
 
-    /// Replaces the log with the leader's snapshot, which must match `wanted`. Returns its image
+    /// Replaces the log with the leader's snapshot, which must match `target`. Returns its image
     /// and voters.
     ///
     /// # Errors

@@ -6,19 +6,19 @@
 //! 8   4  CRC-32C of everything that follows, big endian
 //! 12  8  offset of the first record, big endian
 //! 20  4  epoch of the leader that wrote it, big endian
-//! 24  …  payload: a JSON array of records, and in a log file one white space: see [`WritePosition`]
+//! 24  …  payload: a JSON array of records, plus a whitespace byte in log files (`WritePosition`)
 //! ```
 //!
 //! # Torn writes
 //! One write can contain several frames. After a power failure any subset of its unsynced sectors
 //! may survive, so intact frames can follow a broken one. Such a tail is truncated. Corruption of
 //! *synced* data looks similar but must never be truncated, because other nodes rely on it.
-//! [`WritePosition`] distinguishes the two. A write starts only after the previous sync, so its first frame
-//! proves that everything earlier was durable. Unwritten sectors read as zeros, because the file
-//! ends at its last write and is truncated durably before a rewrite. A tail is therefore torn if
-//! all frames after the break continue the same write and the break contains a zeroed sector.
-//! (Kafka's checkpoint file would cost an extra write, and etcd's check of the last record does not
-//! handle multi-record writes.)
+//! [`WritePosition`] distinguishes the two. A write starts only after the previous sync, so its
+//! first frame proves that everything earlier was durable. Unwritten sectors read as zeros, because
+//! the file ends at its last write and is truncated durably before a rewrite. A tail is therefore
+//! torn if all frames after the break continue the same write and the break contains a zeroed
+//! sector. (Kafka's checkpoint file would cost an extra write, and etcd's check of the last record
+//! does not handle multi-record writes.)
 //!
 //! The pre-quorum format "VMF1" is still readable and is treated as epoch 0.
 

@@ -1,6 +1,4 @@
-//! The follower's side of fetching: frames, divergence, snapshots.
-//!
-//! Peer selection and leader discovery.
+//! The follower role: leader discovery, fetching, truncation and snapshots.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,6 +1,4 @@
-//! The leader role: follower progress, the high watermark and stepping down.
-//!
-//! The leader's side of fetching.
+//! The leader role: serving fetches, follower progress, the high watermark and stepping down.
 
 use std::collections::BTreeMap;
 

@@ -4,9 +4,9 @@
 //! |---|---|
 //! | [`state`] | [`Raft`]: epoch, vote, role; every change of role |
 //! | [`election`] | pre-votes, votes, candidates |
-//! | [`lead`] | high watermark, check-quorum, handing over; fetches of followers: frames, divergence, snapshots, waiting |
-//! | [`follow`] | fetching, truncating, taking a snapshot; whom to ask, and what others say of the leader |
-//! | [`reconfigure`] | one voter joins or leaves; the log names the voters' disks; which observers would vote |
+//! | [`lead`] | serving fetches, high watermark, check-quorum, leadership transfer |
+//! | [`follow`] | leader discovery, fetching, truncation, snapshots |
+//! | [`reconfigure`] | voter changes and directory ids |
 //! | [`view`] | log index and voter history |
 //! | [`message`], [`codec`] | messages and their encoding |
 //!

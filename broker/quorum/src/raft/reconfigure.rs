@@ -5,9 +5,7 @@
 //! set, which excludes voters that just died or never started. A voter that never started has no
 //! known directory, so it counts as absent and may stay in the set.
 //!
-//! Records voters' directory ids in the log, at bootstrap and on their first fetch.
-//!
-//! Whether an observer would vote if it were a voter.
+//! Voters' directory ids are recorded in the log at bootstrap or on their first fetch.
 //!
 //! A non-controller replicates the metadata but never votes, so it must not become a voter. The
 //! leader probes caught-up observers with a pre-vote, which has no side effects, works in every

@@ -9,7 +9,7 @@
 //! either order. A full fetch is therefore answered immediately, and updates follower state only
 //! when its session continues, which an abandoned one never does.
 //!
-//! * [`result`]: one read pass of a fetch.
+//! * [`read`]: one read pass of a fetch.
 
 mod read;
 

@@ -1,8 +1,4 @@
-//! Producer requests handled by a [`Coordinator`].
-//!
-//! Producer id allocation, which a [`Coordinator`] delegates to its owner.
-//!
-//! Read-only queries of a [`Coordinator`].
+//! Producer requests and read-only queries of a [`Coordinator`]. Its owner allocates producer ids.
 
 use protocol::messages::{
     ListTransactionsRequest, describe_transactions_response as described,

@@ -1,6 +1,4 @@
-//! Lifecycle of a [`Coordinator`]'s log writes.
-//!
-//! Delivery of commit and abort markers to a transaction's partitions.
+//! A [`Coordinator`]'s log writes and the delivery of commit and abort markers.
 
 use std::collections::BTreeSet;
 use std::mem;

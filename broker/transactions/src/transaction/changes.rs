@@ -82,8 +82,8 @@ impl Transaction {
         }
     }
 
-    /// Returns the id and epoch already granted to `asks` in a lost response. No other producer has
-    /// them, because that would have cleared the last epoch.
+    /// Returns the id and epoch already granted to `requester` in a lost response. No other
+    /// producer has them, because that would have cleared the last epoch.
     fn already_granted(&self, requester: Producer) -> Result<Producer, ErrorCode> {
         let had_id = requester.id == self.producer.id
             || (Some(requester.id) == self.previous_producer_id && requester.is_exhausted());
