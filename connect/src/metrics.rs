@@ -33,7 +33,7 @@ impl Skipped {
 pub(crate) fn render<'a>(
     states: impl Iterator<Item = (&'a str, &'static str)>,
     skipped: &Skipped,
-    more: impl FnOnce(&mut Registry),
+    register_extra: impl FnOnce(&mut Registry),
 ) -> String {
     let tasks = Family::<TaskLabels, Gauge>::default();
     for (connector, state) in states {
@@ -47,7 +47,7 @@ pub(crate) fn render<'a>(
         "Records of the worker's own topics that could not be read and were skipped",
         skipped.0.clone(),
     );
-    more(&mut registry);
+    register_extra(&mut registry);
     let mut text = String::new();
     if let Err(error) = text::encode(&mut text, &registry) {
         tracing::warn!(%error, "failed to write metrics");

@@ -76,12 +76,12 @@ impl Worker {
         Self::launch(config, Mode::Distributed, Lifecycle::run_distributed).await
     }
 
-    /// Serves REST, and spawns `live`, which starts the herder and closes it when its token is
+    /// Serves REST, and spawns `run`, which starts the herder and closes it when its token is
     /// cancelled.
     pub(crate) async fn launch<F: Future<Output = ()> + Send + 'static>(
         config: WorkerConfig,
         mode: Mode,
-        live: impl FnOnce(Lifecycle, CancellationToken) -> F,
+        run: impl FnOnce(Lifecycle, CancellationToken) -> F,
     ) -> Result<WorkerHandle, StartError> {
         let mut settings =
             WorkerSettings::with_providers(&config.plugins, config.properties.clone())
@@ -121,12 +121,12 @@ impl Worker {
             live_check_permits: Arc::new(Semaphore::new(MAX_LIVE_CHECKS)),
             forward: Default::default(),
         };
-        let confined = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
-        let app = rest::router(Herder { files: confined, validates_live: true, ..herder.clone() });
+        let files_dir = (!settings.files_outside).then(|| FilesDir::new(&config.files_dir));
+        let app = rest::router(Herder { files: files_dir, validates_live: true, ..herder.clone() });
         let (stop, may_run) = (CancellationToken::new(), CancellationToken::new());
         ports.serve_admin(&herder, &stop).await;
         let lifecycle = Lifecycle {
-            names: WorkerIdentity::new(&config, settings.group(), rest_addr)
+            identity: WorkerIdentity::new(&config, settings.group(), rest_addr)
                 .with_tls(ports.requires_tls()),
             forward_client,
             config,
@@ -138,12 +138,12 @@ impl Worker {
         };
         // Hold the port until tasks stop, since a worker that binds it immediately replaces this
         // one in the group.
-        let ended = CancellationToken::new();
-        let rest = ports.serve(listener, rest_addr, app, ended.clone());
-        let (lifecycle, ends_rest) = (live(lifecycle, stop.clone()), ended.drop_guard());
+        let stop_rest = CancellationToken::new();
+        let rest = ports.serve(listener, rest_addr, app, stop_rest.clone());
+        let (lifecycle, rest_guard) = (run(lifecycle, stop.clone()), stop_rest.drop_guard());
         let worker = tokio::spawn(async move {
             lifecycle.await;
-            drop(ends_rest);
+            drop(rest_guard);
         });
         let rest = tokio::spawn(rest);
         tracing::info!(rest = %rest_addr, "Connect worker listens");

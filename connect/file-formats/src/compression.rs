@@ -6,15 +6,15 @@ use crate::FileError;
 use crate::reader::MAX_BLOCK_BYTES;
 
 pub(crate) fn inflate(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
-    bounded(flate2::bufread::DeflateDecoder::new(bytes))
+    read_bounded(flate2::bufread::DeflateDecoder::new(bytes))
 }
 
 pub(crate) fn gunzip(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
-    bounded(flate2::bufread::MultiGzDecoder::new(bytes))
+    read_bounded(flate2::bufread::MultiGzDecoder::new(bytes))
 }
 
 pub(crate) fn unzstd(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
-    bounded(zstd::Decoder::with_buffer(bytes).map_err(FileError::damaged)?)
+    read_bounded(zstd::Decoder::with_buffer(bytes).map_err(FileError::damaged)?)
 }
 
 pub(crate) fn unsnappy(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
@@ -39,13 +39,16 @@ pub(crate) fn unlz4(bytes: &[u8]) -> Result<Vec<u8>, FileError> {
     }
 }
 
-fn bounded(decoder: impl Read) -> Result<Vec<u8>, FileError> {
-    let mut plain = Vec::new();
-    decoder.take(MAX_BLOCK_BYTES as u64 + 1).read_to_end(&mut plain).map_err(FileError::damaged)?;
-    if plain.len() > MAX_BLOCK_BYTES {
+fn read_bounded(decoder: impl Read) -> Result<Vec<u8>, FileError> {
+    let mut decompressed = Vec::new();
+    decoder
+        .take(MAX_BLOCK_BYTES as u64 + 1)
+        .read_to_end(&mut decompressed)
+        .map_err(FileError::damaged)?;
+    if decompressed.len() > MAX_BLOCK_BYTES {
         return Err(too_large());
     }
-    Ok(plain)
+    Ok(decompressed)
 }
 
 fn too_large() -> FileError {

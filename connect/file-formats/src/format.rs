@@ -94,12 +94,18 @@ impl FileFormat {
         let settings = &self.settings;
         let encoding: Box<dyn FormatEncoder> = match self.kind {
             FormatKind::Avro => {
-                let plan = cached(&self.avro_plans, schema, || avro::Plan::new(settings, schema))?;
+                let plan = get_or_create_plan(&self.avro_plans, schema, || {
+                    avro::Plan::new(settings, schema)
+                })?;
                 Box::new(avro::Writer::new(plan))
             }
             FormatKind::Parquet => {
-                let make = || parquet::Plan::new(settings, schema);
-                Box::new(parquet::Writer::new(cached(&self.parquet_plans, schema, make)?))
+                let create_plan = || parquet::Plan::new(settings, schema);
+                Box::new(parquet::Writer::new(get_or_create_plan(
+                    &self.parquet_plans,
+                    schema,
+                    create_plan,
+                )?))
             }
             kind => Box::new(lines::Writer::new(kind, Arc::clone(settings))),
         };
@@ -111,8 +117,8 @@ impl FileFormat {
     /// # Errors
     /// When Avro cannot express the schema.
     pub fn avro_schema(&self, schema: &Schema) -> Result<String, DataError> {
-        let created = self.settings.avro.sequence_encoder(Some(schema));
-        created.map(|(text, _)| text).map_err(|error| DataError::new(error.to_string()))
+        let result = self.settings.avro.sequence_encoder(Some(schema));
+        result.map(|(text, _)| text).map_err(|error| DataError::new(error.to_string()))
     }
 
     /// Creates a reader for a file of `length` bytes. Detects compression, except for raw bytes.
@@ -143,16 +149,18 @@ impl FileFormat {
     }
 }
 
-fn cached<P>(
+fn get_or_create_plan<P>(
     plans: &Plans<P>,
     schema: Option<&Schema>,
-    make: impl FnOnce() -> Result<P, DataError>,
+    create_plan: impl FnOnce() -> Result<P, DataError>,
 ) -> Result<Arc<P>, DataError> {
     let mut plans = plans.lock();
-    if let Some((_, plan)) = plans.iter().find(|(known, _)| known.as_ref() == schema) {
+    if let Some((_, plan)) =
+        plans.iter().find(|(cached_schema, _)| cached_schema.as_ref() == schema)
+    {
         return Ok(Arc::clone(plan));
     }
-    let plan = Arc::new(make()?);
+    let plan = Arc::new(create_plan()?);
     plans.insert(0, (schema.cloned(), Arc::clone(&plan)));
     plans.truncate(MAX_CACHED_PLANS);
     Ok(plan)

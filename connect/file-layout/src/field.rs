@@ -16,8 +16,8 @@ type FieldValue<'a> = (Option<&'a Schema>, &'a Value);
 
 /// Finds a field by exact name, falling back to a dotted path.
 pub(crate) fn find<'a>(value: &'a SchemaAndValue, name: &str) -> Result<FieldValue<'a>, DataError> {
-    let whole = (value.schema.as_ref(), &value.value);
-    let found = child(whole, name).or_else(|| name.split('.').try_fold(whole, child));
+    let root = (value.schema.as_ref(), &value.value);
+    let found = child(root, name).or_else(|| name.split('.').try_fold(root, child));
     found.ok_or_else(|| DataError::new(format!("the value has no field \"{name}\"")))
 }
 
@@ -32,8 +32,8 @@ fn child<'a>((schema, value): FieldValue<'a>, name: &str) -> Option<FieldValue<'
             ))
         }
         Value::Map(pairs) => {
-            let is_it = |key: &Value| matches!(key, Value::String(key) if **key == *name);
-            let (_, value) = pairs.iter().find(|(key, _)| is_it(key))?;
+            let matches_name = |key: &Value| matches!(key, Value::String(key) if **key == *name);
+            let (_, value) = pairs.iter().find(|(key, _)| matches_name(key))?;
             Some((schema.and_then(Schema::value_schema), value))
         }
         _ => None,

@@ -63,9 +63,9 @@ impl Names {
 pub fn escape(text: &str) -> Cow<'_, str> {
     let is_dots = matches!(text, "." | "..");
     let is_special = |c: char| {
-        let is_sign =
+        let is_reserved =
             matches!(c, '"' | '#' | '%' | '\'' | '*' | '/' | ':' | '=' | '?' | '{' | '['..='^');
-        is_dots || is_sign || c.is_ascii_control()
+        is_dots || is_reserved || c.is_ascii_control()
     };
     if text.is_empty() {
         return Cow::Borrowed("%");

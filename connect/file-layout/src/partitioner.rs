@@ -81,8 +81,9 @@ impl Partitioner {
             Partitioner::Fields(_) => (None, None),
             Partitioner::Time { extractor, length_ms, zone, .. } => {
                 let time_ms = extractor.time_ms(&record.record, zone, now_ms)?;
-                let begin = time::period(time_ms, *length_ms, zone).ok_or_else(out_of_range)?;
-                (Some(begin), Some(time_ms))
+                let period_start =
+                    time::period(time_ms, *length_ms, zone).ok_or_else(out_of_range)?;
+                (Some(period_start), Some(time_ms))
             }
         };
         Ok(Location { number, time_ms })
@@ -100,8 +101,9 @@ impl Partitioner {
                 Ok(parts.collect::<Result<Vec<_>, _>>()?.join("/"))
             }
             Partitioner::Time { format, zone, .. } => {
-                let begin = location.number.and_then(|begin| time::from_local(begin, zone));
-                Ok(format.write(&begin.ok_or_else(out_of_range)?))
+                let period_start =
+                    location.number.and_then(|period_start| time::from_local(period_start, zone));
+                Ok(format.write(&period_start.ok_or_else(out_of_range)?))
             }
         }
     }

@@ -68,9 +68,9 @@ impl PathFormat {
 
     /// Returns whether the output depends on the locale.
     pub(crate) fn is_locale_dependent(&self) -> bool {
-        let is_word =
+        let is_name =
             |part: &Part| matches!(part, Part::Field('E' | 'a', _) | Part::Field('M', 3..));
-        self.0.iter().flatten().any(is_word)
+        self.0.iter().flatten().any(is_name)
     }
 
     pub(crate) fn columns(&self) -> Option<Vec<String>> {
@@ -96,7 +96,7 @@ impl PathFormat {
                 _ = match *part {
                     Part::Text(c) => out.write_char(c),
                     Part::Field(letter, count) => match text_specifier(letter, count) {
-                        Some(word) => write!(out, "{}", time.strftime(word)),
+                        Some(specifier) => write!(out, "{}", time.strftime(specifier)),
                         None => write!(out, "{:0count$}", number(time, letter, count)),
                     },
                 };

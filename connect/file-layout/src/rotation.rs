@@ -72,8 +72,9 @@ impl Rotation {
             (Some(first), Some(time), Some(limit)) => time.saturating_sub(first) >= limit,
             _ => false,
         };
-        let is_one = limits.has_one_dir && place.time_ms.is_some();
-        let is_at_limit = self.directories.len() >= if is_one { 1 } else { limits.directories };
+        let is_single_directory = limits.has_one_dir && place.time_ms.is_some();
+        let is_at_limit =
+            self.directories.len() >= if is_single_directory { 1 } else { limits.directories };
         is_late
             || self.due_ms.is_some_and(|due| now_ms >= due)
             || (is_at_limit && !self.directories.contains(&place.folder))

@@ -41,7 +41,7 @@ pub(crate) fn next_in_day(now_ms: i64, interval_ms: i64, zone: &TimeZone) -> i64
         let midnight = |day: &Zoned| Some(day.start_of_day().ok()?.timestamp().as_millisecond());
         Some((midnight(&now)?, midnight(&now.tomorrow().ok()?)?))
     };
-    let (begin, end) = day().unwrap_or((now_ms, i64::MAX));
-    let next = (now_ms - (now_ms - begin) % interval_ms).saturating_add(interval_ms);
+    let (start, end) = day().unwrap_or((now_ms, i64::MAX));
+    let next = (now_ms - (now_ms - start) % interval_ms).saturating_add(interval_ms);
     if interval_ms > DAY_MS { next } else { next.min(end) }
 }

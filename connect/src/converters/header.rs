@@ -41,7 +41,8 @@ impl HeaderConverter for SimpleHeaderConverter {
 /// Formats a nested value as Kafka does: like JSON, but dates are unquoted, keys keep their type,
 /// and only quotes and backslashes are escaped.
 fn literal(schema: Option<&Schema>, value: &Value) -> String {
-    if let Some(text) = schema.and_then(|it| logical_text::to_string(it, value, Dates::Iso)) {
+    if let Some(text) = schema.and_then(|schema| logical_text::to_string(schema, value, Dates::Iso))
+    {
         return text;
     }
     let quoted = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));

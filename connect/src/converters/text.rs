@@ -19,9 +19,9 @@ pub fn to_string(value: &Value) -> String {
 
 /// Like [`append`], but uses the schema to format decimals, dates and times.
 pub fn append_with_schema(out: &mut Vec<u8>, value: &SchemaAndValue, dates: Dates) {
-    let meaning =
+    let logical =
         value.schema.as_ref().and_then(|s| logical_text::to_string(s, &value.value, dates));
-    match (meaning, &value.value) {
+    match (logical, &value.value) {
         (Some(text), _) => out.extend_from_slice(text.as_bytes()),
         (None, Value::String(text)) => out.extend_from_slice(text.as_bytes()),
         (None, Value::Bytes(bytes)) => out.extend_from_slice(bytes),
@@ -54,7 +54,7 @@ fn write(out: &mut String, schema: Option<&Schema>, value: &Value, dates: Dates)
         Value::Array(items) => {
             let schema = schema.and_then(Schema::value_schema);
             out.push('[');
-            separated(out, items, ", ", |out, item| write(out, schema, item, dates));
+            write_separated(out, items, ", ", |out, item| write(out, schema, item, dates));
             out.push(']');
             Ok(())
         }
@@ -62,7 +62,7 @@ fn write(out: &mut String, schema: Option<&Schema>, value: &Value, dates: Dates)
             let (keys, values) =
                 (schema.and_then(Schema::key_schema), schema.and_then(Schema::value_schema));
             out.push('{');
-            separated(out, pairs, ", ", |out, (key, value)| {
+            write_separated(out, pairs, ", ", |out, (key, value)| {
                 write(out, keys, key, dates);
                 out.push('=');
                 write(out, values, value, dates);
@@ -74,7 +74,7 @@ fn write(out: &mut String, schema: Option<&Schema>, value: &Value, dates: Dates)
             out.push_str("Struct{");
             let fields = inner.schema().fields().iter().zip(inner.values());
             let present: Vec<_> = fields.filter(|(_, value)| !value.is_null()).collect();
-            separated(out, &present, ",", |out, (field, value)| {
+            write_separated(out, &present, ",", |out, (field, value)| {
                 out.push_str(&field.name);
                 out.push('=');
                 write(out, Some(&field.schema), value, dates);
@@ -85,12 +85,17 @@ fn write(out: &mut String, schema: Option<&Schema>, value: &Value, dates: Dates)
     };
 }
 
-fn separated<T>(out: &mut String, items: &[T], between: &str, each: impl Fn(&mut String, &T)) {
+fn write_separated<T>(
+    out: &mut String,
+    items: &[T],
+    separator: &str,
+    write_item: impl Fn(&mut String, &T),
+) {
     for (index, item) in items.iter().enumerate() {
         if index > 0 {
-            out.push_str(between);
+            out.push_str(separator);
         }
-        each(out, item);
+        write_item(out, item);
     }
 }
 

@@ -27,8 +27,8 @@ pub struct ConfigKeyInfo {
 }
 
 /// Serializes the field under both its Kafka 4.1 name and the older name.
-fn serialize_with_alias<S: Serializer>(order: &i32, to: S) -> Result<S::Ok, S::Error> {
-    let mut names = to.serialize_map(Some(2))?;
+fn serialize_with_alias<S: Serializer>(order: &i32, serializer: S) -> Result<S::Ok, S::Error> {
+    let mut names = serializer.serialize_map(Some(2))?;
     names.serialize_entry("order", order)?;
     names.serialize_entry("order_in_group", order)?;
     names.end()
@@ -100,7 +100,7 @@ impl ConfigInfos {
         let configs: Vec<ConfigInfo> = def
             .keys()
             .iter()
-            .map(|key| ConfigInfo { definition: Some(key.into()), value: shown(key, config) })
+            .map(|key| ConfigInfo { definition: Some(key.into()), value: value_info(key, config) })
             .collect();
         let mut infos =
             ConfigInfos { name: name.to_owned(), error_count: 0, groups: def.groups(), configs };
@@ -113,7 +113,7 @@ impl ConfigInfos {
         match self.configs.iter_mut().find(|info| info.value.name == problem.key) {
             Some(info) if info.value.errors.contains(&problem.message) => return,
             Some(info) => info.value.errors.push(problem.message),
-            None => self.configs.push(undefined(problem)),
+            None => self.configs.push(undefined_key_info(problem)),
         }
         self.error_count += 1;
     }
@@ -132,22 +132,22 @@ impl ConfigInfos {
     }
 }
 
-fn shown(key: &ConfigKey, config: &Config) -> ConfigValueInfo {
+fn value_info(key: &ConfigKey, config: &Config) -> ConfigValueInfo {
     let value = config.get(&key.name).cloned().or_else(|| key.default.clone().flatten());
-    let hide = value
+    let should_redact = value
         .as_ref()
         .filter(|value| !client::secret::is_reference(value))
         .is_some_and(|value| key.type_ == ConfigType::Password || secret::is_in_value(value));
     ConfigValueInfo {
         name: key.name.clone(),
-        value: if hide { Some(secret::HIDDEN.to_owned()) } else { value },
+        value: if should_redact { Some(secret::HIDDEN.to_owned()) } else { value },
         recommended_values: Vec::new(),
         errors: Vec::new(),
         visible: true,
     }
 }
 
-fn undefined(problem: ConfigProblem) -> ConfigInfo {
+fn undefined_key_info(problem: ConfigProblem) -> ConfigInfo {
     ConfigInfo {
         definition: None,
         value: ConfigValueInfo {

@@ -12,7 +12,7 @@ use crate::api::config::{Config, ConfigDef, ConfigType};
 /// name.
 pub fn is_secret(def: Option<&ConfigDef>, key: &str) -> bool {
     match def.and_then(|def| def.key(key)) {
-        Some(known) => known.type_ == ConfigType::Password,
+        Some(definition) => definition.type_ == ConfigType::Password,
         None => is_secret_key(key),
     }
 }
@@ -27,8 +27,8 @@ pub fn redact(def: Option<&ConfigDef>, config: &Config) -> Config {
     config
         .iter()
         .map(|(key, value)| {
-            let hide = should_redact(def, key, value);
-            (key.clone(), if hide { HIDDEN.to_owned() } else { value.clone() })
+            let is_redacted = should_redact(def, key, value);
+            (key.clone(), if is_redacted { HIDDEN.to_owned() } else { value.clone() })
         })
         .collect()
 }

@@ -16,7 +16,7 @@ use crate::definitions::connector::{CONNECTOR_CLASS, TASKS_MAX};
 use crate::plugins::{AnyConnector, Plugins};
 use crate::providers::Resolved;
 pub use crate::tasks::failure::panic_message;
-use crate::tasks::failure::{overdue, restart_later, trace};
+use crate::tasks::failure::{grace_period_elapsed, restart_later, trace};
 
 /// The key under which Kafka keeps the task's class in its configuration.
 const TASK_CLASS: &str = "task.class";
@@ -43,25 +43,25 @@ pub fn run_connector(
     let run = Run { shared, events, name: name.to_owned(), epoch, config, stop, split };
     tokio::spawn(async move {
         let name = run.name.clone();
-        let graceful = run.shared.settings.graceful_timeout;
-        let ended = tokio::select! {
-            ended = run.run_lifecycle() => ended,
-            () = overdue(&run.stop, graceful) => {
+        let graceful_timeout = run.shared.settings.graceful_timeout;
+        let outcome = tokio::select! {
+            outcome = run.run_lifecycle() => outcome,
+            () = grace_period_elapsed(&run.stop, graceful_timeout) => {
                 tracing::warn!(connector = name, "the connector did not stop in time and was abandoned");
                 Ok(())
             }
         };
-        let event = match ended {
+        let event = match outcome {
             Ok(()) => Event::ConnectorStopped { name, epoch },
             Err(error) => {
                 if error.is_retriable() {
                     let name = name.clone();
-                    let again =
+                    let restart_record =
                         ConfigRecord::Restart { name, include_tasks: false, only_failed: true };
                     let events = run.events.clone();
                     let restart = async move {
                         // The worker may be gone.
-                        let _ = events.send(Message::Event(Event::Config(again))).await;
+                        let _ = events.send(Message::Event(Event::Config(restart_record))).await;
                     };
                     restart_later(restart, CancellationToken::new());
                 }
@@ -115,23 +115,23 @@ impl Run {
 
     async fn run_connector(&self, resolved: &Arc<Resolved>) -> Result<(), ConnectError> {
         let (name, epoch) = (&self.name, self.epoch);
-        let connector = make(&self.shared.plugins, &resolved.config)?;
+        let connector = create_connector(&self.shared.plugins, &resolved.config)?;
         let context = ConnectorContext::new(name, &self.shared.files_dir)
             .with_reserved_topics(self.shared.settings.tasks.reserved.unwritable_topics())
             .with_task_request(Arc::new(ReconfigureState(Arc::clone(&self.split))));
-        let provided = Arc::clone(resolved);
+        let resolved_config = Arc::clone(resolved);
         let start = move |connector: &mut AnyConnector| {
-            connector.connector_mut().start(context, &provided.config)
+            connector.connector_mut().start(context, &resolved_config.config)
         };
-        let (mut connector, ()) = on_thread(connector, start).await?;
+        let (mut connector, ()) = call_blocking(connector, start).await?;
         self.report(Event::ConnectorRunning { name: name.clone(), epoch }).await;
-        let ended = loop {
-            let (provided, written) = (Arc::clone(resolved), Arc::clone(&self.config));
+        let outcome = loop {
+            let (resolved_config, stored) = (Arc::clone(resolved), Arc::clone(&self.config));
             let split = move |connector: &mut AnyConnector| {
-                Ok(task_configs(connector, &provided, &written))
+                Ok(task_configs(connector, &resolved_config, &stored))
             };
             let configs;
-            (connector, configs) = on_thread(connector, split).await?;
+            (connector, configs) = call_blocking(connector, split).await?;
             let configs = match configs {
                 Ok(configs) => configs,
                 Err(error) => break Err(error),
@@ -147,11 +147,11 @@ impl Run {
             connector.connector_mut().stop();
             Ok(())
         };
-        ended.and(catch_panic(stop, drop).await)
+        outcome.and(catch_panic(stop, drop).await)
     }
 }
 
-fn make(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError> {
+fn create_connector(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError> {
     let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
     match plugins.connector(class) {
         Some((_, connector)) => Ok(connector),
@@ -163,11 +163,11 @@ fn make(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError
     }
 }
 
-/// Returns task configs in stored form, with the references from `written`.
+/// Returns task configs in stored form, with the references from `stored`.
 fn task_configs(
     connector: &mut AnyConnector,
     resolved: &Resolved,
-    written: &Config,
+    stored: &Config,
 ) -> Result<Vec<Config>, ConnectError> {
     let config = &resolved.config;
     let max = config.get(TASKS_MAX).and_then(|max| max.trim().parse().ok()).unwrap_or(1);
@@ -179,7 +179,7 @@ fn task_configs(
         )));
     }
     for task in &mut configs {
-        *task = resolved.unresolve(written, std::mem::take(task))?;
+        *task = resolved.unresolve(stored, std::mem::take(task))?;
         task.insert(TASK_CLASS.to_owned(), connector.connector().task_class().to_owned());
     }
     Ok(configs)
@@ -187,7 +187,7 @@ fn task_configs(
 
 /// Runs a connector method on a blocking thread. Stops the connector afterwards if the caller was
 /// cancelled.
-async fn on_thread<T: Send + 'static>(
+async fn call_blocking<T: Send + 'static>(
     mut connector: AnyConnector,
     call: impl FnOnce(&mut AnyConnector) -> Result<T, ConnectError> + Send + 'static,
 ) -> Result<(AnyConnector, T), ConnectError> {
@@ -199,7 +199,7 @@ async fn on_thread<T: Send + 'static>(
 /// Like [`crate::detached::run`], but turns a panic into a connector error.
 async fn catch_panic<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ConnectError> + Send + 'static,
-    unclaimed: impl FnOnce(T) + Send + 'static,
+    on_abandoned: impl FnOnce(T) + Send + 'static,
 ) -> Result<T, ConnectError> {
     let work = move || {
         std::panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
@@ -207,8 +207,8 @@ async fn catch_panic<T: Send + 'static>(
             Err(ConnectError::fatal(format!("the connector panicked: {message}")))
         })
     };
-    let unclaimed = |result: Result<T, ConnectError>| result.map_or((), unclaimed);
-    let result = crate::detached::run(work, unclaimed).await;
+    let on_abandoned = |result: Result<T, ConnectError>| result.map_or((), on_abandoned);
+    let result = crate::detached::run(work, on_abandoned).await;
     result.unwrap_or_else(|| Err(ConnectError::retriable("the worker cannot start a thread")))
 }
 
@@ -222,7 +222,7 @@ mod tests {
 
     #[tokio::test]
     async fn converts_panic_to_connector_error() {
-        let error = on_thread(connector(), |_| -> Result<(), ConnectError> { panic!("oh no") });
+        let error = call_blocking(connector(), |_| -> Result<(), ConnectError> { panic!("oh no") });
         let error = error.await.unwrap_err().to_string();
         assert_eq!(error, "the connector panicked: oh no");
     }

@@ -74,7 +74,7 @@ impl Herder {
             return Ok(put);
         }
         self.validate_external(&started, name, config.clone(), mode).await?;
-        let _one_at_a_time = started.lock_writing().await?;
+        let _write_guard = started.lock_writing().await?;
         self.put_config_locked(&started, name, config, mode, initial).await
     }
 
@@ -87,10 +87,10 @@ impl Herder {
         mode: PutMode,
         initial: Option<TargetState>,
     ) -> Result<Option<Put>, HerderError> {
-        if started.role.borrow().leads() {
+        if started.role.borrow().is_leader() {
             return Ok(None);
         }
-        let (restored, old) = self.checked(started, name, config.clone(), mode).await?;
+        let (restored, old) = self.prepare_config(started, name, config.clone(), mode).await?;
         // The leader restores redacted secrets. Including the name binds the signature to this
         // connector.
         let mut config = config.clone();
@@ -102,7 +102,7 @@ impl Herder {
         } else {
             Request::new(Method::PUT, connector_path(name, "/config")).with_body(&json!(config))
         };
-        if !self.forwarded(request.signed(!self.validates_live)).await? {
+        if !self.try_forward(request.signed(!self.validates_live)).await? {
             return Ok(None);
         }
         let changed = old.as_ref().is_none_or(|old| *old.config != restored);
@@ -118,7 +118,7 @@ impl Herder {
         config: Config,
         mode: PutMode,
     ) -> Result<(), HerderError> {
-        let (config, old) = self.checked(started, name, config, mode).await?;
+        let (config, old) = self.prepare_config(started, name, config, mode).await?;
         if old.is_some_and(|old| *old.config == config) {
             Ok(())
         } else {
@@ -135,7 +135,7 @@ impl Herder {
         mode: PutMode,
         initial: Option<TargetState>,
     ) -> Result<Put, HerderError> {
-        let (config, old) = self.checked(started, name, config, mode).await?;
+        let (config, old) = self.prepare_config(started, name, config, mode).await?;
         let changed = old.as_ref().is_none_or(|old| *old.config != config);
         if changed {
             for key in self.unknown_keys(&config) {
@@ -154,7 +154,7 @@ impl Herder {
     }
 
     /// Returns the configuration to store and the existing connector.
-    async fn checked(
+    async fn prepare_config(
         &self,
         started: &Started,
         name: &str,
@@ -169,10 +169,10 @@ impl Herder {
             let reason = format!("A connector cannot be named {name}: no URL can address it");
             return Err(HerderError::BadRequest(reason));
         }
-        let named = config.entry(NAME.to_owned()).or_insert_with(|| name.to_owned());
-        if named != name {
+        let configured_name = config.entry(NAME.to_owned()).or_insert_with(|| name.to_owned());
+        if configured_name != name {
             return Err(HerderError::BadRequest(format!(
-                "Connector name configuration ({named}) doesn't match connector name in the URL ({name})"
+                "Connector name configuration ({configured_name}) doesn't match connector name in the URL ({name})"
             )));
         }
         if let Some(old) = &old {
@@ -226,12 +226,12 @@ impl Herder {
         // Including the name binds the signature to this connector.
         body.entry(NAME.to_owned()).or_default().get_or_insert_with(|| name.to_owned());
         let request = Request::new(Method::PATCH, connector_path(name, "/config"));
-        if self.forwarded(request.with_body(&json!(body)).signed(!self.validates_live)).await? {
+        if self.try_forward(request.with_body(&json!(body)).signed(!self.validates_live)).await? {
             let changed = self.entry(name)?.config != old;
             return Ok(Put { created: false, changed, info: self.info(name)? });
         }
         self.validate_external(&started, name, patched()?, PutMode::CreateOrUpdate).await?;
-        let _one_at_a_time = started.lock_writing().await?;
+        let _write_guard = started.lock_writing().await?;
         self.put_config_locked(&started, name, patched()?, PutMode::CreateOrUpdate, None).await
     }
 
@@ -240,11 +240,11 @@ impl Herder {
     /// # Errors
     /// If the connector does not exist or the write fails.
     pub async fn delete(&self, name: &str) -> Result<(), HerderError> {
-        if self.forwarded(Request::new(Method::DELETE, connector_path(name, ""))).await? {
+        if self.try_forward(Request::new(Method::DELETE, connector_path(name, ""))).await? {
             return Ok(());
         }
         let started = self.started()?;
-        let _one_at_a_time = started.lock_writing().await?;
+        let _write_guard = started.lock_writing().await?;
         self.entry(name)?;
         let name = name.to_owned();
         let connector = ConfigRecord::Connector { name: name.clone(), config: None };
@@ -262,15 +262,15 @@ impl Herder {
             TargetState::Paused => "/pause",
             TargetState::Stopped => "/stop",
         };
-        if self.forwarded(Request::new(Method::PUT, connector_path(name, verb))).await? {
+        if self.try_forward(Request::new(Method::PUT, connector_path(name, verb))).await? {
             return Ok(());
         }
         let started = self.started()?;
-        let _one_at_a_time = started.lock_writing().await?;
+        let _write_guard = started.lock_writing().await?;
         if self.entry(name)?.target == target {
             return Ok(());
         }
-        let _no_task_configs = started.task_config_lock.lock().await;
+        let _task_config_guard = started.task_config_lock.lock().await;
         let mut records = Vec::new();
         if target == TargetState::Stopped {
             // As in Kafka, a stopped connector has no tasks. They are regenerated on resume.
@@ -315,7 +315,7 @@ impl Herder {
             return self.restart_on_owner(StatusKey::Connector(name.to_owned())).await;
         }
         let rest = format!("/restart?includeTasks={include_tasks}&onlyFailed={only_failed}");
-        if self.forwarded(Request::new(Method::POST, connector_path(name, &rest))).await? {
+        if self.try_forward(Request::new(Method::POST, connector_path(name, &rest))).await? {
             return Ok(());
         }
         let name = name.to_owned();
@@ -336,12 +336,12 @@ impl Herder {
 
     async fn restart_on_owner(&self, key: StatusKey) -> Result<(), HerderError> {
         let started = self.started()?;
-        let mut other = None;
+        let mut remote_owner = None;
         let mut changes = self.changes();
         let assigned = changes.wait_for(|_| {
             let machine = started.machine.lock();
-            other = machine.other_owner(&key).map(str::to_owned);
-            other.is_some() || machine.owns(&key)
+            remote_owner = machine.other_owner(&key).map(str::to_owned);
+            remote_owner.is_some() || machine.owns(&key)
         });
         tokio::time::timeout(REBALANCE_WAIT, assigned).await.map_err(|_| rebalancing())?.ok();
         let (path, event) = match key.clone() {
@@ -353,17 +353,18 @@ impl Herder {
                 (connector_path(&id.connector, &rest), Event::RestartTask { id })
             }
         };
-        let Some(owner) = other else { return started.handle(event).await };
+        let Some(owner) = remote_owner else { return started.handle(event).await };
         let (url, request) = (format!("http://{owner}"), Request::new(Method::POST, path));
-        let moved = changes.wait_for(|_| {
+        let reassigned = changes.wait_for(|_| {
             let machine = started.machine.lock();
-            machine.owns(&key) || machine.other_owner(&key).is_some_and(|now| now != owner)
+            machine.owns(&key)
+                || machine.other_owner(&key).is_some_and(|current_owner| current_owner != owner)
         });
         tokio::select! {
             response = started.peers.send(&url, &request, self.forward) => {
                 response?.map(drop).ok_or_else(rebalancing)
             }
-            _ = moved => Err(interrupted()),
+            _ = reassigned => Err(interrupted()),
         }
     }
 }

@@ -138,10 +138,10 @@ impl Executor {
         self.serve(&mut messages).await;
         config_writer.abort();
         self.statuses.close();
-        let graceful = self.shared.settings.graceful_timeout;
-        let unfinished = status_writer.abort_handle();
-        if tokio::time::timeout(graceful, status_writer).await.is_err() {
-            unfinished.abort();
+        let graceful_timeout = self.shared.settings.graceful_timeout;
+        let status_abort_handle = status_writer.abort_handle();
+        if tokio::time::timeout(graceful_timeout, status_writer).await.is_err() {
+            status_abort_handle.abort();
             tracing::warn!("the last statuses could not be written in time");
         }
     }
@@ -173,7 +173,7 @@ impl Executor {
 
     fn handle(&mut self, event: Event) {
         self.remove_finished(&event);
-        let fenced = self.fenced_after(&event);
+        let fenced = self.tasks_fenced_by(&event);
         let commands = self.machine.lock().handle(event);
         for command in commands {
             self.execute(command);
@@ -185,7 +185,7 @@ impl Executor {
     }
 
     /// After a commit, the leader fences all tasks of an exactly-once source, even unchanged ones.
-    fn fenced_after(&self, event: &Event) -> Vec<(TaskId, CancellationToken)> {
+    fn tasks_fenced_by(&self, event: &Event) -> Vec<(TaskId, CancellationToken)> {
         let Event::Config(ConfigRecord::Commit { name, .. }) = event else { return Vec::new() };
         let is_source = || {
             let config = Arc::clone(&self.machine.lock().config().get(name)?.config);

@@ -26,8 +26,9 @@ impl FilesDir {
             return false;
         }
         let path = Path::new(path);
-        let leaves = path.components().any(|part| part == Component::ParentDir);
-        !leaves && (path.is_relative() || self.0.iter().any(|dir| path.starts_with(dir)))
+        let has_parent_component = path.components().any(|part| part == Component::ParentDir);
+        !has_parent_component
+            && (path.is_relative() || self.0.iter().any(|dir| path.starts_with(dir)))
     }
 
     /// Reports keys that name files outside the directory.
@@ -58,11 +59,11 @@ impl Herder {
         self.started()?.catch_up().await?;
         let connector = self.entry(name)?.config;
         for task in tasks {
-            let mut others = task.clone();
-            others.retain(|key, value| connector.get(key) != Some(value));
+            let mut task_overrides = task.clone();
+            task_overrides.retain(|key, value| connector.get(key) != Some(value));
             let class = connector.get(CONNECTOR_CLASS).cloned().unwrap_or_default();
-            others.insert(CONNECTOR_CLASS.to_owned(), class);
-            let problems = dir.problems(&self.plugins, &others);
+            task_overrides.insert(CONNECTOR_CLASS.to_owned(), class);
+            let problems = dir.problems(&self.plugins, &task_overrides);
             if !problems.is_empty() {
                 return Err(HerderError::InvalidConfig(problems));
             }

@@ -28,7 +28,7 @@ impl Started {
     }
 
     /// Describes the remaining work of a source task on another worker.
-    async fn busy_on(&self, worker: &str, id: &TaskId) -> Option<String> {
+    async fn remote_pending_work(&self, worker: &str, id: &TaskId) -> Option<String> {
         let path = connector_path(&id.connector, &format!("/tasks/{}/progress", id.task));
         let (url, request) = (format!("http://{worker}"), Request::new(Method::GET, path));
         let response = self.peers.send(&url, &request, Forward::Once);
@@ -64,9 +64,9 @@ impl Herder {
         if entry.target != TargetState::Started {
             return Ok(Idle::Busy(format!("it is {}", entry.target.name())));
         }
-        let current =
+        let is_current =
             entry.applied.as_ref().is_some_and(|applied| applied.connector == entry.config);
-        if !current || !status.is_running() {
+        if !is_current || !status.is_running() {
             return Ok(Idle::Busy("it is starting".to_owned()));
         }
         if status.type_ == PluginKind::Sink.name() {
@@ -81,9 +81,9 @@ impl Herder {
         for task in 0..tasks {
             let id = TaskId::new(name, task);
             let key = StatusKey::Task(id.clone());
-            let other = started.machine.lock().other_owner(&key).map(str::to_owned);
-            let busy = match other {
-                Some(worker) => started.busy_on(&worker, &id).await,
+            let remote_owner = started.machine.lock().other_owner(&key).map(str::to_owned);
+            let busy = match remote_owner {
+                Some(worker) => started.remote_pending_work(&worker, &id).await,
                 None => started.busy(&id),
             };
             if let Some(busy) = busy {
@@ -126,17 +126,17 @@ impl Herder {
         }
         let ends = admin.list_offsets(&requested).await;
         let committed = admin.committed_offsets(&group_id(name)).await?;
-        let mut behind = 0;
+        let mut lag = 0;
         for (partition, end) in ends {
             let end = end?.offset;
-            behind += match committed.get(&partition) {
+            lag += match committed.get(&partition) {
                 Some(committed) => (end - committed).max(0),
                 None => end,
             };
         }
-        Ok(match behind {
+        Ok(match lag {
             0 => Idle::Idle,
-            behind => Idle::Busy(format!("{behind} records are not written and committed yet")),
+            lag => Idle::Busy(format!("{lag} records are not written and committed yet")),
         })
     }
 }

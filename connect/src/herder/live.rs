@@ -53,11 +53,11 @@ impl Herder {
             let message = super::connector_run::panic_message(panic.as_ref());
             vec![(CONNECTOR_CLASS.to_owned(), format!("the connector panicked: {message}"))]
         });
-        let hide = |(key, message)| ConfigProblem {
+        let redact = |(key, message)| ConfigProblem {
             key,
             message: resolved.redactor.redact_message(message),
         };
-        problems.into_iter().map(hide).collect()
+        problems.into_iter().map(redact).collect()
     }
 
     /// Runs a check on a blocking thread, with a timeout.
@@ -65,16 +65,16 @@ impl Herder {
         &self,
         check: impl FnOnce(&Herder) -> T + Send + 'static,
     ) -> Result<T, HerderError> {
-        let (herder, limit) = (self.clone(), self.settings.validation_timeout());
+        let (herder, timeout) = (self.clone(), self.settings.validation_timeout());
         let checked = async {
-            let place = Arc::clone(&self.live_check_permits).acquire_owned().await;
+            let permit = Arc::clone(&self.live_check_permits).acquire_owned().await;
             let check = move || {
-                let _place = place;
+                let _permit = permit;
                 check(&herder)
             };
             crate::detached::run(check, drop).await
         };
-        match tokio::time::timeout(limit, checked).await {
+        match tokio::time::timeout(timeout, checked).await {
             Ok(Some(response)) => Ok(response),
             Ok(None) => Err(HerderError::Timeout(
                 "The check of the configuration ended without an answer".to_owned(),
@@ -82,7 +82,7 @@ impl Herder {
             Err(_) => Err(HerderError::Timeout(format!(
                 "Request timed out: the configuration was not checked within {} ms; see whether the system that it \
                  names answers",
-                limit.as_millis()
+                timeout.as_millis()
             ))),
         }
     }

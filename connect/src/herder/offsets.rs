@@ -81,9 +81,9 @@ async fn alter_group(
     Ok(admin.alter_offsets(&group_id(name), &commits).await?)
 }
 
-fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), HerderError> {
+fn sink_offset(item: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), HerderError> {
     let invalid = |what: &str| HerderError::BadRequest(what.to_owned());
-    let topic = one.partition.get(TOPIC).and_then(Json::as_str).ok_or_else(|| {
+    let topic = item.partition.get(TOPIC).and_then(Json::as_str).ok_or_else(|| {
         invalid("The partition for a sink connector offset must contain the key 'kafka_topic'")
     })?;
     // Kafka also accepts numeric strings.
@@ -91,7 +91,7 @@ fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), H
         Json::String(text) => text.parse().ok(),
         other => other.as_i64(),
     };
-    let partition = one
+    let partition = item
         .partition
         .get(PARTITION)
         .and_then(number)
@@ -100,7 +100,7 @@ fn sink_offset(one: &ConnectorOffset) -> Result<(TopicPartition, Option<i64>), H
         .ok_or_else(|| {
             invalid("The partition for a sink connector offset must contain the key 'kafka_partition' with a number")
         })?;
-    let offset = match &one.offset {
+    let offset = match &item.offset {
         None => None,
         Some(offset) => {
             let offset = offset.get(OFFSET).and_then(number).filter(|offset| *offset >= 0);
@@ -122,16 +122,17 @@ fn object(json: Json) -> OffsetMap {
 impl Herder {
     /// Returns a client for the cluster that has a sink's topics and group.
     pub(super) async fn sink_client(&self, stored: &Arc<Config>) -> Result<Client, HerderError> {
-        let (own, worker) = (self.started()?.shared.client.clone(), &self.settings.properties);
+        let (worker_client, worker) =
+            (self.started()?.shared.client.clone(), &self.settings.properties);
         if matches!(Role::Consumer.brokers(stored), Ok(None)) {
-            return Ok(own);
+            return Ok(worker_client);
         }
         let resolved = self.settings.providers().resolve_async(stored).await;
         let Resolved { config, redactor } =
             resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
         policy::problems(worker, &config)
             .pop()
-            .map_or_else(|| Role::Consumer.client(&own, worker, &config), Err)
+            .map_or_else(|| Role::Consumer.client(&worker_client, worker, &config), Err)
             .map_err(|problem| HerderError::BadRequest(redactor.redact_message(problem.message)))
     }
 
@@ -171,7 +172,7 @@ impl Herder {
         offsets: Vec<ConnectorOffset>,
     ) -> Result<(), HerderError> {
         let request = Request::new(Method::PATCH, connector_path(name, "/offsets"));
-        if self.forwarded(request.with_body(&json!({ "offsets": offsets }))).await? {
+        if self.try_forward(request.with_body(&json!({ "offsets": offsets }))).await? {
             return Ok(());
         }
         Box::pin(self.change_offsets(name, Some(offsets))).await
@@ -182,7 +183,7 @@ impl Herder {
     /// # Errors
     /// As [`Herder::alter_offsets`].
     pub async fn reset_offsets(&self, name: &str) -> Result<(), HerderError> {
-        if self.forwarded(Request::new(Method::DELETE, connector_path(name, "/offsets"))).await? {
+        if self.try_forward(Request::new(Method::DELETE, connector_path(name, "/offsets"))).await? {
             return Ok(());
         }
         Box::pin(self.change_offsets(name, None)).await
@@ -195,7 +196,7 @@ impl Herder {
         offsets: Option<Vec<ConnectorOffset>>,
     ) -> Result<(), HerderError> {
         let started = self.started()?;
-        let _one_at_a_time = started.lock_writing().await?;
+        let _write_guard = started.lock_writing().await?;
         let stored = self.stopped_config(name, &started).await?;
         let is_sink = self.connector_type(&stored) == PluginKind::Sink.name();
         if !is_sink && self.settings.tasks.exactly_once {
@@ -211,7 +212,7 @@ impl Herder {
             // Read the offsets only now, since tasks commit once more while stopping.
             None => {
                 let all = self.offsets(name).await?.into_iter();
-                all.map(|one| ConnectorOffset { offset: None, ..one }).collect()
+                all.map(|item| ConnectorOffset { offset: None, ..item }).collect()
             }
         };
         let resolved = self.settings.providers().resolve_async(&stored).await;
@@ -223,7 +224,7 @@ impl Herder {
         match self.plugins.connector(class) {
             Some((_, AnyConnector::Source(source))) => {
                 let offsets: Vec<_> =
-                    offsets.into_iter().map(|one| (one.partition, one.offset)).collect();
+                    offsets.into_iter().map(|item| (item.partition, item.offset)).collect();
                 source.alter_offsets(&config, &offsets).map_err(rejected)?;
                 let store = source_offsets::store(&started.shared, name, &stored).await?;
                 self.check_still_stopped(name, &started).await?;

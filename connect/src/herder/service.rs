@@ -35,7 +35,7 @@ pub(crate) struct Started {
     pub leader_log: TopicLog,
     pub status_log: Option<TopicLog>,
     /// Serializes config changes, so that a request's checks still hold when it writes.
-    pub writing: tokio::sync::Mutex<()>,
+    pub write_lock: tokio::sync::Mutex<()>,
     /// Prevents sets of task configs and their commits from interleaving.
     pub task_config_lock: tokio::sync::Mutex<()>,
     pub role: watch::Sender<Role>,
@@ -92,7 +92,7 @@ impl Herder {
 
     /// Forwards a request to the leader. Returns `false` if this worker is the leader and must
     /// handle it.
-    pub(super) async fn forwarded(&self, request: Request) -> Result<bool, HerderError> {
+    pub(super) async fn try_forward(&self, request: Request) -> Result<bool, HerderError> {
         self.started()?.forward_to_leader(&request, self.forward).await
     }
 
@@ -167,7 +167,7 @@ impl Herder {
         let tasks = (0..tasks).filter_map(|task| u32::try_from(task).ok());
         Ok(ConnectorInfo {
             name: name.to_owned(),
-            config: self.shown(&entry.config),
+            config: self.redact_config(&entry.config),
             tasks: tasks.map(|task| TaskName { connector: name.to_owned(), task }).collect(),
             type_: self.connector_type(&entry.config),
         })
@@ -200,13 +200,13 @@ impl Herder {
     pub fn status(&self, name: &str) -> Result<ConnectorStatus, HerderError> {
         let started = self.started()?;
         let machine = started.machine.lock();
-        let none = || HerderError::NotFound(format!("No status found for connector {name}"));
-        let entry = machine.config().get(name).ok_or_else(none)?;
+        let not_found = || HerderError::NotFound(format!("No status found for connector {name}"));
+        let entry = machine.config().get(name).ok_or_else(not_found)?;
         let key = StatusKey::Connector(name.to_owned());
         let tasks = machine.task_statuses(name).into_iter();
         Ok(ConnectorStatus {
             name: name.to_owned(),
-            connector: ConnectorState::from(machine.status(&key).ok_or_else(none)?),
+            connector: ConnectorState::from(machine.status(&key).ok_or_else(not_found)?),
             tasks: tasks
                 .map(|(id, status)| TaskState::new(id.task, status, machine.note(id)))
                 .collect(),
@@ -219,8 +219,8 @@ impl Herder {
     pub fn task_status(&self, id: &TaskId) -> Result<TaskState, HerderError> {
         let started = self.started()?;
         let machine = started.machine.lock();
-        let none = || HerderError::NotFound(format!("No status found for task {id}"));
-        let status = machine.status(&StatusKey::Task(id.clone())).ok_or_else(none)?;
+        let not_found = || HerderError::NotFound(format!("No status found for task {id}"));
+        let status = machine.status(&StatusKey::Task(id.clone())).ok_or_else(not_found)?;
         Ok(TaskState::new(id.task, status, machine.note(id)))
     }
 
@@ -242,7 +242,7 @@ impl Herder {
         entry.ok_or_else(|| HerderError::NotFound(format!("Connector {name} not found")))
     }
 
-    fn shown(&self, config: &Config) -> Config {
+    fn redact_config(&self, config: &Config) -> Config {
         secret::redact(def_of(&self.plugins, config).as_ref(), config)
     }
 

@@ -69,8 +69,8 @@ fn problems(
     config: &Config,
 ) -> Vec<ConfigProblem> {
     let (parsed, mut problems) = def.parse(config);
-    let own = connector.connector().validate(config);
-    let are_keys_valid = problems.is_empty() && own.is_empty();
+    let plugin_problems = connector.connector().validate(config);
+    let are_keys_valid = problems.is_empty() && plugin_problems.is_empty();
     problems.extend(Converters::make(plugins, settings, config).err().unwrap_or_default());
     problems.extend(Chain::make(plugins, config).err().unwrap_or_default());
     let worker = &settings.properties;
@@ -97,7 +97,8 @@ fn problems(
                 .extend(reserved.check_write(&topic).err().map(|e| ConfigProblem::invalid(key, e)));
         }
     }
-    problems.extend(own.into_iter().map(|(key, message)| ConfigProblem { key, message }));
+    problems
+        .extend(plugin_problems.into_iter().map(|(key, message)| ConfigProblem { key, message }));
     problems
 }
 
@@ -107,7 +108,7 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     if let Some(message) = plugins.install_hint(class.trim()) {
         return Some(ConfigProblem { key: CONNECTOR_CLASS.to_owned(), message });
     }
-    let known: Vec<&str> = plugins
+    let available: Vec<&str> = plugins
         .list()
         .iter()
         .filter(|plugin| matches!(plugin.kind, PluginKind::Source | PluginKind::Sink))
@@ -118,7 +119,7 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
         message: format!(
             "Failed to find any class that implements Connector and which name matches {class}, available connectors \
              are: {}",
-            known.join(", ")
+            available.join(", ")
         ),
     })
 }

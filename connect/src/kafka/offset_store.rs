@@ -72,9 +72,9 @@ impl OffsetStore {
         save: Save,
         skipped: Counter,
     ) -> OffsetStore {
-        let mut known = BTreeMap::new();
-        skipped.inc_by(saved.iter().filter(|record| !apply(&mut known, record)).count() as u64);
-        let offsets = Arc::new(Mutex::new(known));
+        let mut loaded = BTreeMap::new();
+        skipped.inc_by(saved.iter().filter(|record| !apply(&mut loaded, record)).count() as u64);
+        let offsets = Arc::new(Mutex::new(loaded));
         let log = TopicLog::local(name, reader(Arc::clone(&offsets), skipped), Some(save));
         // The topics of connectors get the brokers' defaults.
         OffsetStore { log, offsets, spec: TopicSpec::internal(name, -1, -1), fallback: None }
@@ -91,9 +91,12 @@ impl OffsetStore {
             return Ok(self.clone());
         }
         let spec = TopicSpec { name: topic.to_owned(), ..self.spec.clone() };
-        let own = OffsetStore::open(client, producer, &spec, Counter::default()).await?;
-        let own = own.with_producer(self.log.leased_producer());
-        Ok(OffsetStore { fallback: Some(Arc::new(Mirror::start(self.clone(), connector))), ..own })
+        let store = OffsetStore::open(client, producer, &spec, Counter::default()).await?;
+        let store = store.with_producer(self.log.leased_producer());
+        Ok(OffsetStore {
+            fallback: Some(Arc::new(Mirror::start(self.clone(), connector))),
+            ..store
+        })
     }
 
     /// Whether a topic that exists holds an offset of a connector.
@@ -131,20 +134,20 @@ impl OffsetStore {
 
     /// Returns all of a connector's partitions and offsets.
     pub fn all(&self, connector: &str) -> Vec<(OffsetMap, OffsetMap)> {
-        let of =
+        let offsets_in =
             |store: &OffsetStore| store.offsets.lock().get(connector).cloned().unwrap_or_default();
         let mut all =
-            self.fallback.as_ref().map(|fallback| of(&fallback.store)).unwrap_or_default();
-        all.extend(of(self));
+            self.fallback.as_ref().map(|fallback| offsets_in(&fallback.store)).unwrap_or_default();
+        all.extend(offsets_in(self));
         all.into_values().collect()
     }
 
     /// Returns the offset of one partition.
     pub fn offset(&self, connector: &str, partition: &OffsetMap) -> Option<OffsetMap> {
         let name = canonical(partition);
-        let of =
+        let offset_in =
             |store: &OffsetStore| Some(store.offsets.lock().get(connector)?.get(&name)?.1.clone());
-        of(self).or_else(|| of(&self.fallback.as_ref()?.store))
+        offset_in(self).or_else(|| offset_in(&self.fallback.as_ref()?.store))
     }
 
     /// Writes offsets and waits until they are acknowledged and read back. `None` deletes an
@@ -180,15 +183,16 @@ impl OffsetStore {
     }
 
     fn encode(&self, connector: &str, changes: &[OffsetChange]) -> Vec<(String, Option<String>)> {
-        let one =
+        let encode_change =
             |(partition, offset)| encode(connector, self.as_stored(connector, partition), offset);
-        changes.iter().cloned().map(one).collect()
+        changes.iter().cloned().map(encode_change).collect()
     }
 
     /// Returns the partition in its stored form, so that compaction sees a single key.
     fn as_stored(&self, connector: &str, partition: OffsetMap) -> OffsetMap {
         let offsets = self.offsets.lock();
-        let stored = offsets.get(connector).and_then(|of| of.get(&canonical(&partition)));
+        let stored =
+            offsets.get(connector).and_then(|partitions| partitions.get(&canonical(&partition)));
         stored.map_or(partition, |(stored, _)| stored.clone())
     }
 

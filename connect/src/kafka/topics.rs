@@ -61,7 +61,7 @@ impl TopicSpec {
     }
 
     /// Like [`TopicSpec::create`], but retries indefinitely while brokers are unavailable, so that
-    /// outages do not fail tasks. If there are too few brokers, waits about `needs_more_brokers`,
+    /// outages do not fail tasks. If there are too few brokers, waits about `broker_wait`,
     /// since a starting broker responds before it can host replicas.
     ///
     /// # Errors
@@ -69,7 +69,7 @@ impl TopicSpec {
     pub(crate) async fn create_with_retry(
         &self,
         admin: &Admin,
-        mut needs_more_brokers: Duration,
+        mut broker_wait: Duration,
     ) -> Result<bool, StoreError> {
         loop {
             match self.create(admin).await {
@@ -78,9 +78,9 @@ impl TopicSpec {
                 }
                 Err(StoreError::Create { error, .. })
                     if error.code == ErrorCode::INVALID_REPLICATION_FACTOR
-                        && !needs_more_brokers.is_zero() =>
+                        && !broker_wait.is_zero() =>
                 {
-                    needs_more_brokers = needs_more_brokers.saturating_sub(BACKOFF);
+                    broker_wait = broker_wait.saturating_sub(BACKOFF);
                 }
                 result => return result,
             }

@@ -133,7 +133,7 @@ impl HerderBuilder {
             leader_log: stores.configs.clone().with_producer(Some(config_writer)),
             config_log: stores.configs,
             status_log: stores.statuses.clone(),
-            writing: tokio::sync::Mutex::new(()),
+            write_lock: tokio::sync::Mutex::new(()),
             task_config_lock: tokio::sync::Mutex::new(()),
             role,
             peers: Peers::new(self.keys, lifecycle.forward_client.clone()),

@@ -31,17 +31,22 @@ impl Lifecycle {
         dedicated_group: &DedicatedGroup,
         stop: &CancellationToken,
     ) -> Option<Membership> {
-        let (worker, mut names) = (Arc::clone(&running.worker), self.names.clone());
-        let mut moves = dedicated_group.is_in_use.subscribe();
+        let (worker, mut identity) = (Arc::clone(&running.worker), self.identity.clone());
+        let mut group_changes = dedicated_group.is_in_use.subscribe();
         loop {
-            let has_moved = *moves.borrow_and_update();
-            names.group.clone_from(if has_moved { &dedicated_group.id } else { &self.names.group });
-            if has_moved {
+            let uses_dedicated_group = *group_changes.borrow_and_update();
+            identity.group.clone_from(if uses_dedicated_group {
+                &dedicated_group.id
+            } else {
+                &self.identity.group
+            });
+            if uses_dedicated_group {
                 dedicated_group.warn();
             }
             // Avoid transactional ID collisions with unrelated workers that share this `group.id`.
-            self.settings.tasks.group_id.lock().clone_from(&names.group);
-            let joined = self.retry_startup(|| async { Membership::join(&worker, names.clone()) });
+            self.settings.tasks.group_id.lock().clone_from(&identity.group);
+            let joined =
+                self.retry_startup(|| async { Membership::join(&worker, identity.clone()) });
             let Some(membership) = stop.run_until_cancelled(joined).await else {
                 running.close().await;
                 return None;
@@ -54,9 +59,9 @@ impl Lifecycle {
                     return Some(membership);
                 }
                 () = membership.serve(self.changes.subscribe()) => {}
-                _ = moves.changed() => {}
+                _ = group_changes.changed() => {}
                 rejoin_reason = self.watch_join_results(&membership, &worker, dedicated_group) => match rejoin_reason {
-                    RejoinReason::Replaced => names = names.renamed(),
+                    RejoinReason::Replaced => identity = identity.renamed(),
                     RejoinReason::OtherConfigTopic => rejoin_delay = self.rejoin_delay(),
                 },
             }
@@ -76,7 +81,7 @@ impl Lifecycle {
         &self,
         membership: &Membership,
         worker: &Arc<Started>,
-        own: &DedicatedGroup,
+        dedicated_group: &DedicatedGroup,
     ) -> RejoinReason {
         let (group, mut join_results) = (&self.config.group_id, membership.join_result());
         loop {
@@ -103,9 +108,10 @@ impl Lifecycle {
                 JoinResult::OtherConfigTopic(_) => {
                     tracing::warn!(
                         "workers with another config.storage.topic use the group.id {group}; this one uses {} instead",
-                        own.id
+                        dedicated_group.id
                     );
-                    self.retry_startup(|| worker.write_encoded(vec![own.record()])).await;
+                    self.retry_startup(|| worker.write_encoded(vec![dedicated_group.record()]))
+                        .await;
                 }
             }
             if join_results.changed().await.is_err() {

@@ -32,7 +32,7 @@ pub(crate) struct Lifecycle {
     pub(crate) config: WorkerConfig,
     pub(crate) settings: WorkerSettings,
     pub(crate) client: Client,
-    pub(crate) names: WorkerIdentity,
+    pub(crate) identity: WorkerIdentity,
     pub(crate) forward_client: http_login::PeerClient,
     pub(crate) phase: watch::Sender<Phase>,
     pub(crate) changes: watch::Sender<u64>,
@@ -51,12 +51,12 @@ impl Lifecycle {
             None => None,
         };
         self.phase.send_replace(Phase::Closed);
-        let left = async {
+        let leave_group = async {
             if let Some(membership) = membership {
                 membership.leave().await;
             }
         };
-        tokio::join!(close(&producer), left);
+        tokio::join!(close(&producer), leave_group);
     }
 
     /// Retries a startup step until it succeeds, publishing each error.
@@ -94,7 +94,7 @@ impl Lifecycle {
             self.settings
                 .topic_spec(keys, TopicSpec::internal(name, partitions, config.replication_factor))
         };
-        let machine = Machine::in_group(self.names.worker_id());
+        let machine = Machine::in_group(self.identity.worker_id());
         let mut builder = HerderBuilder::new(machine, Role::not_joined());
         let skipped = builder.skipped.counter(&config.offset_topic);
         let status_reader = builder.status_reader(&config.status_topic);

@@ -31,20 +31,20 @@ impl Herder {
 /// Applies log level records from the config topic.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LevelListener {
-    is_at_end: Arc<AtomicBool>,
+    is_replayed: Arc<AtomicBool>,
 }
 
 impl LevelListener {
     /// Marks the end of the initial replay.
     pub(crate) fn begin(&self) {
-        self.is_at_end.store(true, Ordering::Relaxed);
+        self.is_replayed.store(true, Ordering::Relaxed);
     }
 
     /// Applies a record. Returns `false` if it is not a log level record.
     pub(crate) fn take(&self, record: &LogRecord) -> bool {
         let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
         let Some(name) = key.and_then(|key| key.strip_prefix(KEY)) else { return false };
-        if self.is_at_end.load(Ordering::Relaxed) {
+        if self.is_replayed.load(Ordering::Relaxed) {
             let value: Option<Json> =
                 record.value.as_deref().and_then(|value| serde_json::from_slice(value).ok());
             let level = value.as_ref().and_then(|value| Level::parse(value["level"].as_str()?));

@@ -28,7 +28,10 @@ const LEVELS: [(Level, &str); 8] = [
 impl Level {
     /// Parses a level name, ignoring case.
     pub fn parse(name: &str) -> Option<Level> {
-        LEVELS.iter().find(|(_, known)| known.eq_ignore_ascii_case(name)).map(|(level, _)| *level)
+        LEVELS
+            .iter()
+            .find(|(_, level_name)| level_name.eq_ignore_ascii_case(name))
+            .map(|(level, _)| *level)
     }
 
     pub fn name(self) -> &'static str {

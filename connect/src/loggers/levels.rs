@@ -25,7 +25,7 @@ pub(super) struct Levels {
     /// Levels by name prefix. The prefix of [`ROOT`] is empty.
     set: BTreeMap<String, Level>,
     /// Directives on spans.
-    others: Vec<String>,
+    span_directives: Vec<String>,
     modified: BTreeMap<String, u64>,
 }
 
@@ -39,7 +39,7 @@ impl Levels {
                 Some(level) if !name.contains('[') => {
                     levels.set.insert(name.to_owned(), level);
                 }
-                _ => levels.others.push(directive.to_owned()),
+                _ => levels.span_directives.push(directive.to_owned()),
             }
         }
         levels
@@ -51,20 +51,20 @@ impl Levels {
             "" => level.directive().to_owned(),
             name => format!("{name}={}", level.directive()),
         });
-        set.chain(self.others.iter().cloned()).collect::<Vec<_>>().join(",")
+        set.chain(self.span_directives.iter().cloned()).collect::<Vec<_>>().join(",")
     }
 
     /// Returns the level of a `known` or explicitly configured logger.
     pub(super) fn get(&self, name: &str, known: &BTreeSet<String>) -> Option<LoggerLevel> {
         let name = full_name(name);
         let is_known = name == ROOT || self.set.contains_key(name) || known.contains(name);
-        is_known.then(|| self.show(name))
+        is_known.then(|| self.logger_level(name))
     }
 
     /// Returns all `known` or explicitly configured loggers that are not off.
     pub(super) fn all(&self, known: &BTreeSet<String>) -> BTreeMap<String, LoggerLevel> {
         let names = self.names(known).into_iter().filter(|name| self.level(name) != Level::Off);
-        names.map(|name| (name.to_owned(), self.show(name))).collect()
+        names.map(|name| (name.to_owned(), self.logger_level(name))).collect()
     }
 
     /// Sets the level of all loggers prefixed by `name`. Returns those that changed.
@@ -78,7 +78,7 @@ impl Levels {
         let before = self.clone();
         let prefix = if full_name(name) == ROOT { "" } else { name };
         self.set.retain(|name, _| !name.starts_with(prefix));
-        self.others.retain(|directive| !directive.starts_with(prefix));
+        self.span_directives.retain(|directive| !directive.starts_with(prefix));
         self.set.insert(prefix.to_owned(), level);
         let names = self.names(known);
         let changed = names.iter().filter(|name| self.level(name) != before.level(name));
@@ -100,7 +100,7 @@ impl Levels {
         names.chain([ROOT]).collect()
     }
 
-    fn show(&self, name: &str) -> LoggerLevel {
+    fn logger_level(&self, name: &str) -> LoggerLevel {
         let last_modified = self.modified.get(name).copied();
         LoggerLevel { level: self.level(name).name(), last_modified }
     }

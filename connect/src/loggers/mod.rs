@@ -26,7 +26,7 @@ pub use level::Level;
 pub use levels::{LoggerLevel, ROOT};
 
 /// Maximum number of explicitly configured loggers.
-const MAX_SET: usize = 1_000;
+const MAX_CONFIGURED_LOGGERS: usize = 1_000;
 
 /// Installs new filter directives.
 type Apply = Box<dyn Fn(&str) -> Result<(), String> + Send + Sync>;
@@ -50,7 +50,7 @@ pub enum LoggersError {
     )]
     NotOurs,
     #[error(
-        "{MAX_SET} loggers already have explicit levels; set the level of a parent logger, such as root, first"
+        "{MAX_CONFIGURED_LOGGERS} loggers already have explicit levels; set the level of a parent logger, such as root, first"
     )]
     TooMany,
     #[error("failed to change the log levels: {0}")]
@@ -82,14 +82,14 @@ pub fn note(target: &str) {
 pub fn all() -> BTreeMap<String, LoggerLevel> {
     match LOGGING.get() {
         Some(logging) => logging.levels.lock().all(&known()),
-        None => BTreeMap::from([(ROOT.to_owned(), highest())]),
+        None => BTreeMap::from([(ROOT.to_owned(), max_level())]),
     }
 }
 
 pub(crate) fn get(name: &str) -> Option<LoggerLevel> {
     match LOGGING.get() {
         Some(logging) => logging.levels.lock().get(name, &known()),
-        None => name.eq_ignore_ascii_case(ROOT).then(highest),
+        None => name.eq_ignore_ascii_case(ROOT).then(max_level),
     }
 }
 
@@ -104,7 +104,7 @@ pub fn set(name: &str, level: Level) -> Result<Vec<String>, LoggersError> {
     let mut levels = logging.levels.lock();
     let mut new = levels.clone();
     let changed = new.set(name, level, &known, u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
-    if new.count() > MAX_SET.max(levels.count()) {
+    if new.count() > MAX_CONFIGURED_LOGGERS.max(levels.count()) {
         return Err(LoggersError::TooMany);
     }
     (logging.apply)(&new.directives()).map_err(LoggersError::Apply)?;
@@ -122,7 +122,7 @@ fn known() -> BTreeSet<String> {
     KNOWN.lock().clone()
 }
 
-fn highest() -> LoggerLevel {
+fn max_level() -> LoggerLevel {
     let level = LevelFilter::current().to_string();
     let level = Level::parse(&level).unwrap_or(Level::Off).name();
     LoggerLevel { level, last_modified: None }

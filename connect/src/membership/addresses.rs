@@ -32,18 +32,18 @@ pub(super) fn remove_unreachable<'a>(
         .collect();
     // Keep workers that own jobs, which would otherwise be assigned twice, and Java workers, which
     // do not understand the signal.
-    let stays = |peer: &JoinedMember, state: &WorkerState| {
+    let must_keep = |peer: &JoinedMember, state: &WorkerState| {
         !WorkerIdentity::is_vltava(peer.instance_id.as_deref())
             || state.assignment.as_ref().is_some_and(|last| !last.assigned.is_empty())
     };
-    states.sort_by_key(|(peer, state)| (!stays(peer, state), peer.instance_id.clone()));
+    states.sort_by_key(|(peer, state)| (!must_keep(peer, state), peer.instance_id.clone()));
     let (mut urls, mut rejected) = (BTreeSet::from([leader.url.clone()]), Vec::new());
     for (peer, state) in states {
-        let is_apart = !leader.is_same_host(peer.instance_id.as_deref())
+        let is_unreachable = !leader.is_same_host(peer.instance_id.as_deref())
             && (is_loopback(&leader.url) || is_loopback(&state.url));
-        let is_taken = !urls.insert(state.url.clone());
-        if (is_apart || is_taken) && !stays(peer, &state) {
-            peers.retain(|kept| kept.member_id != peer.member_id);
+        let is_duplicate_url = !urls.insert(state.url.clone());
+        if (is_unreachable || is_duplicate_url) && !must_keep(peer, &state) {
+            peers.retain(|other| other.member_id != peer.member_id);
             rejected.push((peer, Assignment { leader_url: state.url, ..Assignment::default() }));
         }
     }

@@ -79,10 +79,10 @@ impl Shared {
 
     fn share(&self, jobs: &Jobs) -> Share {
         let member = self.member.lock();
-        let leads = member.is_leader(self.millis(Instant::now()));
+        let is_leader = member.is_leader(self.millis(Instant::now()));
         let mut share = Share {
             generation: member.generation().unwrap_or(jobs.share.generation),
-            workers: leads.then(|| self.workers.lock().clone()),
+            workers: is_leader.then(|| self.workers.lock().clone()),
             ..Share::default()
         };
         for job in jobs.running.iter().cloned() {
@@ -97,7 +97,7 @@ impl Shared {
     /// Returns whether there was something to report.
     fn report_stopped(&self, jobs: &mut Jobs) -> bool {
         let machine = self.worker.machine.lock();
-        let stopped: Work = jobs.stopping.extract_if(.., |job| !machine.runs(job)).collect();
+        let stopped: Work = jobs.stopping.extract_if(.., |job| !machine.is_running(job)).collect();
         drop(machine);
         let mut member = self.member.lock();
         stopped.iter().for_each(|job| member.stopped(job));

@@ -42,7 +42,7 @@ impl Shared {
     }
 
     pub(super) async fn read_configs(&self) -> Result<(), HerderError> {
-        let mut known = self.configs.lock().await;
+        let mut last_reported = self.configs.lock().await;
         loop {
             let offset = self.config_offset();
             self.worker.read_configs().await?;
@@ -50,7 +50,7 @@ impl Shared {
             // If a record arrived meanwhile, `work` may or may not include it.
             if offset == self.config_offset() {
                 self.update(|member, _| member.config_read(offset, work.clone()));
-                *known = work;
+                *last_reported = work;
                 return Ok(());
             }
         }

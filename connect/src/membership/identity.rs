@@ -13,7 +13,7 @@ use crate::settings::group::GroupSettings;
 
 const INSTANCE_PREFIX: &str = "vltava-";
 /// Prefix of an explicitly configured name.
-const NAMED: &str = "named-";
+const NAMED_PREFIX: &str = "named-";
 
 #[derive(Clone, Debug)]
 pub(crate) struct WorkerIdentity {
@@ -34,8 +34,8 @@ impl WorkerIdentity {
         group: &GroupSettings,
         rest_addr: SocketAddr,
     ) -> WorkerIdentity {
-        let machine = rustix::system::uname();
-        let host = machine.nodename().to_string_lossy();
+        let uname = rustix::system::uname();
+        let host = uname.nodename().to_string_lossy();
         let url = match &config.advertised_url {
             Some(url) if url.contains("://") => format!("{}/", url.trim_end_matches('/')),
             Some(address) => format!("http://{}/", address.trim_end_matches('/')),
@@ -44,13 +44,13 @@ impl WorkerIdentity {
             }
             None => format!("http://{rest_addr}/"),
         };
-        let sum = |text: &str| crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, text.as_bytes());
-        let peer_prefix = format!("{INSTANCE_PREFIX}{:08x}-", sum(&config.config_topic));
-        let host_prefix = format!("{peer_prefix}{:08x}-", sum(&host));
+        let checksum = |text: &str| crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, text.as_bytes());
+        let peer_prefix = format!("{INSTANCE_PREFIX}{:08x}-", checksum(&config.config_topic));
+        let host_prefix = format!("{peer_prefix}{:08x}-", checksum(&host));
         let instance = match &group.instance_name {
-            Some(name) => format!("{peer_prefix}{NAMED}{name}"),
+            Some(name) => format!("{peer_prefix}{NAMED_PREFIX}{name}"),
             // Host names are not necessarily unique.
-            None => format!("{host_prefix}{host}-{rest_addr}-{:08x}", sum(&url)),
+            None => format!("{host_prefix}{host}-{rest_addr}-{:08x}", checksum(&url)),
         };
         let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         let instance = instance.replace(|c| !is_allowed(c), "-");
@@ -103,8 +103,9 @@ impl WorkerIdentity {
 
     /// Also `true` for explicitly named workers, whose machine is unknown.
     pub(super) fn is_same_host(&self, instance: Option<&str>) -> bool {
-        let named = format!("{}{NAMED}", self.peer_prefix);
-        instance.is_some_and(|id| id.starts_with(&self.host_prefix) || id.starts_with(&named))
+        let named_prefix = format!("{}{NAMED_PREFIX}", self.peer_prefix);
+        instance
+            .is_some_and(|id| id.starts_with(&self.host_prefix) || id.starts_with(&named_prefix))
     }
 }
 

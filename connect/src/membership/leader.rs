@@ -32,13 +32,14 @@ pub(super) enum AssignError {
 impl Shared {
     /// Returns the members that share this config topic, and records their IDs.
     pub(super) fn peers<'a>(&self, members: &'a [JoinedMember]) -> Vec<&'a JoinedMember> {
-        let is_peer = |member: &&JoinedMember| self.names.is_peer(member.instance_id.as_deref());
+        let is_peer = |member: &&JoinedMember| self.identity.is_peer(member.instance_id.as_deref());
         let peers: Vec<_> = members.iter().filter(is_peer).collect();
         let states = peers.iter().filter_map(|peer| WorkerState::decode(&peer.metadata).ok());
         *self.workers.lock() = states.map(|state| worker_id(&state.url).to_owned()).collect();
-        if let Some(own) = peers.iter().find(|peer| self.names.is_self(peer.instance_id.as_deref()))
+        if let Some(local) =
+            peers.iter().find(|peer| self.identity.is_self(peer.instance_id.as_deref()))
         {
-            self.worker.peers.member_id.lock().clone_from(&own.member_id);
+            self.worker.peers.member_id.lock().clone_from(&local.member_id);
         }
         peers
     }
@@ -50,8 +51,8 @@ impl Shared {
     ) -> Result<Vec<(Str, Bytes)>, AssignError> {
         let protocol = Protocol::from_name(protocol).ok_or(AssignError::UnknownProtocol)?;
         let mut peers = self.peers(members);
-        let rejected = addresses::remove_unreachable(&self.names, &mut peers);
-        let leader = peers.iter().find(|peer| self.names.is_self(peer.instance_id.as_deref()));
+        let rejected = addresses::remove_unreachable(&self.identity, &mut peers);
+        let leader = peers.iter().find(|peer| self.identity.is_self(peer.instance_id.as_deref()));
         let leader = leader.ok_or(AssignError::LeaderMissing)?;
         let has_session_key = self.prepare_to_assign(&peers).await;
         self.compare_config_offsets(&peers);
@@ -69,15 +70,18 @@ impl Shared {
         let java_workers =
             peers.iter().filter(|peer| !WorkerIdentity::is_vltava(peer.instance_id.as_deref()));
         let states = java_workers.filter_map(|peer| WorkerState::decode(&peer.metadata).ok());
-        let (min, own) = (states.map(|state| state.config_offset).min(), self.config_offset());
-        self.record_mismatch(min.filter(|min| *min < own).map(|min| vec![min, own]));
+        let (min, local_offset) =
+            (states.map(|state| state.config_offset).min(), self.config_offset());
+        self.record_mismatch(
+            min.filter(|min| *min < local_offset).map(|min| vec![min, local_offset]),
+        );
     }
 
     /// Reads the latest configs and rotates the session key if due. On timeout, the leader assigns
     /// from its current state and rebalances again later. Returns whether the member has read a
     /// key.
     async fn prepare_to_assign(&self, peers: &[&JoinedMember]) -> bool {
-        let (limit, keys) =
+        let (timeout_ms, keys) =
             (self.worker.shared.settings.group().sync_timeout_ms, &self.worker.peers.keys);
         let had_key = keys.exists();
         let prepared = async {
@@ -89,7 +93,7 @@ impl Shared {
             }
             Ok::<_, HerderError>(())
         };
-        match tokio::time::timeout(Duration::from_millis(limit.into()), prepared).await {
+        match tokio::time::timeout(Duration::from_millis(timeout_ms.into()), prepared).await {
             // Without a key the round fails, and the next one starts immediately.
             Ok(Ok(())) if !keys.exists() && peers.len() > 1 => tokio::time::sleep(BACKOFF).await,
             Ok(Ok(())) => return keys.exists(),
@@ -110,7 +114,7 @@ impl Shared {
     fn shares_config_topic(&self, peer: &JoinedMember) -> bool {
         let instance = peer.instance_id.as_deref();
         if WorkerIdentity::is_vltava(instance) {
-            return !self.names.is_self(instance);
+            return !self.identity.is_self(instance);
         }
         let state = WorkerState::decode(&peer.metadata);
         state.is_ok_and(|state| state.config_offset == self.config_offset())
@@ -121,7 +125,7 @@ impl Shared {
         loop {
             tokio::time::sleep(KEY_CHECK_INTERVAL).await;
             let is_used = self.worker.peers.keys.exists() && self.workers.lock().len() > 1;
-            let is_due = is_used && self.worker.role.borrow().leads();
+            let is_due = is_used && self.worker.role.borrow().is_leader();
             if is_due && let Err(error) = self.worker.renew_session_key().await {
                 tracing::warn!(%error, "cannot write a new session key");
             }

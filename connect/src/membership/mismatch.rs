@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 /// Number of consecutive rounds with the same mismatch required.
-const ROUNDS: u32 = 5;
+const MIN_ROUNDS: u32 = 5;
 
 /// Tracks rounds in which a Java worker lagged behind this one.
 #[derive(Debug, Default)]
@@ -16,13 +16,18 @@ pub(super) struct Mismatch {
 impl Mismatch {
     /// Records a round's mismatched offsets, if any. A merely lagging worker catches up or leaves
     /// within the timeout.
-    pub(super) fn round(&mut self, offsets: Option<Vec<i64>>, max_wait: Duration, now: Instant) {
+    pub(super) fn record_round(
+        &mut self,
+        offsets: Option<Vec<i64>>,
+        max_wait: Duration,
+        now: Instant,
+    ) {
         self.last = offsets.map(|offsets| match self.last.take() {
-            Some((same, since, rounds)) if same == offsets => (same, since, rounds + 1),
+            Some((previous, since, rounds)) if previous == offsets => (previous, since, rounds + 1),
             _ => (offsets, now, 1),
         });
         self.is_certain |= (self.last.as_ref())
-            .is_some_and(|(_, since, rounds)| *rounds >= ROUNDS && now - *since > max_wait);
+            .is_some_and(|(_, since, rounds)| *rounds >= MIN_ROUNDS && now - *since > max_wait);
     }
 }
 
@@ -35,7 +40,11 @@ mod tests {
         let (start, mut mismatch) = (Instant::now(), Mismatch::default());
         let mut round = |offset: Option<i64>, second| {
             let now = start + Duration::from_secs(second);
-            mismatch.round(offset.map(|offset| vec![offset, 50]), Duration::from_secs(3), now);
+            mismatch.record_round(
+                offset.map(|offset| vec![offset, 50]),
+                Duration::from_secs(3),
+                now,
+            );
             mismatch.is_certain
         };
         assert!(!(0..10).any(|second| round(Some(second as i64), second)));

@@ -52,7 +52,7 @@ pub(crate) enum JoinResult {
 #[derive(Debug)]
 struct Shared {
     worker: Arc<Started>,
-    names: WorkerIdentity,
+    identity: WorkerIdentity,
     member: Mutex<Member>,
     /// The origin of `member`'s clock.
     origin: Instant,
@@ -97,35 +97,37 @@ impl Shared {
     /// Returns whether to wake requests that are waiting for the group.
     fn set_role(&self, role: &mut Role, member: &Member, now: u64) -> bool {
         let end = self.instant(member.may_run_until().unwrap_or(now));
-        let has_held = role.lease.is_valid();
+        let was_valid = role.lease.is_valid();
         role.lease.set_expiry((!member.must_drop_jobs()).then_some(end));
         if member.may_run(now) && role.lease.is_revoked() {
             role.lease = Lease::until(end);
         }
-        let is_renewed = !has_held && role.lease.is_valid();
+        let is_renewed = !was_valid && role.lease.is_valid();
         role.requires_signatures = member.protocol().is_none_or(|p| p == Protocol::Sessioned);
         let leader = match member.leader_url() {
             _ if member.is_leader(now) => Leader::This,
-            Some(url) if url != self.names.url => Leader::At(url.to_owned()),
+            Some(url) if url != self.identity.url => Leader::At(url.to_owned()),
             _ => Leader::Unknown,
         };
         let jobs = member.jobs_of_others().cloned();
-        let have_jobs_moved =
+        let have_jobs_changed =
             std::mem::replace(&mut role.jobs_of_others, jobs) != role.jobs_of_others;
-        std::mem::replace(&mut role.leader, leader) != role.leader || is_renewed || have_jobs_moved
+        std::mem::replace(&mut role.leader, leader) != role.leader
+            || is_renewed
+            || have_jobs_changed
     }
 
-    fn record_mismatch(&self, differing: Option<Vec<i64>>) {
+    fn record_mismatch(&self, mismatched_offsets: Option<Vec<i64>>) {
         let max_wait = self.worker.shared.settings.group().sync_timeout_ms;
         let max_wait = Duration::from_millis(max_wait.into());
-        self.mismatch.lock().round(differing, max_wait, Instant::now());
+        self.mismatch.lock().record_round(mismatched_offsets, max_wait, Instant::now());
     }
 
     /// Retries until the coordinator responds or rejects the request.
     async fn is_group_empty(&self) -> bool {
         let admin = self.worker.shared.client.admin();
         loop {
-            match admin.describe_group(&self.names.group).await {
+            match admin.describe_group(&self.identity.group).await {
                 Ok(group) => return group.state == "Empty",
                 Err(error) if error.is_retriable() => tokio::time::sleep(BACKOFF).await,
                 Err(_) => return false,
@@ -150,9 +152,9 @@ impl Shared {
         if let Some(sent) =
             Assignment::decode(&assigned.data).ok().filter(|_| !assigned.is_leader())
         {
-            if sent.leader_url == self.names.url {
+            if sent.leader_url == self.identity.url {
                 self.update(|member, _| member.lost());
-                return JoinResult::Rejected(addresses::rejection_reason(&self.names.url));
+                return JoinResult::Rejected(addresses::rejection_reason(&self.identity.url));
             }
             if let Err(error) = self.leader_check.lock().as_ref() {
                 self.update(|member, _| member.lost());
@@ -161,7 +163,8 @@ impl Shared {
                     "its leader {leader} is not trusted: {error}"
                 ));
             }
-            let has_failed = sent.failed && !self.names.matches_config_topic(&assigned.leader_id);
+            let has_failed =
+                sent.failed && !self.identity.matches_config_topic(&assigned.leader_id);
             self.record_mismatch(has_failed.then(|| vec![sent.config_offset]));
         }
         let protocol = Protocol::from_name(&assigned.protocol);
@@ -285,11 +288,11 @@ impl Membership {
     /// Starts to join. Nothing is run before [`Membership::serve`].
     pub(crate) fn join(
         worker: &Arc<Started>,
-        names: WorkerIdentity,
+        identity: WorkerIdentity,
     ) -> Result<Membership, WireError> {
         let group = worker.shared.settings.group();
         let member = Member::new(Settings {
-            url: names.url.clone(),
+            url: identity.url.clone(),
             protocol: group.protocol,
             session_timeout_ms: group.session_timeout_ms,
             rebalance_timeout_ms: group.rebalance_timeout_ms,
@@ -298,16 +301,16 @@ impl Membership {
             is_static: true,
         })?;
         let config = GroupConfig {
-            group_instance_id: Some(names.instance.clone()),
+            group_instance_id: Some(identity.instance.clone()),
             session_timeout_ms: group.session_timeout_ms,
             heartbeat_interval_ms: group.heartbeat_interval_ms,
             rebalance_timeout_ms: group.rebalance_timeout_ms,
-            ..GroupConfig::new(&names.group)
+            ..GroupConfig::new(&identity.group)
         };
         let origin = Instant::now();
         let shared = Arc::new(Shared {
             worker: Arc::clone(worker),
-            names,
+            identity,
             member: Mutex::new(member),
             origin,
             updated: watch::Sender::new(()),

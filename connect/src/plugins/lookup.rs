@@ -59,8 +59,10 @@ impl Plugins {
 
     /// Lists connectors, then converters, sorted by class name.
     pub fn list(&self) -> Vec<PluginInfo> {
-        let connectors =
-            self.connectors.iter().map(|(class, make)| PluginInfo { class, kind: make().kind() });
+        let connectors = self
+            .connectors
+            .iter()
+            .map(|(class, factory)| PluginInfo { class, kind: factory().kind() });
         let converters =
             self.converters.keys().map(|class| PluginInfo { class, kind: PluginKind::Converter });
         let headers = self
@@ -71,8 +73,8 @@ impl Plugins {
 
     /// Creates a connector and returns it with its full class name.
     pub fn connector(&self, name: &str) -> Option<(&'static str, AnyConnector)> {
-        self.connectors.iter().find_map(|(class, make)| {
-            let connector = make();
+        self.connectors.iter().find_map(|(class, factory)| {
+            let connector = factory();
             matches_name(class, connector.kind(), name).then_some((*class, connector))
         })
     }
@@ -86,13 +88,13 @@ impl Plugins {
             return Some(plugin.config_def());
         }
         let transformation = self.transformation(name).map(|(_, plugin)| plugin.config_def());
-        let further =
+        let def =
             transformation.or_else(|| self.predicate(name).map(|(_, plugin)| plugin.config_def()));
         let simple = || {
             matches_name(SIMPLE_HEADER_CONVERTER, PluginKind::HeaderConverter, name)
                 .then(ConfigDef::new)
         };
-        further.or_else(simple)
+        def.or_else(simple)
     }
 }
 

@@ -50,8 +50,8 @@ impl std::fmt::Debug for Plugins {
 }
 
 impl Plugins {
-    pub fn add_connector(&mut self, class: &'static str, make: fn() -> AnyConnector) {
-        self.connectors.insert(class, Arc::new(make));
+    pub fn add_connector(&mut self, class: &'static str, factory: fn() -> AnyConnector) {
+        self.connectors.insert(class, Arc::new(factory));
     }
 
     pub fn add_converter(&mut self, class: &'static str, plugin: Arc<dyn ConverterPlugin>) {
@@ -66,13 +66,13 @@ impl Plugins {
     pub fn add(&mut self, plugins: impl IntoIterator<Item = Plugin>) {
         for plugin in plugins {
             match plugin {
-                Plugin::Source(class, make) => {
-                    let make = move || AnyConnector::Source(make());
-                    self.connectors.insert(class, Arc::new(make));
+                Plugin::Source(class, factory) => {
+                    let factory = move || AnyConnector::Source(factory());
+                    self.connectors.insert(class, Arc::new(factory));
                 }
-                Plugin::Sink(class, make) => {
-                    let make = move || AnyConnector::Sink(make());
-                    self.connectors.insert(class, Arc::new(make));
+                Plugin::Sink(class, factory) => {
+                    let factory = move || AnyConnector::Sink(factory());
+                    self.connectors.insert(class, Arc::new(factory));
                 }
                 Plugin::Converter(class, plugin) => self.add_converter(class, plugin),
                 Plugin::Transformation(class, plugin) => {

@@ -58,12 +58,12 @@ impl Redactor {
         Redactor(secrets.into())
     }
 
-    pub(crate) fn and(&self, other: &Redactor) -> Redactor {
+    pub(crate) fn merge(&self, other: &Redactor) -> Redactor {
         Redactor::sorted(self.0.iter().chain(&*other.0).cloned().collect())
     }
 
     /// Runs a task with these secrets available through [`Redactor::current`].
-    pub(crate) fn around<F: Future>(self, task: F) -> impl Future<Output = F::Output> {
+    pub(crate) fn scope<F: Future>(self, task: F) -> impl Future<Output = F::Output> {
         CURRENT.scope(self, task)
     }
 
@@ -73,8 +73,8 @@ impl Redactor {
 
     /// Redacts a message. Short values are replaced only as whole words.
     pub(crate) fn redact_message(&self, message: impl std::fmt::Display) -> String {
-        self.replace(&message.to_string(), |secret, equals_ignore_case| {
-            equals_ignore_case || secret.text.len() >= MIN_DISTINCT_BYTES
+        self.replace(&message.to_string(), |secret, is_whole_word| {
+            is_whole_word || secret.text.len() >= MIN_DISTINCT_BYTES
         })
     }
 
@@ -88,11 +88,11 @@ impl Redactor {
     }
 
     pub(crate) fn redact_problems(&self, problems: Vec<ConfigProblem>) -> Vec<ConfigProblem> {
-        let hide = |ConfigProblem { key, message }| ConfigProblem {
+        let redact = |ConfigProblem { key, message }| ConfigProblem {
             key,
             message: self.redact_message(message),
         };
-        problems.into_iter().map(hide).collect()
+        problems.into_iter().map(redact).collect()
     }
 
     /// Restores references in a task config value. Returns `None` if part of a secret would remain.
@@ -102,23 +102,24 @@ impl Redactor {
         (self.replace(&stored, |secret, _| is_distinct(secret)) == stored).then_some(stored)
     }
 
-    /// The second argument of `counts` is whether the match is a whole word.
-    fn replace(&self, mut text: &str, counts: impl Fn(&Secret, bool) -> bool) -> String {
+    /// The second argument of `should_replace` is whether the match is a whole word.
+    fn replace(&self, mut text: &str, should_replace: impl Fn(&Secret, bool) -> bool) -> String {
         let mut out = String::with_capacity(text.len());
         while let Some(c) = text.chars().next() {
             let found = self.0.iter().find_map(|secret| {
                 // Leave already redacted text unchanged.
-                let exists = text.strip_prefix(&*secret.reference);
-                exists.map(|rest| (secret, rest)).or_else(|| {
+                let after_reference = text.strip_prefix(&*secret.reference);
+                after_reference.map(|rest| (secret, rest)).or_else(|| {
                     let rest = text.strip_prefix(&secret.text)?;
-                    let equals_ignore_case = !out.ends_with(char::is_alphanumeric)
+                    let is_whole_word = !out.ends_with(char::is_alphanumeric)
                         && !rest.starts_with(char::is_alphanumeric);
-                    counts(secret, equals_ignore_case).then_some((secret, rest))
+                    should_replace(secret, is_whole_word).then_some((secret, rest))
                 })
             });
-            let own = text.split_at(c.len_utf8());
-            let (displayed, rest) = found.map_or(own, |(secret, rest)| (&*secret.reference, rest));
-            out.push_str(displayed);
+            let next_char = text.split_at(c.len_utf8());
+            let (output, rest) =
+                found.map_or(next_char, |(secret, rest)| (&*secret.reference, rest));
+            out.push_str(output);
             text = rest;
         }
         out

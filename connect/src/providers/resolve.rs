@@ -62,7 +62,7 @@ impl Providers {
         let names = properties.get(PROVIDERS).map(String::as_str).unwrap_or_default();
         for name in names.split(',').map(str::trim).filter(|name| !name.is_empty()) {
             let key = format!("{PROVIDERS}.{name}.class");
-            let provider = make(plugins, &properties, name, properties.get(&key));
+            let provider = create_provider(plugins, &properties, name, properties.get(&key));
             let provider = provider.map_err(|reason| vec![ConfigProblem::invalid(&key, reason)])?;
             providers.by_name.insert(name.to_owned(), provider);
         }
@@ -81,8 +81,8 @@ impl Providers {
     /// be literal text.
     pub(crate) fn missing(&self, config: &Config, stored: Option<&Config>) -> Vec<ConfigProblem> {
         let problem = |(key, text): (&String, &String)| {
-            let mut named = references(text).map(|(_, reference)| reference.provider);
-            let name = named.find(|name| !self.by_name.contains_key(*name))?;
+            let mut provider_names = references(text).map(|(_, reference)| reference.provider);
+            let name = provider_names.find(|name| !self.by_name.contains_key(*name))?;
             let reason = format!(
                 "this worker has no config provider {name}; name it in the worker's {PROVIDERS}"
             );
@@ -115,7 +115,7 @@ impl Providers {
         }
         Ok(Resolved {
             config: resolved,
-            redactor: Redactor::new(provided).and(&self.worker_secrets),
+            redactor: Redactor::new(provided).merge(&self.worker_secrets),
         })
     }
 
@@ -139,7 +139,7 @@ impl Providers {
         text: &str,
         provided: &mut Vec<(String, String)>,
     ) -> Result<String, ProviderError> {
-        let (mut out, mut done) = (String::new(), 0);
+        let (mut out, mut copied) = (String::new(), 0);
         for (at, reference) in references(text) {
             let Some(provider) = self.by_name.get(reference.provider) else { continue };
             let bytes: usize = provided.iter().map(|(_, value)| value.len()).sum();
@@ -147,11 +147,11 @@ impl Providers {
                 return Err(ProviderError::LimitExceeded);
             }
             let value = get(&**provider, reference)?;
-            out.extend([&text[done..at], &value]);
-            done = at + reference.text.len();
+            out.extend([&text[copied..at], &value]);
+            copied = at + reference.text.len();
             provided.push((reference.text.to_owned(), value));
         }
-        Ok(out + &text[done..])
+        Ok(out + &text[copied..])
     }
 }
 
@@ -167,7 +167,7 @@ fn get(
     }
 }
 
-fn make(
+fn create_provider(
     plugins: &Plugins,
     properties: &Config,
     name: &str,
@@ -193,19 +193,22 @@ fn make(
 }
 
 impl Resolved {
-    /// Replaces resolved values in `task` with the references from the connector's `written`
+    /// Replaces resolved values in `task` with the references from the connector's `stored`
     /// config. Fails if part of a secret would remain.
-    pub(crate) fn unresolve(&self, written: &Config, task: Config) -> Result<Config, ConnectError> {
-        let plain = written.values().filter(|text| !has_reference(text));
-        let plain: std::collections::HashSet<&str> =
-            plain.flat_map(|text| text.split(',').chain([text.as_str()])).map(str::trim).collect();
-        let as_written = |(key, value): (String, String)| {
-            if let Some(same) = written.get(&key).filter(|_| self.config.get(&key) == Some(&value))
+    pub(crate) fn unresolve(&self, stored: &Config, task: Config) -> Result<Config, ConnectError> {
+        let literals = stored.values().filter(|text| !has_reference(text));
+        let literals: std::collections::HashSet<&str> = literals
+            .flat_map(|text| text.split(',').chain([text.as_str()]))
+            .map(str::trim)
+            .collect();
+        let restore = |(key, value): (String, String)| {
+            if let Some(original) =
+                stored.get(&key).filter(|_| self.config.get(&key) == Some(&value))
             {
-                return Ok((key, same.clone()));
+                return Ok((key, original.clone()));
             }
             // A literal from the user matches a secret only by coincidence.
-            if value.split(',').all(|item| plain.contains(item.trim())) {
+            if value.split(',').all(|item| literals.contains(item.trim())) {
                 return Ok((key, value));
             }
             match self.redactor.restore_references(&value) {
@@ -215,6 +218,6 @@ impl Resolved {
                 ))),
             }
         };
-        task.into_iter().map(as_written).collect()
+        task.into_iter().map(restore).collect()
     }
 }

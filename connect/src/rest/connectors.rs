@@ -34,19 +34,19 @@ pub(super) async fn list(
     if !status && !info {
         return Ok(Json(json!(names)));
     }
-    let mut all = Map::new();
+    let mut connectors = Map::new();
     for name in names {
-        let mut one = Map::new();
+        let mut details = Map::new();
         // A connector may be deleted concurrently or have no status yet.
         if status && let Ok(status) = visible_status(&herder, &name, redacted.is_some()) {
-            one.insert("status".to_owned(), json!(status));
+            details.insert("status".to_owned(), json!(status));
         }
         if info && let Ok(info) = herder.info(&name) {
-            one.insert("info".to_owned(), json!(info));
+            details.insert("info".to_owned(), json!(info));
         }
-        all.insert(name, Value::Object(one));
+        connectors.insert(name, Value::Object(details));
     }
-    Ok(Json(Value::Object(all)))
+    Ok(Json(Value::Object(connectors)))
 }
 
 /// `{"name":…,"config":{…},"initial_state":"RUNNING"}`.
@@ -111,7 +111,7 @@ pub(super) async fn put_config(
 ) -> Result<Response> {
     let herder = for_sender(herder, &headers, &body)?;
     let config = body::config(body::object(&body)?)?;
-    Ok(written(herder.put_config(&name, config, PutMode::CreateOrUpdate, None).await?))
+    Ok(put_response(herder.put_config(&name, config, PutMode::CreateOrUpdate, None).await?))
 }
 
 pub(super) async fn patch_config(
@@ -122,10 +122,10 @@ pub(super) async fn patch_config(
 ) -> Result<Response> {
     let herder = for_sender(herder, &headers, &body)?;
     let patch = body::patch(body::object(&body)?)?;
-    Ok(written(herder.patch_config(&name, patch).await?))
+    Ok(put_response(herder.patch_config(&name, patch).await?))
 }
 
-fn written(put: Put) -> Response {
+fn put_response(put: Put) -> Response {
     if put.created { created(&put.info) } else { Json(put.info).into_response() }
 }
 

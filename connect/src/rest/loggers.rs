@@ -31,12 +31,12 @@ pub(super) async fn put(
     body: Bytes,
 ) -> Result<Response> {
     let body = body::patch(body::object(&body)?)?;
-    let named = body.into_iter().find(|(key, _)| key == "level").and_then(|(_, level)| level);
-    let named = named.ok_or_else(|| {
+    let level_name = body.into_iter().find(|(key, _)| key == "level").and_then(|(_, level)| level);
+    let level_name = level_name.ok_or_else(|| {
         RestError::bad_request("Desired 'level' parameter was not specified in request.")
     })?;
-    let level = Level::parse(&named)
-        .ok_or_else(|| RestError::not_found(format!("invalid log level '{named}'.")))?;
+    let level = Level::parse(&level_name)
+        .ok_or_else(|| RestError::not_found(format!("invalid log level '{level_name}'.")))?;
     // As in Kafka, an unknown scope means this worker.
     if query.get("scope").is_some_and(|scope| scope.eq_ignore_ascii_case("cluster")) {
         loggers::check()?;

@@ -31,8 +31,8 @@ const MAX_BODY_BYTES: usize = 4 << 20;
 
 /// Builds a worker's REST router.
 pub fn router(herder: Herder) -> Router {
-    let is_whole = herder.settings().admin_listeners.is_none();
-    finish(if is_whole { api().merge(admin()) } else { api() }, herder)
+    let includes_admin = herder.settings().admin_listeners.is_none();
+    finish(if includes_admin { api().merge(admin()) } else { api() }, herder)
 }
 
 fn api() -> Router<Herder> {

@@ -52,13 +52,13 @@ pub(super) fn parse(body: &Bytes) -> Result<Vec<ConnectorOffset>, RestError> {
     };
     offsets
         .into_iter()
-        .map(|mut one| {
-            if !one.is_object() {
+        .map(|mut entry| {
+            if !entry.is_object() {
                 return Err(RestError::bad_request("each of 'offsets' must be a JSON object"));
             }
-            let partition = map(one["partition"].take())?
+            let partition = map(entry["partition"].take())?
                 .ok_or_else(|| RestError::bad_request("an offset must have a partition"))?;
-            Ok(ConnectorOffset { partition, offset: map(one["offset"].take())? })
+            Ok(ConnectorOffset { partition, offset: map(entry["offset"].take())? })
         })
         .collect()
 }

@@ -18,15 +18,17 @@ pub(super) async fn list(
     State(herder): State<Herder>,
     Query(query): Query<HashMap<String, String>>,
 ) -> Json<Vec<Value>> {
-    let only = query.get("connectorsOnly").is_none_or(|only| !only.eq_ignore_ascii_case("false"));
-    let connector = |kind| matches!(kind, PluginKind::Source | PluginKind::Sink);
+    let connectors_only = query
+        .get("connectorsOnly")
+        .is_none_or(|connectors_only| !connectors_only.eq_ignore_ascii_case("false"));
+    let is_connector = |kind| matches!(kind, PluginKind::Source | PluginKind::Sink);
     let plugins = herder.plugins().list().into_iter();
     let plugins = plugins
-        .filter(|plugin| !only || connector(plugin.kind))
+        .filter(|plugin| !connectors_only || is_connector(plugin.kind))
         .map(|plugin| (plugin.class, plugin.kind.name()));
-    let further = herder.plugins().further().filter(|_| !only);
-    let displayed = |(class, kind)| json!({ "class": class, "type": kind, "version": VERSION });
-    Json(plugins.chain(further).map(displayed).collect())
+    let other_plugins = herder.plugins().further().filter(|_| !connectors_only);
+    let to_json = |(class, kind)| json!({ "class": class, "type": kind, "version": VERSION });
+    Json(plugins.chain(other_plugins).map(to_json).collect())
 }
 
 /// Returns a plugin's keys, including the common keys for connectors.
@@ -57,7 +59,7 @@ pub(super) async fn validate(
             crate::plugins::alternatives::alternative(&plugin)
         )))
     })?;
-    if find(class).is_some_and(|named| named != requested) {
+    if find(class).is_some_and(|found| found != requested) {
         return Err(RestError::bad_request(format!(
             "Included connector type {class} does not match request type {plugin}"
         )));

@@ -55,7 +55,7 @@ impl Share {
     pub(crate) fn hold(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.held, bytes);
         match bytes.checked_sub(before) {
-            Some(more) => self.budget.held.fetch_add(more, Relaxed),
+            Some(increase) => self.budget.held.fetch_add(increase, Relaxed),
             None => self.budget.held.fetch_sub(before - bytes, Relaxed),
         };
     }
@@ -73,8 +73,8 @@ impl Share {
     fn allowance(&self, divisor: usize) -> usize {
         let Budget { total, tasks, .. } = &*self.budget;
         let free = total.saturating_sub(self.budget.held().saturating_sub(self.held));
-        let equal_part = total / tasks.load(Relaxed).max(1);
-        (free / divisor).min(equal_part).max(MIN_SHARE_BYTES)
+        let fair_share = total / tasks.load(Relaxed).max(1);
+        (free / divisor).min(fair_share).max(MIN_SHARE_BYTES)
     }
 }
 

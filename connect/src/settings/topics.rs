@@ -23,8 +23,12 @@ pub(crate) const REPLICATION_FACTOR: &str = "replication.factor";
 
 /// Returns whether a key is passed to the broker. Compaction cannot be overridden.
 pub(crate) fn is_topic_config(key: &str) -> bool {
-    let own = ["topic", "partitions", REPLICATION_FACTOR, "file.filename", "cleanup.policy"];
-    PREFIXES.iter().filter_map(|prefix| key.strip_prefix(prefix)).any(|name| !own.contains(&name))
+    let worker_keys =
+        ["topic", "partitions", REPLICATION_FACTOR, "file.filename", "cleanup.policy"];
+    PREFIXES
+        .iter()
+        .filter_map(|prefix| key.strip_prefix(prefix))
+        .any(|name| !worker_keys.contains(&name))
 }
 
 impl WorkerConfig {
@@ -65,9 +69,10 @@ impl WorkerConfig {
                 factors.push((key, factor));
             }
         }
-        let others = factors.into_iter().filter(|(_, factor)| *factor != self.replication_factor);
+        let conflicting =
+            factors.into_iter().filter(|(_, factor)| *factor != self.replication_factor);
         let configs = properties.into_keys().filter(|key| is_topic_config(key));
-        let removed: Vec<String> = others.map(|(key, _)| key).chain(configs).collect();
+        let removed: Vec<String> = conflicting.map(|(key, _)| key).chain(configs).collect();
         self.properties.retain(|key, _| !removed.contains(key));
         Ok(removed)
     }

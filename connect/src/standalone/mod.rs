@@ -68,7 +68,8 @@ impl Worker {
         }
         let path = offsets.to_owned();
         let opened = tokio::task::spawn_blocking(move || OffsetFile::open(&path)).await;
-        let file = opened.map_err(|error| offset_file::failed("open", offsets)(error.into()))??;
+        let file =
+            opened.map_err(|error| offset_file::io_error("open", offsets)(error.into()))??;
         Ok(Worker::launch(config, Mode::Standalone, |lifecycle, stop| run(lifecycle, file, stop))
             .await?)
     }
@@ -98,7 +99,7 @@ async fn start(
 ) -> Running {
     let cluster =
         lifecycle.retry_startup(|| async { client.admin().describe_cluster().await }).await;
-    let builder = HerderBuilder::new(Machine::new(lifecycle.names.worker_id()), Role::default());
+    let builder = HerderBuilder::new(Machine::new(lifecycle.identity.worker_id()), Role::default());
     let saved = file.lock().records().collect();
     let file = Arc::clone(file);
     let save: Save =

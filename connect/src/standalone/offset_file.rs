@@ -56,7 +56,7 @@ impl OffsetFile {
     /// Locks and reads the file; one that is missing or empty has no offsets. Blocks.
     pub(crate) fn open(path: &Path) -> Result<OffsetFile, OffsetFileError> {
         // Resolve symlinks, to preserve them and to share one lock among all paths.
-        let path = disk::resolve(path).map_err(failed("find", path))?;
+        let path = disk::resolve(path).map_err(io_error("find", path))?;
         if fs::symlink_metadata(&path).is_ok_and(|metadata| !metadata.is_file()) {
             return Err(OffsetFileError::NotRegular(path));
         }
@@ -99,7 +99,7 @@ impl OffsetFile {
         let content = java_map::encode(&entries)
             .filter(|content| content.len() as u64 <= MAX_FILE_BYTES)
             .ok_or_else(|| OffsetFileError::TooLarge(self.path.clone()))?;
-        disk::replace(&self.path, &content).map_err(failed("write", &self.path))?;
+        disk::replace(&self.path, &content).map_err(io_error("write", &self.path))?;
         self.entries = entries;
         Ok(())
     }
@@ -110,7 +110,7 @@ impl OffsetFile {
     }
 }
 
-pub(super) fn failed(
+pub(super) fn io_error(
     action: &'static str,
     path: &Path,
 ) -> impl FnOnce(io::Error) -> OffsetFileError {
@@ -128,7 +128,7 @@ fn read(path: &Path) -> Result<Entries, OffsetFileError> {
         Ok(0) => Ok(Entries::new()),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Entries::new()),
         Ok(length) if length > MAX_FILE_BYTES => Err(OffsetFileError::TooLarge(path.to_owned())),
-        _ => java_map::decode(&fs::read(path).map_err(failed("read", path))?)
+        _ => java_map::decode(&fs::read(path).map_err(io_error("read", path))?)
             .map_err(|error| OffsetFileError::Format { path: path.to_owned(), error }),
     }
 }

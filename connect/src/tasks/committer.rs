@@ -18,7 +18,7 @@ use super::sent_run::SentRun;
 use super::tolerance::ErrorHandler;
 use crate::api::{ConnectError, OffsetMap};
 use crate::kafka::OffsetStore;
-use collect::End;
+use collect::StopReason;
 
 /// A record that was sent to the producer, or skipped and therefore has no delivery.
 #[derive(Debug)]
@@ -76,10 +76,10 @@ impl Committer {
             match next {
                 Some(None) => break Ok(()),
                 Some(Some(run)) => {
-                    if let Err(end) = self.take(run.into(), &mut pending, abandoned).await {
-                        break match end {
-                            End::Failed(error) => Err(error),
-                            End::Abandoned => Ok(()),
+                    if let Err(reason) = self.take(run.into(), &mut pending, abandoned).await {
+                        break match reason {
+                            StopReason::Failed(error) => Err(error),
+                            StopReason::Abandoned => Ok(()),
                         };
                     }
                 }

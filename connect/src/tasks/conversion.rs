@@ -66,12 +66,12 @@ impl SourceConversion {
         let stages =
             Stages { converters, errors, classes, topic, consumed: None, timestamp_ms: None };
         let mut headers = Vec::with_capacity(record.headers.len());
-        for one in &record.headers {
-            let write = || converters.header.from_connect(&one.value);
+        for header in &record.headers {
+            let write = || converters.header.from_connect(&header.value);
             let Some(bytes) = stages.run(Stage::HeaderConverter, write).await? else {
                 return Ok(None);
             };
-            headers.push((one.key.clone(), bytes));
+            headers.push((header.key.clone(), bytes));
         }
         let write = || converters.key.from_connect_with(topic, &mut headers, &record.key);
         let Some(key) = stages.run(Stage::KeyConverter, write).await? else { return Ok(None) };

@@ -17,7 +17,7 @@ pub struct Converters {
 }
 
 /// The class and the configuration behind a key such as `value.converter`.
-fn named(settings: &WorkerSettings, connector: &Config, key: &str) -> (String, Config) {
+fn class_and_config(settings: &WorkerSettings, connector: &Config, key: &str) -> (String, Config) {
     let prefix = format!("{key}.");
     match connector.get(key) {
         Some(class) => (class.trim().to_owned(), with_prefix(connector, &prefix)),
@@ -47,18 +47,18 @@ impl Converters {
         connector: &Config,
     ) -> Result<Converters, Vec<ConfigProblem>> {
         let mut problems = Vec::new();
-        let mut note = |key: &str, error: DataError| {
+        let mut report = |key: &str, error: DataError| {
             problems.push(ConfigProblem { key: key.to_owned(), message: error.to_string() });
         };
         let mut converter = |key: &str, role| {
-            let (class, config) = named(settings, connector, key);
-            plugins.converter(&class, role, &config).map_err(|e| note(key, e)).ok()
+            let (class, config) = class_and_config(settings, connector, key);
+            plugins.converter(&class, role, &config).map_err(|e| report(key, e)).ok()
         };
         let key = converter(KEY_CONVERTER, Role::Key);
         let value = converter(VALUE_CONVERTER, Role::Value);
-        let (class, config) = named(settings, connector, HEADER_CONVERTER);
+        let (class, config) = class_and_config(settings, connector, HEADER_CONVERTER);
         let header =
-            plugins.header_converter(&class, &config).map_err(|e| note(HEADER_CONVERTER, e)).ok();
+            plugins.header_converter(&class, &config).map_err(|e| report(HEADER_CONVERTER, e)).ok();
         match (key, value, header) {
             (Some(key), Some(value), Some(header)) => Ok(Converters { key, value, header }),
             _ => Err(problems),

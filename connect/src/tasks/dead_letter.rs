@@ -13,13 +13,13 @@ use connect_group::TaskId;
 const PREFIX: &str = "__connect.errors.";
 
 /// Maximum error message length in characters, since messages may quote a large record.
-const MAX_MESSAGE: usize = 1_000;
+const MAX_MESSAGE_CHARS: usize = 1_000;
 
 pub(super) type Header = (Str, Option<Bytes>);
 
 #[derive(Debug)]
 pub(super) struct DeadLetter {
-    pub(super) whole: ProducerRecord,
+    pub(super) record: ProducerRecord,
     pub(super) summary: Summary,
 }
 
@@ -41,7 +41,7 @@ impl DeadLetter {
         with_context: bool,
     ) -> DeadLetter {
         let context = summary.context.iter().filter(|_| with_context);
-        let whole = ProducerRecord {
+        let record = ProducerRecord {
             topic: topic.clone(),
             timestamp_ms: summary.timestamp_ms,
             key: raw.key.clone(),
@@ -49,7 +49,7 @@ impl DeadLetter {
             headers: raw.headers.iter().chain(context).cloned().collect(),
             ..ProducerRecord::default()
         };
-        DeadLetter { whole, summary }
+        DeadLetter { record, summary }
     }
 }
 
@@ -76,21 +76,21 @@ pub(super) fn header(name: &str, value: String) -> Header {
 
 pub(super) fn context_headers(
     id: &TaskId,
-    concerned: Incident<'_>,
+    incident: Incident<'_>,
     error: &ConnectError,
 ) -> Vec<Header> {
     let mut headers = Vec::new();
     let mut add = |name: &str, value: String| headers.push(header(name, value));
-    if let Some((partition, offset, _)) = concerned.consumed {
+    if let Some((partition, offset, _)) = incident.consumed {
         add("topic", partition.topic.to_string());
         add("partition", partition.partition.to_string());
         add("offset", offset.to_string());
     }
-    let message = shorten(error.to_string());
+    let message = truncate_message(error.to_string());
     add("connector.name", id.connector.clone());
     add("task.id", id.task.to_string());
-    add("stage", concerned.stage.to_owned());
-    add("class.name", concerned.class.to_owned());
+    add("stage", incident.stage.to_owned());
+    add("class.name", incident.class.to_owned());
     add("exception.class.name", error.java_class().to_owned());
     let trace = format!("{}: {message}", error.java_class());
     add("exception.message", message);
@@ -98,8 +98,8 @@ pub(super) fn context_headers(
     headers
 }
 
-fn shorten(mut message: String) -> String {
-    if let Some((end, _)) = message.char_indices().nth(MAX_MESSAGE) {
+fn truncate_message(mut message: String) -> String {
+    if let Some((end, _)) = message.char_indices().nth(MAX_MESSAGE_CHARS) {
         message.truncate(end);
         message.push('…');
     }
@@ -116,14 +116,14 @@ mod tests {
     fn context_headers_match_kafka() {
         let partition = TopicPartition::new("counts", 2);
         let raw = RawRecord::default();
-        let concerned = Concerned {
+        let incident = Concerned {
             stage: Stage::ValueConverter,
             class: "org.apache.kafka.connect.converters.LongConverter",
             topic: "counts",
             consumed: Some((&partition, 9, &raw)),
         };
         let error = ConnectError::from(DataError::new("too short"));
-        let headers = context_headers(&TaskId::new("sink", 0), concerned.into(), &error);
+        let headers = context_headers(&TaskId::new("sink", 0), incident.into(), &error);
         let find = |name: &str| {
             let key = format!("__connect.errors.{name}");
             let found = headers.iter().find(|(header, _)| *header == key.as_str())?;

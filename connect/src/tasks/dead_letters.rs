@@ -55,7 +55,7 @@ impl DeadLetters {
     }
 
     /// Sets the topic for [`DeadLetters::create_topic`] to create.
-    pub(super) fn creating(self, client: &Client, spec: TopicSpec) -> DeadLetters {
+    pub(super) fn with_topic_creation(self, client: &Client, spec: TopicSpec) -> DeadLetters {
         DeadLetters { to_create: Mutex::new(Some((client.clone(), spec))), ..self }
     }
 
@@ -78,17 +78,17 @@ impl DeadLetters {
     pub async fn send(
         &self,
         id: &TaskId,
-        concerned: impl Into<Incident<'_>>,
+        incident: impl Into<Incident<'_>>,
         error: &ConnectError,
     ) -> Result<(), ConnectError> {
-        let concerned = concerned.into();
-        let context = context_headers(id, concerned, error);
-        let Some((partition, offset, raw)) = concerned.consumed else {
+        let incident = incident.into();
+        let context = context_headers(id, incident, error);
+        let Some((partition, offset, raw)) = incident.consumed else {
             *self.current_headers.lock() = Some(context);
             return Ok(());
         };
         let origin = format!("{partition}@{offset}");
-        let summary = Summary { origin, timestamp_ms: concerned.timestamp_ms, context };
+        let summary = Summary { origin, timestamp_ms: incident.timestamp_ms, context };
         self.send_dead_letter(DeadLetter::new(&self.topic, raw, summary, self.context_headers))
             .await
     }
@@ -106,12 +106,12 @@ impl DeadLetters {
             self.flush().await?;
         }
         let summary = Some(letter.summary);
-        match self.producer.send(letter.whole).await {
+        match self.producer.send(letter.record).await {
             Ok(delivery) => {
                 self.pending.lock().push_back(Pending { delivery, summary });
                 Ok(())
             }
-            Err(current_headers) => self.send_without_record(summary, &current_headers).await,
+            Err(error) => self.send_without_record(summary, &error).await,
         }
     }
 
@@ -138,7 +138,7 @@ impl DeadLetters {
     /// # Errors
     /// When one of them was not written.
     pub async fn flush(&self) -> Result<(), ConnectError> {
-        let _one = self.flushing.lock().await;
+        let _flush_guard = self.flushing.lock().await;
         loop {
             let Some(Pending { delivery, summary }) = self.pending.lock().front().cloned() else {
                 return Ok(());

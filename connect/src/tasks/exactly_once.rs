@@ -45,13 +45,13 @@ impl SourceLoop {
         let stop = self.stop.clone();
         let owner = std::sync::Arc::clone(&self.supervision.owner);
         let supervision = self.supervision.clone();
-        let taking_over = async {
+        let takeover = async {
             owner.fence_predecessors().await?;
             supervision.check_ownership().await;
             producer.init_transactions().await.map_err(init_error)?;
             owner.configs_are_current().await
         };
-        match stop.run_until_cancelled(taking_over).await.transpose()? {
+        match stop.run_until_cancelled(takeover).await.transpose()? {
             Some(true) => {}
             Some(false) => {
                 return Err(ConnectError::retriable("the connector has newer task configurations"));
@@ -84,7 +84,7 @@ fn init_error(error: TransactionError) -> ConnectError {
 
 /// Restarting from committed offsets is always safe, but pointless if a record caused the failure.
 /// A task fenced by its successor is not restarted, since its worker no longer owns it.
-fn failed(error: TransactionError) -> ConnectError {
+fn transaction_error(error: TransactionError) -> ConnectError {
     let message = format!("the transaction has failed: {error}");
     match error {
         TransactionError::Abortable(TransactionCause::Produce(cause))

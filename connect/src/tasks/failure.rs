@@ -23,9 +23,9 @@ pub(super) async fn wait(stop: &CancellationToken, time: Duration) -> bool {
 }
 
 /// Completes when the grace period after `stop` has elapsed.
-pub(crate) async fn overdue(stop: &CancellationToken, graceful: Duration) {
+pub(crate) async fn grace_period_elapsed(stop: &CancellationToken, grace_period: Duration) {
     stop.cancelled().await;
-    tokio::time::sleep(graceful).await;
+    tokio::time::sleep(grace_period).await;
 }
 
 pub(crate) fn trace(error: &ConnectError) -> String {

@@ -88,11 +88,13 @@ pub(super) fn transaction_timeout_ms(
     interval: Duration,
 ) -> u32 {
     const DEFAULT: Duration = Duration::from_secs(60);
-    let of = |config: &Config, prefix| {
+    let timeout_in = |config: &Config, prefix| {
         config.get(&format!("{prefix}{TRANSACTION_TIMEOUT_MS}"))?.trim().parse().ok()
     };
     let default = u32::try_from(DEFAULT.saturating_add(interval).as_millis()).unwrap_or(u32::MAX);
-    of(connector, PRODUCER_OVERRIDE).or_else(|| of(worker, "producer.")).unwrap_or(default)
+    timeout_in(connector, PRODUCER_OVERRIDE)
+        .or_else(|| timeout_in(worker, "producer."))
+        .unwrap_or(default)
 }
 
 /// Returns a sink task's consumer config, without its group.

@@ -101,8 +101,11 @@ impl Progress {
             return Some(format!("{} records read, not at the end yet", counts.delivered));
         }
         if counts.committed < counts.delivered {
-            let open = counts.delivered - counts.committed;
-            return Some(format!("{open} of {} records not committed yet", counts.delivered));
+            let uncommitted = counts.delivered - counts.committed;
+            return Some(format!(
+                "{uncommitted} of {} records not committed yet",
+                counts.delivered
+            ));
         }
         None
     }

@@ -24,8 +24,8 @@ pub struct Reporter {
 #[derive(Debug, Default)]
 pub(crate) struct Notes {
     stall: Option<String>,
-    letters: Option<String>,
-    own: Option<String>,
+    dead_letters: Option<String>,
+    from_task: Option<String>,
 }
 
 impl Reporter {
@@ -50,26 +50,26 @@ impl Reporter {
     /// Reports what the task is waiting for, if it changed.
     pub async fn note(&mut self, note: Option<String>) {
         let note = note.map(|note| Redactor::current().redact_message(note));
-        self.set_note(|notes| &mut notes.own, note).await;
+        self.set_note(|notes| &mut notes.from_task, note).await;
     }
 
     /// Reports the stall message, if it changed.
-    pub(super) async fn stalled(&self, note: Option<String>) {
+    pub(super) async fn report_stall(&self, note: Option<String>) {
         self.set_note(|notes| &mut notes.stall, note).await;
     }
 
     /// Reports missing dead letters. The message remains until the task stops.
     pub(super) async fn report_missing_dead_letters(&self, note: String) {
-        self.set_note(|notes| &mut notes.letters, Some(note)).await;
+        self.set_note(|notes| &mut notes.dead_letters, Some(note)).await;
     }
 
-    async fn set_note(&self, which: fn(&mut Notes) -> &mut Option<String>, note: Option<String>) {
+    async fn set_note(&self, select: fn(&mut Notes) -> &mut Option<String>, note: Option<String>) {
         let mut notes = self.notes.lock().await;
-        if *which(&mut notes) == note {
+        if *select(&mut notes) == note {
             return;
         }
-        *which(&mut notes) = note;
-        let all = notes.stall.iter().chain(&notes.letters).chain(&notes.own).cloned();
+        *select(&mut notes) = note;
+        let all = notes.stall.iter().chain(&notes.dead_letters).chain(&notes.from_task).cloned();
         let note = all.reduce(|first, next| format!("{first}; {next}"));
         self.send(TaskEvent::Note { id: self.id.clone(), epoch: self.epoch, note }).await;
     }

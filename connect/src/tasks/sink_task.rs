@@ -110,7 +110,7 @@ impl SinkLoop {
                     committed: SinkOffsets::new(),
                     retry_batch: None,
                     retry_error: String::new(),
-                    held: false,
+                    is_paused: false,
                     due: Instant::now() + self.flush_interval,
                     commit_requested: false,
                     topics: HashSet::new(),
@@ -119,7 +119,7 @@ impl SinkLoop {
                     supervision,
                     buffer,
                 };
-                let result = self.work(&mut state).await;
+                let result = self.run_loop(&mut state).await;
                 self.close(state, result).await
             }
             Err(error) => Err(error),
@@ -130,14 +130,14 @@ impl SinkLoop {
 
     async fn close(
         &mut self,
-        mut at: SinkState,
+        mut state: SinkState,
         result: Result<(), ConnectError>,
     ) -> Result<(), ConnectError> {
-        let ended = match result {
-            Ok(()) => self.revoke_partitions(&mut at, true).await,
+        let outcome = match result {
+            Ok(()) => self.revoke_partitions(&mut state, true).await,
             // The task restarts automatically and would rewrite uncommitted records.
             Err(error) if error.is_retriable() => {
-                if let Err(error) = self.revoke_partitions(&mut at, true).await {
+                if let Err(error) = self.revoke_partitions(&mut state, true).await {
                     let error = Redactor::current().redact_error(error);
                     tracing::warn!(task = %self.errors.id, %error, "the offsets are not committed");
                 }
@@ -145,8 +145,8 @@ impl SinkLoop {
             }
             Err(error) => Err(error),
         };
-        at.consumer.close().await;
-        ended
+        state.consumer.close().await;
+        outcome
     }
 
     async fn start(&mut self) -> Result<Consumer, ConnectError> {

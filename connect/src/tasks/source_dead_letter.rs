@@ -17,7 +17,8 @@ pub(super) fn describe(record: &SourceRecord, mut context: Vec<Header>) -> (RawR
     context.push(header("topic", record.topic.to_string()));
     context.push(header("source.partition", partition));
     context.push(header("source.offset", offset));
-    let headers = record.headers.iter().map(|one| (one.key.clone(), bytes(&one.value))).collect();
+    let headers =
+        record.headers.iter().map(|header| (header.key.clone(), bytes(&header.value))).collect();
     let raw = RawRecord { key: bytes(&record.key), value: bytes(&record.value), headers };
     (raw, Summary { origin, timestamp_ms: record.timestamp_ms, context })
 }

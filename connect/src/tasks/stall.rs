@@ -51,7 +51,7 @@ pub(super) struct Sample {
 struct StallTimer(Option<(u64, Instant)>);
 
 impl StallTimer {
-    fn length(&mut self, has_work: bool, count: u64, now: Instant) -> Duration {
+    fn stalled_for(&mut self, has_work: bool, count: u64, now: Instant) -> Duration {
         let unchanged = self.0.filter(|(before, _)| *before == count);
         self.0 = has_work.then(|| unchanged.unwrap_or((count, now)));
         self.0.map_or(Duration::ZERO, |(_, since)| now - since)
@@ -68,8 +68,8 @@ struct Detector {
 impl Detector {
     /// The step in which the task is stalled.
     fn check(&mut self, sample: Sample, timeout: Duration, now: Instant) -> Option<Step> {
-        let steps = self.steps.length(sample.step.is_some(), sample.advances, now);
-        let commits = self.commits.length(sample.has_uncommitted, sample.committed, now);
+        let steps = self.steps.stalled_for(sample.step.is_some(), sample.advances, now);
+        let commits = self.commits.stalled_for(sample.has_uncommitted, sample.committed, now);
         let is_overdue = commits >= timeout.saturating_add(sample.commit_interval);
         sample.step.filter(|_| steps >= timeout).or(is_overdue.then_some(Step::Commit))
     }
@@ -94,7 +94,7 @@ pub(super) async fn watch(
             _ => {}
         }
         progress.set_stalled(note.is_some());
-        reporter.stalled(note).await;
+        reporter.report_stall(note).await;
     }
 }
 

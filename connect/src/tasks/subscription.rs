@@ -43,11 +43,11 @@ pub(crate) fn pattern(
         _ => Err(ConfigProblem::invalid(TOPICS_REGEX, "set topics or topics.regex, not both")),
     }?;
     let dead_letters = config.text(DLQ_TOPIC).unwrap_or_default();
-    let is_read = match &regex {
+    let reads_dead_letters = match &regex {
         Some(regex) => regex.matches(dead_letters) != Ok(false),
         None => topics.iter().any(|topic| topic == dead_letters),
     };
-    if is_read && !dead_letters.is_empty() {
+    if reads_dead_letters && !dead_letters.is_empty() {
         let key = if regex.is_some() { TOPICS_REGEX } else { TOPICS };
         return Err(ConfigProblem {
             key: DLQ_TOPIC.to_owned(),
@@ -63,9 +63,10 @@ pub(crate) fn pattern(
 impl Pattern {
     /// Returns the matching topics, sorted. Excludes the brokers' and the worker's internal topics.
     pub(crate) async fn topics(&self, client: &Client) -> Result<Vec<String>, ClientError> {
-        let listed = client.admin().list_topics().await?.into_iter().filter(|one| !one.is_internal);
+        let listed =
+            client.admin().list_topics().await?.into_iter().filter(|topic| !topic.is_internal);
         let mut topics: Vec<String> =
-            listed.map(|one| one.name).filter(|name| self.matches(name)).collect();
+            listed.map(|topic| topic.name).filter(|name| self.matches(name)).collect();
         topics.retain(|topic| self.reserved.check_read(topic).is_ok());
         topics.sort();
         Ok(topics)

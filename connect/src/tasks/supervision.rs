@@ -41,7 +41,7 @@ impl Supervision {
     pub(super) async fn while_owned<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
         loop {
-            let ended = std::future::poll_fn(|context| {
+            let result = std::future::poll_fn(|context| {
                 if self.may_run() {
                     work.as_mut().poll(context).map(Some)
                 } else {
@@ -49,8 +49,8 @@ impl Supervision {
                 }
             })
             .await;
-            if ended.is_some() {
-                return ended;
+            if result.is_some() {
+                return result;
             }
             if self.lost_ownership.load(Ordering::Relaxed) || !self.owner.resumes().await {
                 self.lost_ownership.store(true, Ordering::Relaxed);

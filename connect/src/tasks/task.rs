@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::setup::Setup;
 use super::event::{Epoch, TaskEvent, TaskListener, TaskSpec};
-use super::failure::{overdue, panic_message, restart_later, trace, wait};
+use super::failure::{grace_period_elapsed, panic_message, restart_later, trace, wait};
 use super::keys::full_def;
 use super::owner::TaskOwner;
 use super::progress::Progress;
@@ -91,16 +91,16 @@ async fn run_monitored(
     let running = run_resolved(Arc::clone(&shared), start, reporter.clone(), supervision.clone());
     let stopped = stop.clone();
     let mut task = tokio::spawn(async move {
-        let ended = supervision.while_owned(running).await;
-        if ended.is_none() {
+        let outcome = supervision.while_owned(running).await;
+        if outcome.is_none() {
             wait(&stopped, LOST_OWNERSHIP_DELAY).await;
         }
-        ended.unwrap_or(Ok(()))
+        outcome.unwrap_or(Ok(()))
     });
     tokio::select! {
         result = &mut task => result,
         never = stall::watch(&progress, &reporter, settings.tasks.stall_timeout) => match never {},
-        () = overdue(&stop, settings.graceful_timeout) => {
+        () = grace_period_elapsed(&stop, settings.graceful_timeout) => {
             tracing::warn!(task = %reporter.id, "the task did not stop in time and was aborted");
             task.abort();
             task.await
@@ -122,14 +122,14 @@ async fn run_resolved(
         connector.config.insert(OFFSETS_TOPIC.to_owned(), topic.clone());
     }
     let task = providers.resolve_async(&start.spec.task).await?;
-    let redactor = connector.redactor.and(&task.redactor);
+    let redactor = connector.redactor.merge(&task.redactor);
     let spec = TaskSpec { connector: Arc::new(connector.config), task: Arc::new(task.config) };
     let running =
-        redactor.clone().around(run(&shared, TaskLaunch { spec, ..start }, reporter, supervision));
-    let ended = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|panic| {
+        redactor.clone().scope(run(&shared, TaskLaunch { spec, ..start }, reporter, supervision));
+    let outcome = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|panic| {
         Err(ConnectError::fatal(format!("the task panicked: {}", panic_message(panic.as_ref()))))
     });
-    ended.map_err(|error| redactor.redact_error(error))
+    outcome.map_err(|error| redactor.redact_error(error))
 }
 
 async fn run(

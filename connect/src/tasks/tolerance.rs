@@ -43,11 +43,11 @@ impl ErrorHandler {
             Err(error) => error.into(),
         };
         let start = Instant::now();
-        let mut failed = 1;
+        let mut failures = 1;
         while error.is_retriable() {
-            let Some(delay) = self.policy.delay(failed, start.elapsed()) else { break };
+            let Some(delay) = self.policy.delay(failures, start.elapsed()) else { break };
             tokio::time::sleep(delay).await;
-            failed += 1;
+            failures += 1;
             error = match operation().await {
                 Ok(value) => return Ok(value),
                 Err(error) => error.into(),
@@ -62,14 +62,14 @@ impl ErrorHandler {
     /// If errors are not tolerated or the dead letter cannot be written. The task must then fail.
     pub async fn give_up(
         &self,
-        concerned: impl Into<Incident<'_>>,
+        incident: impl Into<Incident<'_>>,
         error: ConnectError,
     ) -> Result<(), ConnectError> {
-        let (concerned, error) = (concerned.into(), Redactor::current().redact_error(error));
-        let error = self.log_and_tolerate(concerned, error)?;
+        let (incident, error) = (incident.into(), Redactor::current().redact_error(error));
+        let error = self.log_and_tolerate(incident, error)?;
         match &self.dead_letters {
             // Boxed to keep the per-record future small.
-            Some(letters) => Box::pin(letters.send(&self.id, concerned, &error)).await,
+            Some(letters) => Box::pin(letters.send(&self.id, incident, &error)).await,
             None => Ok(()),
         }
     }
@@ -77,7 +77,7 @@ impl ErrorHandler {
     /// Returns the error for the dead letter, which includes any detail that quotes the record.
     fn log_and_tolerate(
         &self,
-        concerned: Incident<'_>,
+        incident: Incident<'_>,
         error: ConnectError,
     ) -> Result<ConnectError, ConnectError> {
         let (public, full) = match &error {
@@ -92,9 +92,9 @@ impl ErrorHandler {
         let full = full.unwrap_or(error);
         let public = public.as_ref().unwrap_or(&full);
         if self.policy.log || !self.policy.tolerate {
-            self.log(concerned, if self.policy.log_details { &full } else { public });
+            self.log(incident, if self.policy.log_details { &full } else { public });
         }
-        self.tolerate(concerned, public)?;
+        self.tolerate(incident, public)?;
         Ok(full)
     }
 
@@ -112,39 +112,39 @@ impl ErrorHandler {
             )));
         }
         let error = Redactor::current().redact_error(ConnectError::fatal(error.to_string()));
-        let concerned = Incident::for_producer(topic);
-        self.log(concerned, &error);
-        self.tolerate(concerned, &error)
+        let incident = Incident::for_producer(topic);
+        self.log(incident, &error);
+        self.tolerate(incident, &error)
     }
 
-    fn tolerate(&self, concerned: Incident<'_>, error: &ConnectError) -> Result<(), ConnectError> {
+    fn tolerate(&self, incident: Incident<'_>, error: &ConnectError) -> Result<(), ConnectError> {
         if self.policy.tolerate {
             return Ok(());
         }
         Err(ConnectError::fatal(format!(
             "Tolerance exceeded in error handler: {}{}: {error}",
-            concerned.stage,
-            describe_record(concerned),
+            incident.stage,
+            describe_record(incident),
         )))
     }
 
-    fn log(&self, concerned: Incident<'_>, error: &ConnectError) {
+    fn log(&self, incident: Incident<'_>, error: &ConnectError) {
         let record =
-            if self.policy.log_details { describe_record(concerned) } else { String::new() };
+            if self.policy.log_details { describe_record(incident) } else { String::new() };
         let record = Redactor::current().redact_message(record);
         tracing::error!(
             task = %self.id,
-            stage = concerned.stage,
-            class = concerned.class,
+            stage = incident.stage,
+            class = incident.class,
             "a record cannot be handled{record}: {error}"
         );
     }
 }
 
-fn describe_record(concerned: Incident<'_>) -> String {
-    match concerned.consumed {
+fn describe_record(incident: Incident<'_>) -> String {
+    match incident.consumed {
         Some((partition, offset, _)) => format!(" (record {partition} at offset {offset})"),
-        None => format!(" (record for topic {})", concerned.topic),
+        None => format!(" (record for topic {})", incident.topic),
     }
 }
 

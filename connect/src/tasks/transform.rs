@@ -70,15 +70,15 @@ impl Link {
         record: ConnectRecord,
         offset: Option<i64>,
     ) -> Result<Option<ConnectRecord>, DataError> {
-        let named = |error: DataError| {
+        let with_alias = |error: DataError| {
             let message = format!("transformation {}: {error}", self.alias);
             error.reworded(message)
         };
         if let Some((predicate, expected)) = &self.condition
-            && predicate.test(&record).map_err(named)? != *expected
+            && predicate.test(&record).map_err(with_alias)? != *expected
         {
             return Ok(Some(record));
         }
-        self.transformation.apply(record, offset).map_err(named)
+        self.transformation.apply(record, offset).map_err(with_alias)
     }
 }

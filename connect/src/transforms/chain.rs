@@ -43,12 +43,13 @@ impl Chain {
             return Err(problems);
         }
         let mut predicates = Predicates::new();
-        for part in parts(config, PREDICATES) {
-            let predicate = part.predicate(plugins).map_err(|problem| problems.push(problem));
-            predicates.insert(part.alias, predicate.ok());
+        for alias_config in alias_configs(config, PREDICATES) {
+            let predicate =
+                alias_config.predicate(plugins).map_err(|problem| problems.push(problem));
+            predicates.insert(alias_config.alias, predicate.ok());
         }
-        let links = parts(config, TRANSFORMS).filter_map(|part| {
-            part.link(plugins, &predicates).map_err(|problem| problems.push(problem)).ok()
+        let links = alias_configs(config, TRANSFORMS).filter_map(|alias_config| {
+            alias_config.link(plugins, &predicates).map_err(|problem| problems.push(problem)).ok()
         });
         let chain = Chain(links.collect());
         if problems.is_empty() { Ok(chain) } else { Err(problems) }
@@ -70,14 +71,14 @@ fn check_aliases(config: &Config, list: &str) -> Option<ConfigProblem> {
     } else if all.contains(&"") {
         "an alias is empty".to_owned()
     } else {
-        let (_, twice) =
+        let (_, duplicate) =
             all.iter().enumerate().find(|(index, alias)| all[..*index].contains(alias))?;
-        format!("the alias {twice} is listed twice")
+        format!("the alias {duplicate} is listed twice")
     };
     Some(ConfigProblem::invalid(list, reason))
 }
 
-fn parts<'a>(config: &'a Config, list: &'a str) -> impl Iterator<Item = AliasConfig<'a>> {
+fn alias_configs<'a>(config: &'a Config, list: &'a str) -> impl Iterator<Item = AliasConfig<'a>> {
     aliases(config, list).map(move |alias| {
         let prefix = format!("{list}.{alias}.");
         AliasConfig { alias, config: with_prefix(config, &prefix), prefix }

@@ -27,11 +27,11 @@ pub(crate) fn def(plugins: &Plugins, config: &Config) -> ConfigDef {
         for alias in aliases(config, list).filter(|alias| !alias.is_empty()).take(MAX_ALIASES) {
             let prefix = format!("{list}.{alias}.");
             let class = config.get(&format!("{prefix}{TYPE}")).map_or("", |class| class.trim());
-            let own = match list {
+            let plugin_def = match list {
                 TRANSFORMS => plugins.transformation(class).map(|(_, plugin)| plugin.config_def()),
                 _ => plugins.predicate(class).map(|(_, plugin)| plugin.config_def()),
             };
-            let def = common(list).extend(own.unwrap_or_default());
+            let def = common(list).extend(plugin_def.unwrap_or_default());
             for (order, key) in (0..).zip(def.keys()) {
                 let name = format!("{prefix}{}", key.name);
                 let key = ConfigKey { name: name.clone(), ..key.clone() };

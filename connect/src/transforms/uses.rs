@@ -15,8 +15,9 @@ impl Plugins {
         let Some((_, connector)) = self.connector(class) else { return Uses::default() };
         let uses = connector.connector().uses(config);
         let chain = Chain::make(self, config).ok();
-        let known = uses.topics_written.into_iter().filter(|topic| !has_reference(topic));
-        let topics_written = known.filter_map(|topic| chain.as_ref()?.route(topic)).collect();
+        let literal_topics = uses.topics_written.into_iter().filter(|topic| !has_reference(topic));
+        let topics_written =
+            literal_topics.filter_map(|topic| chain.as_ref()?.route(topic)).collect();
         Uses { topics_written, ..uses }
     }
 }

@@ -14,11 +14,11 @@ pub(crate) fn check(connector: &dyn Connector, config: &Config, max_tasks: u32) 
     let problems = connector.validate(config);
     assert!(problems.is_empty(), "the test's own configuration is rejected: {problems:?}");
     for key in def.keys().iter().filter(|key| key.default.is_none()) {
-        let mut without = config.clone();
-        without.remove(&key.name);
-        let (_, problems) = def.parse(&without);
-        let is_named = problems.iter().any(|problem| problem.key == key.name);
-        assert!(is_named, "a configuration without the required key {} is accepted", key.name);
+        let mut incomplete = config.clone();
+        incomplete.remove(&key.name);
+        let (_, problems) = def.parse(&incomplete);
+        let is_reported = problems.iter().any(|problem| problem.key == key.name);
+        assert!(is_reported, "a configuration without the required key {} is accepted", key.name);
     }
     let tasks = connector.task_configs(config, max_tasks);
     let tasks = tasks.unwrap_or_else(|error| panic!("the work cannot be split: {error}"));

@@ -132,10 +132,11 @@ async fn start(test: &dyn SinkUnderTest, committed: i64) -> Running {
     started.unwrap_or_else(|error| panic!("the task does not start: {error}"));
     let partition = test.record(0).original;
     let opened = OpenedPartition { partition: partition.clone(), committed: Some(committed) };
-    let begins = with_timeout("opening a partition", task.open(&[opened])).await;
-    let begins = begins.unwrap_or_else(|error| panic!("a partition cannot be opened: {error}"));
+    let start_offsets = with_timeout("opening a partition", task.open(&[opened])).await;
+    let start_offsets =
+        start_offsets.unwrap_or_else(|error| panic!("a partition cannot be opened: {error}"));
     // A sink that stores offsets with its data may override the start.
-    let next = begins.get(&partition).copied().unwrap_or(committed);
+    let next = start_offsets.get(&partition).copied().unwrap_or(committed);
     assert!(next >= 0, "it begins at {next}");
     Running { task, partition, errant, next, committed }
 }

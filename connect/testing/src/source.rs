@@ -21,9 +21,9 @@ use futures_util::future::BoxFuture;
 use crate::{BACKOFF, MAX_BUFFERED, definition, with_timeout};
 
 /// Initial number of items in the source system.
-const FIRST: usize = 20;
+const INITIAL_ITEMS: usize = 20;
 /// Number of items added while a task runs.
-const MORE: usize = 5;
+const ADDED_ITEMS: usize = 5;
 
 /// Where a source's read position is stored.
 #[derive(Clone, Copy, Debug)]
@@ -92,8 +92,8 @@ pub async fn check_source(test: &mut dyn SourceUnderTest) {
     if let Position::InSystem(item_number) = test.position() {
         return external_position::check(test, item_number).await;
     }
-    test.add(FIRST).await;
-    let all = read(&mut *start(test, Committed::default()).await, FIRST).await;
+    test.add(INITIAL_ITEMS).await;
+    let all = read(&mut *start(test, Committed::default()).await, INITIAL_ITEMS).await;
     check_resumes_at_each_offset(test, &all).await;
     check_poll_is_cancel_safe(test, &all).await;
     let offsets = check_reads_new_items(test, &all).await;
@@ -158,8 +158,8 @@ async fn check_resumes_at_each_offset(test: &dyn SourceUnderTest, all: &[SourceR
         let rest = &all[index + 1..];
         let mut task = start(test, offsets.clone()).await;
         let found = read(&mut *task, rest.len()).await;
-        let same = found.iter().map(content).eq(rest.iter().map(content));
-        assert!(same, "after the offset of record {index} other records come than before");
+        let is_same = found.iter().map(content).eq(rest.iter().map(content));
+        assert!(is_same, "after the offset of record {index} other records come than before");
         with_timeout("stopping", task.stop()).await;
     }
 }
@@ -179,8 +179,8 @@ async fn check_poll_is_cancel_safe(test: &dyn SourceUnderTest, all: &[SourceReco
         }
     };
     with_timeout("reading with polls that are dropped", reading).await;
-    let same = found.iter().map(content).eq(all.iter().map(content));
-    assert!(same, "records are missing, or come twice, where polls were dropped");
+    let is_same = found.iter().map(content).eq(all.iter().map(content));
+    assert!(is_same, "records are missing, or come twice, where polls were dropped");
 }
 
 /// Returns the offsets after the added items.
@@ -191,8 +191,8 @@ async fn check_reads_new_items(test: &mut dyn SourceUnderTest, all: &[SourceReco
     let nothing = with_timeout("a poll without anything new", task.poll()).await;
     let nothing = nothing.unwrap_or_else(|error| panic!("a poll without anything new: {error}"));
     assert!(nothing.is_empty(), "after the last offset the last record comes again");
-    test.add(MORE).await;
-    read(&mut *task, MORE).await.iter().for_each(|record| offsets.take(record));
+    test.add(ADDED_ITEMS).await;
+    read(&mut *task, ADDED_ITEMS).await.iter().for_each(|record| offsets.take(record));
     let committed = with_timeout("noting a commit", task.committed()).await;
     committed.unwrap_or_else(|error| panic!("noting a commit fails: {error}"));
     with_timeout("stopping", task.stop()).await;

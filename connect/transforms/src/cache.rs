@@ -29,7 +29,7 @@ impl<K, V> Cache<K, V> {
         K: PartialEq<Q>,
     {
         let mut entries = self.0.lock();
-        match entries.iter().position(|(known, _)| known == key) {
+        match entries.iter().position(|(cached_key, _)| cached_key == key) {
             Some(index) => entries[..=index].rotate_right(1),
             None => {
                 let value = Arc::new(derive()?);

@@ -57,7 +57,7 @@ impl Spec {
         let mut fields: Vec<(String, Type)> = Vec::new();
         for item in text.split(',') {
             let (name, type_) = item.split_once(':').ok_or(SpecError::Malformed)?;
-            fields.retain(|(known, _)| known != name.trim());
+            fields.retain(|(existing, _)| existing != name.trim());
             fields.push((name.trim().to_owned(), target(type_)?));
         }
         Ok(Spec::Fields(fields))
@@ -80,7 +80,7 @@ impl FromConfig for Cast {
 }
 
 impl DataTransform for Cast {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,
@@ -129,9 +129,13 @@ impl Cast {
         Ok(Plan { schema, targets })
     }
 
-    fn cast_fields(&self, of: Struct, targets: &[Option<Type>]) -> Result<Vec<Value>, DataError> {
-        let schema = of.schema().clone();
-        let fields = self.nulls.values(of).into_iter().zip(schema.fields()).zip(targets);
+    fn cast_fields(
+        &self,
+        input: Struct,
+        targets: &[Option<Type>],
+    ) -> Result<Vec<Value>, DataError> {
+        let schema = input.schema().clone();
+        let fields = self.nulls.values(input).into_iter().zip(schema.fields()).zip(targets);
         let values = fields.map(|((value, field), target)| match target {
             Some(to) => {
                 cast(Some(&field.schema), value, *to).map_err(with_field_context(&field.name))

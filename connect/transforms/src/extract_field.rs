@@ -45,7 +45,7 @@ impl FromConfig for ExtractField {
 }
 
 impl DataTransform for ExtractField {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,

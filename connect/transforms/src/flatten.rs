@@ -43,7 +43,7 @@ impl FromConfig for Flatten {
 }
 
 impl DataTransform for Flatten {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,
@@ -96,13 +96,18 @@ impl Flatten {
         structs::with_fields(source, fields)
     }
 
-    fn fields(&self, of: &Schema, parent: &Parent, flat: &mut Vec<Field>) -> Result<(), DataError> {
-        for (index, Field { name, schema }) in of.fields().iter().enumerate() {
+    fn fields(
+        &self,
+        source: &Schema,
+        parent: &Parent,
+        flat: &mut Vec<Field>,
+    ) -> Result<(), DataError> {
+        for (index, Field { name, schema }) in source.fields().iter().enumerate() {
             let name = self.join(parent.name, name, parent.depth)?;
             let is_optional = parent.is_optional || schema.is_optional();
             let default = match (structs::default_value(schema), parent.default) {
                 (Value::Null, Value::Struct(outer)) => Nulls::Replace.field(outer, index),
-                (own, _) => own,
+                (field_default, _) => field_default,
             };
             match schema.type_() {
                 Type::Struct => {
@@ -126,13 +131,13 @@ impl Flatten {
 }
 
 /// Appends a struct's values, or nulls if the struct is null.
-fn values(schema: &Schema, of: Value, flat: &mut Vec<Value>) {
-    let mut own = match of {
+fn values(schema: &Schema, input: Value, flat: &mut Vec<Value>) {
+    let mut field_values = match input {
         Value::Struct(inner) => Nulls::Replace.values(inner).into_iter(),
         _ => Vec::new().into_iter(),
     };
     for field in schema.fields() {
-        let value = own.next().unwrap_or_default();
+        let value = field_values.next().unwrap_or_default();
         match field.schema.type_() {
             Type::Struct => values(&field.schema, value, flat),
             _ => flat.push(value),

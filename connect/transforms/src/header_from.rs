@@ -19,7 +19,7 @@ pub(crate) struct HeaderFrom {
     fields: Vec<String>,
     /// A header without a value for each field.
     headers: Vec<Header>,
-    moves: bool,
+    removes_fields: bool,
     nulls: Nulls,
     plans: Cache<Schema, Plan>,
 }
@@ -27,8 +27,8 @@ pub(crate) struct HeaderFrom {
 #[derive(Debug)]
 struct Plan {
     /// The index and the schema of each field that becomes a header.
-    taken: Vec<(usize, Schema)>,
-    left: Selection,
+    header_fields: Vec<(usize, Schema)>,
+    remaining: Selection,
 }
 
 impl FromConfig for HeaderFrom {
@@ -50,7 +50,7 @@ impl FromConfig for HeaderFrom {
         Ok(HeaderFrom {
             fields: fields.to_vec(),
             headers: names.iter().map(header).collect(),
-            moves: keys::get(config, OPERATION) == "move",
+            removes_fields: keys::get(config, OPERATION) == "move",
             nulls: Nulls::from_config(config),
             plans: Cache::default(),
         })
@@ -58,16 +58,16 @@ impl FromConfig for HeaderFrom {
 }
 
 impl DataTransform for HeaderFrom {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
-        rest: &mut RecordContext,
+        context: &mut RecordContext,
     ) -> Result<SchemaAndValue, DataError> {
         let Some(schema) = data.schema else {
             let mut map = Map::require(data.value)?;
             let copy = |field: &String| schemaless(maps::get(&map.0, field).clone());
-            self.add(rest, self.fields.iter().map(copy));
-            if self.moves {
+            self.add(context, self.fields.iter().map(copy));
+            if self.removes_fields {
                 self.fields.iter().for_each(|field| drop(map.remove(field)));
             }
             return Ok(map.finish());
@@ -77,26 +77,30 @@ impl DataTransform for HeaderFrom {
         let copy = |(index, schema): &(usize, Schema)| {
             SchemaAndValue::new(schema.clone(), self.nulls.field(&value, *index))
         };
-        self.add(rest, plan.taken.iter().map(copy));
-        if self.moves {
-            return plan.left.apply(self.nulls.values(value));
+        self.add(context, plan.header_fields.iter().map(copy));
+        if self.removes_fields {
+            return plan.remaining.apply(self.nulls.values(value));
         }
         Ok(SchemaAndValue::new(schema, Value::Struct(value)))
     }
 }
 
 impl HeaderFrom {
-    fn add(&self, rest: &mut RecordContext, values: impl Iterator<Item = SchemaAndValue>) {
+    fn add(&self, context: &mut RecordContext, values: impl Iterator<Item = SchemaAndValue>) {
         let headers = self.headers.iter().zip(values);
-        rest.record
+        context
+            .record
             .headers
-            .extend(headers.map(|(one, value)| Header { key: one.key.clone(), value }));
+            .extend(headers.map(|(header, value)| Header { key: header.key.clone(), value }));
     }
 
     fn plan(&self, source: &Schema) -> Result<Plan, DataError> {
-        let find = |name: &String| structs::find(source, name).map(|(at, of)| (at, of.clone()));
-        let left = |name: &str| self.fields.iter().all(|one| one != name).then(|| name.to_owned());
-        let taken = self.fields.iter().map(find).collect::<Result<_, _>>()?;
-        Ok(Plan { taken, left: Selection::new(source, left)? })
+        let find = |name: &String| {
+            structs::find(source, name).map(|(index, schema)| (index, schema.clone()))
+        };
+        let remaining =
+            |name: &str| self.fields.iter().all(|field| field != name).then(|| name.to_owned());
+        let header_fields = self.fields.iter().map(find).collect::<Result<_, _>>()?;
+        Ok(Plan { header_fields, remaining: Selection::new(source, remaining)? })
     }
 }

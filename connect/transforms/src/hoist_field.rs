@@ -28,7 +28,7 @@ impl FromConfig for HoistField {
 }
 
 impl DataTransform for HoistField {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,

@@ -84,10 +84,10 @@ fn field(name: &str, content: Content) -> Field {
 }
 
 impl DataTransform for InsertField {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
-        rest: &mut RecordContext,
+        context: &mut RecordContext,
     ) -> Result<SchemaAndValue, DataError> {
         if data.value.is_null() {
             return Ok(data);
@@ -95,7 +95,7 @@ impl DataTransform for InsertField {
         if data.schema.is_none() {
             let mut map = Map::require(data.value)?;
             for (field, content) in &self.fields {
-                match self.value(*content, rest)? {
+                match self.value(*content, context)? {
                     Value::Null => {}
                     value => *map.entry(&field.name) = value,
                 }
@@ -112,7 +112,7 @@ impl DataTransform for InsertField {
         })?;
         let mut values = self.nulls.values(value);
         for (_, content) in &self.fields {
-            values.push(self.value(*content, rest)?);
+            values.push(self.value(*content, context)?);
         }
         structs::make(&schema, values)
     }

@@ -59,14 +59,14 @@ impl Map {
 
     /// Deduplicates fields, keeping each name's first position and last value.
     pub(crate) fn deduplicate(self) -> Map {
-        let mut places = HashMap::with_capacity(self.0.len());
+        let mut indexes = HashMap::with_capacity(self.0.len());
         let mut pairs: Vec<(Value, Value)> = Vec::with_capacity(self.0.len());
         for (key, value) in self.0 {
-            let place = match &key {
-                Value::String(name) => *places.entry(name.clone()).or_insert(pairs.len()),
+            let index = match &key {
+                Value::String(name) => *indexes.entry(name.clone()).or_insert(pairs.len()),
                 _ => pairs.len(),
             };
-            match pairs.get_mut(place) {
+            match pairs.get_mut(index) {
                 Some(pair) => pair.1 = value,
                 None => pairs.push((key, value)),
             }

@@ -44,7 +44,7 @@ impl FromConfig for MaskField {
 }
 
 impl DataTransform for MaskField {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,

@@ -63,7 +63,7 @@ impl<T: FromConfig + DataTransform> TransformationPlugin for KeyValuePlugin<T> {
     }
 
     fn make(&self, config: &Config) -> Result<Box<dyn Transformation>, DataError> {
-        Ok(Box::new(KeyValueTransformation { side: self.0, change: configure::<T>(config)? }))
+        Ok(Box::new(KeyValueTransformation { side: self.0, transform: configure::<T>(config)? }))
     }
 }
 
@@ -71,7 +71,7 @@ macro_rules! class {
     ($($part:expr),+) => { concat!("org.apache.kafka.connect.transforms.", $($part),+) };
 }
 
-macro_rules! sided {
+macro_rules! key_value_plugins {
     ($($module:ident::$name:ident),+ $(,)?) => {[$(
         Plugin::Transformation(
             class!(stringify!($name), "$Key"),
@@ -84,7 +84,7 @@ macro_rules! sided {
     )+]};
 }
 
-macro_rules! whole {
+macro_rules! record_plugins {
     ($($module:ident::$name:ident),+ $(,)?) => {[$(
         Plugin::Transformation(
             class!(stringify!($name)),
@@ -104,7 +104,7 @@ macro_rules! predicates {
 
 /// Returns all transformations and predicates.
 pub fn plugins() -> Vec<Plugin> {
-    let sided = sided![
+    let key_value_plugins = key_value_plugins![
         cast::Cast,
         extract_field::ExtractField,
         flatten::Flatten,
@@ -116,7 +116,7 @@ pub fn plugins() -> Vec<Plugin> {
         set_schema_metadata::SetSchemaMetadata,
         timestamp_converter::TimestampConverter,
     ];
-    let whole = whole![
+    let record_plugins = record_plugins![
         drop_headers::DropHeaders,
         filter::Filter,
         insert_header::InsertHeader,
@@ -135,7 +135,13 @@ pub fn plugins() -> Vec<Plugin> {
             Arc::new(RecordPlugin::<EventRouter>(PhantomData)),
         ),
     ];
-    sided.into_iter().chain(whole).chain(debezium).chain(third_party()).chain(predicates).collect()
+    key_value_plugins
+        .into_iter()
+        .chain(record_plugins)
+        .chain(debezium)
+        .chain(third_party())
+        .chain(predicates)
+        .collect()
 }
 
 macro_rules! package {

@@ -57,8 +57,8 @@ impl FromConfig for ReplaceField {
 
     fn new(config: &Parsed) -> Result<ReplaceField, DataError> {
         let pairs = config.list(RENAMES).join(",");
-        let names = |key, former| {
-            let key = if config.list(key).is_empty() { former } else { key };
+        let names = |key, legacy_key| {
+            let key = if config.list(key).is_empty() { legacy_key } else { key };
             config.list(key).iter().cloned().collect()
         };
         Ok(ReplaceField {
@@ -72,7 +72,7 @@ impl FromConfig for ReplaceField {
 }
 
 impl DataTransform for ReplaceField {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,

@@ -47,7 +47,7 @@ impl FromConfig for SetSchemaMetadata {
 }
 
 impl DataTransform for SetSchemaMetadata {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,

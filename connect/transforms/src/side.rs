@@ -25,17 +25,17 @@ pub(crate) struct RecordContext {
 }
 
 pub(crate) trait DataTransform: Send + Sync + std::fmt::Debug {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
-        rest: &mut RecordContext,
+        context: &mut RecordContext,
     ) -> Result<SchemaAndValue, DataError>;
 }
 
 #[derive(Debug)]
 pub(crate) struct KeyValueTransformation<C> {
     pub side: Side,
-    pub change: C,
+    pub transform: C,
 }
 
 impl<C: DataTransform> Transformation for KeyValueTransformation<C> {
@@ -45,9 +45,9 @@ impl<C: DataTransform> Transformation for KeyValueTransformation<C> {
         offset: Option<i64>,
     ) -> Result<Option<ConnectRecord>, DataError> {
         let data = std::mem::take(self.side.select(&mut record));
-        let mut rest = RecordContext { record, offset };
-        let changed = self.change.change(data, &mut rest)?;
-        *self.side.select(&mut rest.record) = changed;
-        Ok(Some(rest.record))
+        let mut context = RecordContext { record, offset };
+        let changed = self.transform.transform(data, &mut context)?;
+        *self.side.select(&mut context.record) = changed;
+        Ok(Some(context.record))
     }
 }

@@ -33,16 +33,16 @@ impl Nulls {
         }
     }
 
-    pub(crate) fn field(self, of: &Struct, index: usize) -> Value {
-        match (of.values().get(index), of.schema().fields().get(index)) {
+    pub(crate) fn field(self, input: &Struct, index: usize) -> Value {
+        match (input.values().get(index), input.schema().fields().get(index)) {
             (Some(value), Some(field)) => self.read(value.clone(), &field.schema),
             _ => Value::Null,
         }
     }
 
-    pub(crate) fn values(self, of: Struct) -> Vec<Value> {
-        let schema = of.schema().clone();
-        let values = of.into_values().into_iter().zip(schema.fields());
+    pub(crate) fn values(self, input: Struct) -> Vec<Value> {
+        let schema = input.schema().clone();
+        let values = input.into_values().into_iter().zip(schema.fields());
         values.map(|(value, field)| self.read(value, &field.schema)).collect()
     }
 }
@@ -106,7 +106,8 @@ pub(crate) fn copy(source: &Schema) -> SchemaBuilder {
         _ => SchemaBuilder::new(source.type_()),
     };
     let fields = source.fields().iter();
-    let builder = fields.fold(builder, |builder, one| builder.field(&one.name, one.schema.clone()));
+    let builder =
+        fields.fold(builder, |builder, field| builder.field(&field.name, field.schema.clone()));
     copy_metadata(source, builder)
 }
 
@@ -163,7 +164,8 @@ impl Selection {
         source: &Schema,
         name: impl Fn(&str) -> Option<String>,
     ) -> Result<Selection, DataError> {
-        let kept = |one: &Field| Some(Field { name: name(&one.name)?, schema: one.schema.clone() });
+        let kept =
+            |field: &Field| Some(Field { name: name(&field.name)?, schema: field.schema.clone() });
         let fields: Vec<Option<Field>> = source.fields().iter().map(kept).collect();
         let is_kept = fields.iter().map(Option::is_some).collect();
         Ok(Selection { schema: with_fields(source, fields.into_iter().flatten())?, is_kept })

@@ -44,7 +44,7 @@ impl FromConfig for TimestampConverter {
 }
 
 impl DataTransform for TimestampConverter {
-    fn change(
+    fn transform(
         &self,
         data: SchemaAndValue,
         _: &mut RecordContext,
@@ -92,9 +92,9 @@ impl TimestampConverter {
         Ok((structs::retyped(source, fields, |default| self.values(default, index))?, index))
     }
 
-    fn values(&self, of: Struct, index: Option<usize>) -> Result<Vec<Value>, DataError> {
-        let schema = of.schema().clone();
-        let mut values = self.nulls.values(of);
+    fn values(&self, input: Struct, index: Option<usize>) -> Result<Vec<Value>, DataError> {
+        let schema = input.schema().clone();
+        let mut values = self.nulls.values(input);
         let found = index.and_then(|index| values.get_mut(index).zip(schema.fields().get(index)));
         if let Some((value, field)) = found {
             let converted = self.conversion.convert(Some(&field.schema), value);

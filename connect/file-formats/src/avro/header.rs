@@ -23,7 +23,8 @@ impl Header {
         };
         let Some((schema, codec)) = schema_and_codec(&mut rest) else { return Ok(None) };
         let Some((marker, rest)) = rest.split_first_chunk() else { return Ok(None) };
-        let Some(codec) = Codec::ALL.into_iter().find(|known| known.name().as_bytes() == codec)
+        let Some(codec) =
+            Codec::ALL.into_iter().find(|candidate| candidate.name().as_bytes() == codec)
         else {
             let name = String::from_utf8_lossy(&codec[..codec.len().min(20)]);
             return Err(FileError::Unsupported(format!("it is compressed with {name}")));

@@ -15,7 +15,7 @@ const MAX_HEADER_BYTES: usize = 16 << 20;
 const MAX_PREFIX_BYTES: usize = 20;
 
 /// Values allowed in a block beyond one per byte. Records without fields take no bytes.
-const FREE_VALUES: u64 = 1 << 20;
+const MAX_EMPTY_VALUES: u64 = 1 << 20;
 
 #[derive(Debug)]
 pub(crate) struct Reader {
@@ -42,8 +42,8 @@ impl Reader {
         if self.window.bytes.len() >= MAX_HEADER_BYTES {
             return Err(FileError::too_large("the header", MAX_HEADER_BYTES));
         }
-        let more = self.window.request(self.window.bytes.len() * 2);
-        more.map(Some).ok_or_else(|| FileError::damaged("it ends within Avro's header"))
+        let request = self.window.request(self.window.bytes.len() * 2);
+        request.map(Some).ok_or_else(|| FileError::damaged("it ends within Avro's header"))
     }
 }
 
@@ -52,7 +52,7 @@ impl FormatDecoder for Reader {
         loop {
             let Some(header) = &self.header else {
                 match self.read_header()? {
-                    Some(needs) => return Ok(needs),
+                    Some(request) => return Ok(request),
                     None => continue,
                 }
             };
@@ -60,7 +60,7 @@ impl FormatDecoder for Reader {
                 self.values -= 1;
                 let value = header.decoder.take(&mut self.block).map_err(FileError::damaged)?;
                 match to_skip.checked_sub(1) {
-                    Some(fewer) => *to_skip = fewer,
+                    Some(remaining) => *to_skip = remaining,
                     None => return Ok(Next::Value(value)),
                 }
                 continue;
@@ -73,7 +73,7 @@ impl FormatDecoder for Reader {
                 Ok((values, _)) if values > 0 && values <= *to_skip => *to_skip -= values,
                 Ok((values, block)) => {
                     self.block = header.codec.decompress(block)?;
-                    if values > self.block.len() as u64 + FREE_VALUES {
+                    if values > self.block.len() as u64 + MAX_EMPTY_VALUES {
                         return Err(FileError::damaged("a block is shorter than its values"));
                     }
                     self.values = values;
@@ -97,10 +97,10 @@ fn next_block(
     window: &mut Window,
     marker: &Marker,
 ) -> Result<Result<(u64, Bytes), Next>, FileError> {
-    let cut_short = || FileError::damaged("it ends within a block");
+    let truncated = || FileError::damaged("it ends within a block");
     if window.bytes.len() < MAX_PREFIX_BYTES {
         match window.request(0) {
-            Some(needs) => return Ok(Err(needs)),
+            Some(request) => return Ok(Err(request)),
             None if window.bytes.is_empty() => return Ok(Err(Next::End)),
             None => {}
         }
@@ -117,11 +117,11 @@ fn next_block(
     let start = window.bytes.len() - rest.len();
     let end = start + length as usize;
     if window.bytes.len() < end + marker.len() {
-        return window.request(end + marker.len()).map(Err).ok_or_else(cut_short);
+        return window.request(end + marker.len()).map(Err).ok_or_else(truncated);
     }
-    let whole = window.bytes.split_to(end + marker.len());
-    if whole[end..] != *marker {
+    let block = window.bytes.split_to(end + marker.len());
+    if block[end..] != *marker {
         return Err(FileError::damaged("a block does not end in the file's marker"));
     }
-    Ok(Ok((values, whole.slice(start..end))))
+    Ok(Ok((values, block.slice(start..end))))
 }

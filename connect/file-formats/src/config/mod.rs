@@ -54,8 +54,8 @@ pub(crate) fn parse(
         replace_null,
         separator: values.unwrap_or_report(keys::BYTES_SEPARATOR, separator, Vec::new()),
     };
-    let own = values.parsed.text(keys::BYTES_EXTENSION).unwrap_or_default();
-    if own.contains(|c: char| c == '/' || c.is_control()) {
+    let bytes_extension = values.parsed.text(keys::BYTES_EXTENSION).unwrap_or_default();
+    if bytes_extension.contains(|c: char| c == '/' || c.is_control()) {
         let reason = "it must hold no slash and no control character";
         values.problems.push(ConfigProblem::invalid(keys::BYTES_EXTENSION, reason));
     }
@@ -65,7 +65,7 @@ pub(crate) fn parse(
         FormatKind::Parquet if class.contains(".hdfs") => ".parquet".to_owned(),
         FormatKind::Parquet => format!("{infix}.parquet"),
         FormatKind::Json => format!(".json{gz}"),
-        FormatKind::Bytes => format!("{own}{gz}"),
+        FormatKind::Bytes => format!("{bytes_extension}{gz}"),
         FormatKind::Text => format!(".txt{gz}"),
     };
     if values.problems.is_empty() { Ok((kind, extension, settings)) } else { Err(values.problems) }
@@ -113,11 +113,11 @@ impl Values {
         &mut self,
         key: &str,
         value: Result<T, impl std::error::Error>,
-        otherwise: T,
+        fallback: T,
     ) -> T {
         value.unwrap_or_else(|reason| {
             self.problems.push(ConfigProblem::invalid(key, reason));
-            otherwise
+            fallback
         })
     }
 

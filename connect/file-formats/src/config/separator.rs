@@ -17,7 +17,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<u8>, SeparatorError> {
     let (mut separator, mut rest) = (String::new(), text.chars());
     while let Some(character) = rest.next() {
         separator.push(match character {
-            '\\' => escaped(&mut rest).ok_or(SeparatorError::InvalidEscape)?,
+            '\\' => parse_escape(&mut rest).ok_or(SeparatorError::InvalidEscape)?,
             other => other,
         });
     }
@@ -27,7 +27,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<u8>, SeparatorError> {
     Ok(separator.into_bytes())
 }
 
-fn escaped(rest: &mut std::str::Chars<'_>) -> Option<char> {
+fn parse_escape(rest: &mut std::str::Chars<'_>) -> Option<char> {
     match rest.next()? {
         'n' => Some('\n'),
         'r' => Some('\r'),

@@ -16,7 +16,7 @@ const STEP_BYTES: usize = 4 << 10;
 pub(super) struct Decompressor {
     window: Window,
     /// Whether gzip detection is pending.
-    detects: bool,
+    should_detect_gzip: bool,
     gzip: Option<Box<MultiGzDecoder<Vec<u8>>>>,
 }
 
@@ -24,11 +24,11 @@ impl Decompressor {
     /// Detects gzip from the first bytes if `gzipped` is `None`.
     pub(super) fn new(length: u64, gzipped: Option<bool>) -> Decompressor {
         let gzip = (gzipped == Some(true) && length > 0).then(decoder);
-        Decompressor { window: Window::new(length), detects: gzipped.is_none(), gzip }
+        Decompressor { window: Window::new(length), should_detect_gzip: gzipped.is_none(), gzip }
     }
 
     pub(super) fn supply(&mut self, bytes: Bytes) {
-        if std::mem::take(&mut self.detects) && bytes.starts_with(&gzip::MAGIC) {
+        if std::mem::take(&mut self.should_detect_gzip) && bytes.starts_with(&gzip::MAGIC) {
             self.gzip = Some(decoder());
         }
         self.window.supply(bytes);
@@ -48,8 +48,8 @@ impl Decompressor {
             gzip.get_mut().clear();
             return Ok(None);
         }
-        if let Some(needs) = self.window.request(0) {
-            return Ok(Some(needs));
+        if let Some(request) = self.window.request(0) {
+            return Ok(Some(request));
         }
         let Some(gzip) = self.gzip.take() else { return Ok(Some(Next::End)) };
         out.extend_from_slice(&gzip.finish().map_err(FileError::damaged)?);

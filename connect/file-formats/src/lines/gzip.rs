@@ -27,22 +27,22 @@ impl Gzip {
     }
 
     /// Appends self-contained blocks that end on a byte boundary.
-    pub(super) fn append(&mut self, plain: &[u8], out: &mut Vec<u8>) -> Result<(), FileError> {
+    pub(super) fn append(&mut self, input: &[u8], out: &mut Vec<u8>) -> Result<(), FileError> {
         if !std::mem::replace(&mut self.has_header, true) {
             out.extend(MAGIC.into_iter().chain(HEADER));
         }
-        if plain.is_empty() {
+        if input.is_empty() {
             return Ok(());
         }
-        self.crc.update(plain);
+        self.crc.update(input);
         let mut compressor = Compress::new(self.level, false);
         loop {
-            out.reserve(plain.len() / 4 + 64);
-            let rest = &plain[compressor.total_in() as usize..];
+            out.reserve(input.len() / 4 + 64);
+            let rest = &input[compressor.total_in() as usize..];
             compressor
                 .compress_vec(rest, out, FlushCompress::Sync)
                 .map_err(FileError::unwritable)?;
-            if compressor.total_in() == plain.len() as u64 && out.len() < out.capacity() {
+            if compressor.total_in() == input.len() as u64 && out.len() < out.capacity() {
                 return Ok(());
             }
         }

@@ -18,7 +18,7 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 pub(crate) struct Reader {
     kind: FormatKind,
     settings: Arc<Settings>,
-    plain: Decompressor,
+    decompressor: Decompressor,
     pending: BytesMut,
     /// Length of the prefix of `pending` in which no separator starts.
     searched: usize,
@@ -30,8 +30,8 @@ impl Reader {
     pub(crate) fn new(kind: FormatKind, settings: Arc<Settings>, length: u64) -> Reader {
         // Raw bytes may begin with anything.
         let gzipped = (kind == FormatKind::Bytes).then_some(settings.gzip.is_some());
-        let plain = Decompressor::new(length, gzipped);
-        Reader { kind, settings, plain, pending: BytesMut::new(), searched: 0, line: 0 }
+        let decompressor = Decompressor::new(length, gzipped);
+        Reader { kind, settings, decompressor, pending: BytesMut::new(), searched: 0, line: 0 }
     }
 
     /// Returns the next line without its separator. Otherwise requests input or reports EOF.
@@ -48,7 +48,7 @@ impl Reader {
                 let what = format!("line {}", self.line + 1);
                 return Err(FileError::too_large(&what, MAX_BLOCK_BYTES));
             }
-            match self.plain.step(&mut self.pending)? {
+            match self.decompressor.step(&mut self.pending)? {
                 Some(Next::End) if !self.pending.is_empty() => {
                     self.searched = 0;
                     return Ok(Ok(self.pending.split().freeze()));
@@ -98,14 +98,14 @@ impl FormatDecoder for Reader {
                 continue;
             }
             match to_skip.checked_sub(1) {
-                Some(fewer) => *to_skip = fewer,
+                Some(remaining) => *to_skip = remaining,
                 None => return self.value(line).map(Next::Value),
             }
         }
     }
 
     fn supply(&mut self, bytes: Bytes) {
-        self.plain.supply(bytes);
+        self.decompressor.supply(bytes);
     }
 
     fn schema(&self) -> Option<&Schema> {

@@ -17,7 +17,7 @@ const MAX_ROW_BYTES: usize = 256 << 20;
 pub(super) struct Node {
     pub(super) schema: Schema,
     /// The levels at which the value is present.
-    pub(super) at: Levels,
+    pub(super) levels: Levels,
     /// The columns of all leaves below it. There is at least one.
     pub(super) columns: Range<usize>,
     pub(super) shape: Shape,
@@ -49,7 +49,7 @@ impl Row<'_> {
         if self.memory > MAX_ROW_BYTES {
             return Err(FileError::too_large("a row", MAX_ROW_BYTES));
         }
-        if self.definition(node)? < node.at.definition {
+        if self.definition(node)? < node.levels.definition {
             return self.skip_entry(node).map(|()| Value::Null);
         }
         match &node.shape {
@@ -81,11 +81,11 @@ impl Row<'_> {
         list: &Node,
         item: impl Fn(&mut Self) -> Result<T, FileError>,
     ) -> Result<Vec<T>, FileError> {
-        if self.definition(list)? == list.at.definition {
+        if self.definition(list)? == list.levels.definition {
             return self.skip_entry(list).map(|()| Vec::new());
         }
         let mut items = vec![item(self)?];
-        let continues = |next: Levels| next.repetition > list.at.repetition;
+        let continues = |next: Levels| next.repetition > list.levels.repetition;
         while self.cursors[list.columns.start].peek().is_some_and(continues) {
             items.push(item(self)?);
         }

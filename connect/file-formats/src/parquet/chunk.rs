@@ -26,52 +26,68 @@ pub(super) fn properties(codec: Compression, columns: &SchemaDescriptor) -> Writ
         .set_statistics_enabled(EnabledStatistics::Chunk)
         .set_offset_index_disabled(true)
         .set_dictionary_enabled(false);
-    let texts = columns.columns().iter().filter(|c| c.physical_type() == Physical::BYTE_ARRAY);
-    let builder = texts.fold(builder, |builder, column| {
+    let byte_array_columns =
+        columns.columns().iter().filter(|c| c.physical_type() == Physical::BYTE_ARRAY);
+    let builder = byte_array_columns.fold(builder, |builder, column| {
         builder.set_column_dictionary_enabled(column.path().clone(), true)
     });
     Arc::new(builder.build())
 }
 
 pub(super) fn write(mut column: Column, writer: &mut ColumnWriter<'_>) -> Result<()> {
-    use ColumnWriter as To;
+    use ColumnWriter as Writer;
     let values = std::mem::replace(&mut column.values, Values::Boolean(Vec::new()));
     match (values, writer) {
-        (Values::Boolean(values), To::BoolColumnWriter(to)) => whole(&column, &values, to),
-        (Values::Int32(values), To::Int32ColumnWriter(to)) => whole(&column, &values, to),
-        (Values::Int64(values), To::Int64ColumnWriter(to)) => whole(&column, &values, to),
-        (Values::Float(values), To::FloatColumnWriter(to)) => whole(&column, &values, to),
-        (Values::Double(values), To::DoubleColumnWriter(to)) => whole(&column, &values, to),
-        (Values::Bytes(all, ends), To::ByteArrayColumnWriter(to)) => {
-            write_in_batches(&column, &all.into(), &ends, to)
+        (Values::Boolean(values), Writer::BoolColumnWriter(typed)) => {
+            write_all(&column, &values, typed)
         }
-        (Values::Bytes(all, ends), To::FixedLenByteArrayColumnWriter(to)) => {
-            write_in_batches(&column, &all.into(), &ends, to)
+        (Values::Int32(values), Writer::Int32ColumnWriter(typed)) => {
+            write_all(&column, &values, typed)
+        }
+        (Values::Int64(values), Writer::Int64ColumnWriter(typed)) => {
+            write_all(&column, &values, typed)
+        }
+        (Values::Float(values), Writer::FloatColumnWriter(typed)) => {
+            write_all(&column, &values, typed)
+        }
+        (Values::Double(values), Writer::DoubleColumnWriter(typed)) => {
+            write_all(&column, &values, typed)
+        }
+        (Values::Bytes(data, ends), Writer::ByteArrayColumnWriter(typed)) => {
+            write_in_batches(&column, &data.into(), &ends, typed)
+        }
+        (Values::Bytes(data, ends), Writer::FixedLenByteArrayColumnWriter(typed)) => {
+            write_in_batches(&column, &data.into(), &ends, typed)
         }
         _ => Err(ParquetError::General("a column has another type than its schema".to_owned())),
     }
 }
 
-fn whole<T: DataType>(
+fn write_all<T: DataType>(
     column: &Column,
     values: &[T::T],
-    to: &mut ColumnWriterImpl<'_, T>,
+    writer: &mut ColumnWriterImpl<'_, T>,
 ) -> Result<()> {
-    let all = 0..column.definitions.len();
-    to.write_batch(values, part(&column.definitions, &all), part(&column.repetitions, &all))
+    let range = 0..column.definitions.len();
+    writer
+        .write_batch(
+            values,
+            slice_levels(&column.definitions, &range),
+            slice_levels(&column.repetitions, &range),
+        )
         .map(drop)
 }
 
 /// Encodes in batches, because the encoder has 32 bytes of overhead per value.
 fn write_in_batches<T: DataType<T: From<ByteArray>>>(
     column: &Column,
-    all: &Bytes,
+    data: &Bytes,
     ends: &[usize],
-    to: &mut ColumnWriterImpl<'_, T>,
+    writer: &mut ColumnWriterImpl<'_, T>,
 ) -> Result<()> {
     let mut start = 0;
     let mut views = ends.iter().map(|end| {
-        T::T::from(ByteArray::from(all.slice(std::mem::replace(&mut start, *end)..*end)))
+        T::T::from(ByteArray::from(data.slice(std::mem::replace(&mut start, *end)..*end)))
     });
     let entries = column.definitions.len().max(ends.len());
     let (mut batch, mut values) = (0..0, Vec::new());
@@ -80,18 +96,18 @@ fn write_in_batches<T: DataType<T: From<ByteArray>>>(
         while column.repetitions.get(batch.end).is_some_and(|level| *level > 0) {
             batch.end += 1;
         }
-        let definitions = part(&column.definitions, &batch);
-        let present = definitions.map_or(batch.len(), |levels| {
-            levels.iter().filter(|level| **level == column.highest.definition).count()
+        let definitions = slice_levels(&column.definitions, &batch);
+        let value_count = definitions.map_or(batch.len(), |levels| {
+            levels.iter().filter(|level| **level == column.max_levels.definition).count()
         });
         values.clear();
-        values.extend(views.by_ref().take(present));
-        to.write_batch(&values, definitions, part(&column.repetitions, &batch))?;
+        values.extend(views.by_ref().take(value_count));
+        writer.write_batch(&values, definitions, slice_levels(&column.repetitions, &batch))?;
     }
     Ok(())
 }
 
-fn part<'a>(levels: &'a [i16], range: &Range<usize>) -> Option<&'a [i16]> {
+fn slice_levels<'a>(levels: &'a [i16], range: &Range<usize>) -> Option<&'a [i16]> {
     levels.get(range.clone()).filter(|levels| !levels.is_empty())
 }
 
@@ -101,9 +117,9 @@ pub(super) fn metadata_at(
     position: i64,
 ) -> Result<ColumnChunkMetaData> {
     let statistics = match chunk.statistics() {
-        Some(Statistics::ByteArray(own)) => Some(Statistics::ByteArray(copied(own))),
-        Some(Statistics::FixedLenByteArray(own)) => {
-            Some(Statistics::FixedLenByteArray(copied(own)))
+        Some(Statistics::ByteArray(source)) => Some(Statistics::ByteArray(copy_statistics(source))),
+        Some(Statistics::FixedLenByteArray(source)) => {
+            Some(Statistics::FixedLenByteArray(copy_statistics(source)))
         }
         _ => None,
     };
@@ -120,10 +136,12 @@ pub(super) fn metadata_at(
 
 /// Copies the minimum and maximum, which would otherwise keep the whole column in memory until the
 /// file ends.
-fn copied<T: AsRef<[u8]> + From<Vec<u8>>>(own: &ValueStatistics<T>) -> ValueStatistics<T> {
+fn copy_statistics<T: AsRef<[u8]> + From<Vec<u8>>>(
+    source: &ValueStatistics<T>,
+) -> ValueStatistics<T> {
     let copy = |value: &T| T::from(value.as_ref().to_vec());
-    let (min, max) = (own.min_opt().map(copy), own.max_opt().map(copy));
-    ValueStatistics::new(min, max, None, own.null_count_opt(), false)
-        .with_min_is_exact(own.min_is_exact())
-        .with_max_is_exact(own.max_is_exact())
+    let (min, max) = (source.min_opt().map(copy), source.max_opt().map(copy));
+    ValueStatistics::new(min, max, None, source.null_count_opt(), false)
+        .with_min_is_exact(source.min_is_exact())
+        .with_max_is_exact(source.max_is_exact())
 }

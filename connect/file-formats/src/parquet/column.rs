@@ -29,7 +29,7 @@ pub(super) enum Values {
 #[derive(Debug)]
 pub(super) struct Column {
     /// Maximum levels. Levels whose maximum is 0 are not stored.
-    pub(super) highest: Levels,
+    pub(super) max_levels: Levels,
     pub(super) definitions: Vec<i16>,
     pub(super) repetitions: Vec<i16>,
     pub(super) values: Values,
@@ -37,8 +37,8 @@ pub(super) struct Column {
 }
 
 impl Column {
-    pub(super) fn new(described: &ColumnDescriptor) -> Column {
-        let values = match described.physical_type() {
+    pub(super) fn new(descriptor: &ColumnDescriptor) -> Column {
+        let values = match descriptor.physical_type() {
             Physical::BOOLEAN => Values::Boolean(Vec::new()),
             Physical::INT32 => Values::Int32(Vec::new()),
             Physical::INT64 => Values::Int64(Vec::new()),
@@ -46,20 +46,22 @@ impl Column {
             Physical::DOUBLE => Values::Double(Vec::new()),
             _ => Values::Bytes(Vec::new(), Vec::new()),
         };
-        let highest =
-            Levels { definition: described.max_def_level(), repetition: described.max_rep_level() };
-        Column { highest, definitions: Vec::new(), repetitions: Vec::new(), values, rows: 0 }
+        let max_levels = Levels {
+            definition: descriptor.max_def_level(),
+            repetition: descriptor.max_rep_level(),
+        };
+        Column { max_levels, definitions: Vec::new(), repetitions: Vec::new(), values, rows: 0 }
     }
 
     /// Appends an entry with a value. All `push` methods return the entry's size.
-    pub(super) fn push(&mut self, value: &Value, at: Levels) -> Result<usize, DataError> {
+    pub(super) fn push(&mut self, value: &Value, levels: Levels) -> Result<usize, DataError> {
         fn put<T>(values: &mut Vec<T>, value: T) -> usize {
             values.push(value);
             size_of::<T>()
         }
-        fn put_bytes(all: &mut Vec<u8>, ends: &mut Vec<usize>, bytes: &[u8]) -> usize {
-            all.extend_from_slice(bytes);
-            ends.push(all.len());
+        fn put_bytes(data: &mut Vec<u8>, ends: &mut Vec<usize>, bytes: &[u8]) -> usize {
+            data.extend_from_slice(bytes);
+            ends.push(data.len());
             bytes.len() + size_of::<u32>()
         }
         let size = match (&mut self.values, value) {
@@ -70,38 +72,38 @@ impl Column {
             (Values::Int64(values), Value::Int64(number)) => put(values, *number),
             (Values::Float(values), Value::Float32(number)) => put(values, *number),
             (Values::Double(values), Value::Float64(number)) => put(values, *number),
-            (Values::Bytes(all, ends), Value::String(text)) => {
-                put_bytes(all, ends, text.as_bytes())
+            (Values::Bytes(data, ends), Value::String(text)) => {
+                put_bytes(data, ends, text.as_bytes())
             }
-            (Values::Bytes(all, ends), Value::Bytes(bytes)) => put_bytes(all, ends, bytes),
+            (Values::Bytes(data, ends), Value::Bytes(bytes)) => put_bytes(data, ends, bytes),
             _ => return Err(unexpected(value)),
         };
-        Ok(size + self.push_levels(at))
+        Ok(size + self.push_levels(levels))
     }
 
     pub(super) fn push_decimal(
         &mut self,
         decimal: &Decimal,
         unscaled: &[u8],
-        at: Levels,
+        levels: Levels,
     ) -> Result<usize, DataError> {
-        let Values::Bytes(all, ends) = &mut self.values else {
+        let Values::Bytes(data, ends) = &mut self.values else {
             return Err(DataError::new("the column does not allow a decimal"));
         };
-        decimal.append(unscaled, all)?;
-        ends.push(all.len());
-        Ok(decimal.length + self.push_levels(at))
+        decimal.append(unscaled, data)?;
+        ends.push(data.len());
+        Ok(decimal.length + self.push_levels(levels))
     }
 
     /// Appends an entry's levels. They count as one byte.
-    pub(super) fn push_levels(&mut self, at: Levels) -> usize {
-        self.rows += usize::from(at.repetition == 0);
-        if self.highest.definition == 0 {
+    pub(super) fn push_levels(&mut self, levels: Levels) -> usize {
+        self.rows += usize::from(levels.repetition == 0);
+        if self.max_levels.definition == 0 {
             return 0;
         }
-        self.definitions.push(at.definition);
-        if self.highest.repetition > 0 {
-            self.repetitions.push(at.repetition);
+        self.definitions.push(levels.definition);
+        if self.max_levels.repetition > 0 {
+            self.repetitions.push(levels.repetition);
         }
         1
     }
@@ -109,7 +111,7 @@ impl Column {
     pub(super) fn truncate(&mut self, rows: usize) {
         while self.rows > rows {
             self.rows -= usize::from(self.repetitions.pop().is_none_or(|level| level == 0));
-            if self.definitions.pop().is_some_and(|level| level < self.highest.definition) {
+            if self.definitions.pop().is_some_and(|level| level < self.max_levels.definition) {
                 continue;
             }
             match &mut self.values {
@@ -118,9 +120,9 @@ impl Column {
                 Values::Int64(values) => _ = values.pop(),
                 Values::Float(values) => _ = values.pop(),
                 Values::Double(values) => _ = values.pop(),
-                Values::Bytes(all, ends) => {
+                Values::Bytes(data, ends) => {
                     ends.pop();
-                    all.truncate(ends.last().copied().unwrap_or(0));
+                    data.truncate(ends.last().copied().unwrap_or(0));
                 }
             }
         }
@@ -136,7 +138,7 @@ impl Column {
             Values::Int64(values) => capacity_bytes(values),
             Values::Float(values) => capacity_bytes(values),
             Values::Double(values) => capacity_bytes(values),
-            Values::Bytes(all, ends) => capacity_bytes(all) + capacity_bytes(ends),
+            Values::Bytes(data, ends) => capacity_bytes(data) + capacity_bytes(ends),
         };
         size_of::<Column>()
             + values

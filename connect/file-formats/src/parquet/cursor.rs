@@ -17,7 +17,7 @@ use crate::FileError;
 pub(super) struct Cursor {
     values: Box<dyn Values>,
     /// The definition level of an entry that has a value.
-    present: i16,
+    max_definition: i16,
     /// Levels that can only be 0 are not stored.
     definitions: Vec<i16>,
     repetitions: Vec<i16>,
@@ -67,7 +67,7 @@ impl<T: DataType> Values for Typed<T> {
     }
 }
 
-fn typed<T: DataType>(
+fn typed_values<T: DataType>(
     column: ColumnDescPtr,
     pages: Pages,
     stored: fn(&T::T) -> Stored<'_>,
@@ -78,27 +78,29 @@ fn typed<T: DataType>(
 
 impl Cursor {
     pub(super) fn new(column: ColumnDescPtr, pages: Pages) -> Cursor {
-        let present = column.max_def_level();
+        let max_definition = column.max_def_level();
         let values = match column.physical_type() {
-            Physical::BOOLEAN => typed::<BoolType>(column, pages, |v| Stored::Boolean(*v)),
-            Physical::INT32 => typed::<Int32Type>(column, pages, |v| Stored::Integer((*v).into())),
-            Physical::INT64 => typed::<Int64Type>(column, pages, |v| Stored::Integer(*v)),
-            Physical::INT96 => {
-                typed::<Int96Type>(column, pages, |v| Stored::Integer(v.to_micros()))
+            Physical::BOOLEAN => typed_values::<BoolType>(column, pages, |v| Stored::Boolean(*v)),
+            Physical::INT32 => {
+                typed_values::<Int32Type>(column, pages, |v| Stored::Integer((*v).into()))
             }
-            Physical::FLOAT => typed::<FloatType>(column, pages, |v| Stored::Float(*v)),
-            Physical::DOUBLE => typed::<DoubleType>(column, pages, |v| Stored::Double(*v)),
+            Physical::INT64 => typed_values::<Int64Type>(column, pages, |v| Stored::Integer(*v)),
+            Physical::INT96 => {
+                typed_values::<Int96Type>(column, pages, |v| Stored::Integer(v.to_micros()))
+            }
+            Physical::FLOAT => typed_values::<FloatType>(column, pages, |v| Stored::Float(*v)),
+            Physical::DOUBLE => typed_values::<DoubleType>(column, pages, |v| Stored::Double(*v)),
             Physical::BYTE_ARRAY => {
-                typed::<ByteArrayType>(column, pages, |v| Stored::Bytes(v.data()))
+                typed_values::<ByteArrayType>(column, pages, |v| Stored::Bytes(v.data()))
             }
             Physical::FIXED_LEN_BYTE_ARRAY => {
-                typed::<FixedLenByteArrayType>(column, pages, |v| Stored::Bytes(v.data()))
+                typed_values::<FixedLenByteArrayType>(column, pages, |v| Stored::Bytes(v.data()))
             }
         };
         let (definitions, repetitions) = (Vec::new(), Vec::new());
         Cursor {
             values,
-            present,
+            max_definition,
             definitions,
             repetitions,
             entries: 0,
@@ -111,10 +113,10 @@ impl Cursor {
     pub(super) fn decode(&mut self, rows: usize) -> Decoded<bool> {
         self.definitions.clear();
         self.repetitions.clear();
-        let (found, entries) =
+        let (decoded_rows, entries) =
             self.values.decode(rows, &mut self.definitions, &mut self.repetitions)?;
         (self.entries, self.next_entry, self.next_value) = (entries, 0, 0);
-        Ok(found == rows)
+        Ok(decoded_rows == rows)
     }
 
     pub(super) fn peek(&self) -> Option<Levels> {
@@ -128,7 +130,7 @@ impl Cursor {
     /// Takes an entry that has a value.
     pub(super) fn take(&mut self) -> Result<Stored<'_>, FileError> {
         self.peek()
-            .filter(|next| next.definition == self.present)
+            .filter(|next| next.definition == self.max_definition)
             .ok_or_else(inconsistent_levels)?;
         self.next_entry += 1;
         self.next_value += 1;
@@ -138,7 +140,7 @@ impl Cursor {
     /// Skips an entry without a value.
     pub(super) fn skip_entry(&mut self) -> Result<(), FileError> {
         self.peek()
-            .filter(|next| next.definition < self.present)
+            .filter(|next| next.definition < self.max_definition)
             .ok_or_else(inconsistent_levels)?;
         self.next_entry += 1;
         Ok(())

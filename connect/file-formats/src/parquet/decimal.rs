@@ -18,8 +18,8 @@ const MAX_PRECISION: u32 = 2400;
 /// that leaves no integer digit, returns the scale plus 38.
 pub fn decimal_precision(schema: &Schema) -> u32 {
     let scale = logical::decimal_scale(schema).unwrap_or(0).max(0).unsigned_abs();
-    let stated = schema.parameters().get(PRECISION).and_then(|text| text.trim().parse().ok());
-    match stated.filter(|digits: &u32| *digits > 0) {
+    let declared = schema.parameters().get(PRECISION).and_then(|text| text.trim().parse().ok());
+    match declared.filter(|digits: &u32| *digits > 0) {
         Some(digits) => digits.max(scale),
         None if scale < DEFAULT_PRECISION => DEFAULT_PRECISION,
         None => scale + DEFAULT_PRECISION,
@@ -47,9 +47,9 @@ impl Decimal {
 
     /// Appends an unscaled value in `length` bytes.
     pub(super) fn append(&self, unscaled: &[u8], out: &mut Vec<u8>) -> Result<(), DataError> {
-        let unscaled = shortest(unscaled);
+        let unscaled = trim_sign_extension(unscaled);
         let sign = if unscaled.first().is_some_and(|first| *first >= 0x80) { 0xff } else { 0 };
-        let fits = (1..=self.length).contains(&unscaled.len())
+        let is_in_range = (1..=self.length).contains(&unscaled.len())
             && match self.bound {
                 Some(bound) => {
                     let mut wide = [sign; 16];
@@ -60,7 +60,7 @@ impl Decimal {
                     digits.trim_start_matches('-').len() <= self.precision as usize
                 }),
             };
-        if !fits {
+        if !is_in_range {
             let reason = format!("a decimal has no digits or more than {}", self.precision);
             return Err(DataError::new(reason));
         }
@@ -71,7 +71,7 @@ impl Decimal {
 }
 
 /// Strips redundant sign-extension bytes.
-pub(super) fn shortest(mut unscaled: &[u8]) -> &[u8] {
+pub(super) fn trim_sign_extension(mut unscaled: &[u8]) -> &[u8] {
     while let [0, 0..0x80, ..] | [0xff, 0x80..=0xff, ..] = unscaled {
         unscaled = &unscaled[1..];
     }

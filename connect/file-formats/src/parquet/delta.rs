@@ -6,7 +6,7 @@ use ::parquet::column::page::Page;
 use ::parquet::schema::types::ColumnDescriptor;
 use connect_formats::avro::take_long;
 
-use super::nesting::unsigned;
+use super::nesting::read_varint;
 
 pub(super) fn is_used(page: &Page) -> bool {
     matches!(page.encoding(), Encoding::DELTA_LENGTH_BYTE_ARRAY | Encoding::DELTA_BYTE_ARRAY)
@@ -40,7 +40,7 @@ fn values<'a>(page: &'a Page, column: &ColumnDescriptor) -> Option<&'a [u8]> {
                 (column.max_rep_level(), rep_level_encoding),
                 (column.max_def_level(), def_level_encoding),
             ];
-            for (_, encoding) in levels.into_iter().filter(|(highest, _)| *highest > 0) {
+            for (_, encoding) in levels.into_iter().filter(|(max_level, _)| *max_level > 0) {
                 let (length, after) =
                     rest.split_first_chunk().filter(|_| *encoding == Encoding::RLE)?;
                 rest = after.get(u32::from_le_bytes(*length) as usize..)?;
@@ -54,24 +54,25 @@ fn values<'a>(page: &'a Page, column: &ColumnDescriptor) -> Option<&'a [u8]> {
 /// A run is a header with the first value, then blocks: minimum delta, miniblock bit widths and
 /// miniblocks.
 fn sum_of_run(input: &mut &[u8], max: u64) -> Option<u64> {
-    let (block, miniblocks, count) = (unsigned(input)?, unsigned(input)?, unsigned(input)?);
+    let (block, miniblocks, count) =
+        (read_varint(input)?, read_varint(input)?, read_varint(input)?);
     let per_miniblock = block.checked_div(miniblocks).filter(|per| *per > 0 && count <= max)?;
     let mut length = take_long(input).ok()? as i32;
-    let (mut sum, mut left) = (u64::try_from(length).ok()?, count.saturating_sub(1));
-    while left > 0 {
+    let (mut sum, mut remaining) = (u64::try_from(length).ok()?, count.saturating_sub(1));
+    while remaining > 0 {
         let min = take_long(input).ok()? as i32;
         for width in input.split_off(..miniblocks.try_into().ok()?)? {
-            if left == 0 {
+            if remaining == 0 {
                 break;
             }
             let bytes = per_miniblock.checked_mul((*width).into())? / 8;
             let packed = input.split_off(..bytes.try_into().ok()?)?;
-            for index in 0..left.min(per_miniblock) as usize {
-                let more = unpack(packed, index, (*width).into())?;
-                length = length.wrapping_add(min).wrapping_add_unsigned(more);
+            for index in 0..remaining.min(per_miniblock) as usize {
+                let delta = unpack(packed, index, (*width).into())?;
+                length = length.wrapping_add(min).wrapping_add_unsigned(delta);
                 sum += u64::try_from(length).ok()?;
             }
-            left = left.saturating_sub(per_miniblock);
+            remaining = remaining.saturating_sub(per_miniblock);
         }
     }
     Some(sum)

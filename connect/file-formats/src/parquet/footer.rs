@@ -27,10 +27,10 @@ pub(super) struct Footer {
 
 /// Returns the number of trailing bytes that the footer occupies, given the file's tail.
 pub(super) fn length(tail: &[u8]) -> Result<usize, FileError> {
-    let stated = tail.strip_suffix(MAGIC).and_then(<[u8]>::last_chunk);
-    let stated =
-        stated.ok_or_else(|| FileError::damaged("it does not end as a Parquet file does"))?;
-    match u32::from_le_bytes(*stated) as usize {
+    let length_bytes = tail.strip_suffix(MAGIC).and_then(<[u8]>::last_chunk);
+    let length_bytes =
+        length_bytes.ok_or_else(|| FileError::damaged("it does not end as a Parquet file does"))?;
+    match u32::from_le_bytes(*length_bytes) as usize {
         length if length > MAX_FOOTER_BYTES => {
             Err(FileError::too_large("the footer", MAX_FOOTER_BYTES))
         }
@@ -46,17 +46,21 @@ impl Footer {
         let metadata = catch_panic(|| ParquetMetaDataReader::decode_metadata(bytes))?;
         let file = metadata.file_metadata();
         let mut entries = file.key_value_metadata().into_iter().flatten();
-        let stated =
+        let writer_schema =
             entries.find(|entry| [SCHEMA_KEY, JAVA_SCHEMA_KEY].contains(&entry.key.as_str()));
-        let stated = stated.and_then(|entry| avro.sequence_decoder(entry.value.as_ref()?).ok());
+        let writer_schema =
+            writer_schema.and_then(|entry| avro.sequence_decoder(entry.value.as_ref()?).ok());
         if !file.schema().is_group() {
             return Err(FileError::damaged("its schema has no columns"));
         }
-        let root = interpret(file.schema(), stated.as_ref().and_then(|stated| stated.schema()))?;
-        let fits = |group: &::parquet::file::metadata::RowGroupMetaData| {
+        let root = interpret(
+            file.schema(),
+            writer_schema.as_ref().and_then(|writer_schema| writer_schema.schema()),
+        )?;
+        let matches_schema = |group: &::parquet::file::metadata::RowGroupMetaData| {
             group.num_rows() >= 0 && group.num_columns() == root.columns.len()
         };
-        if !metadata.row_groups().iter().all(fits) {
+        if !metadata.row_groups().iter().all(matches_schema) {
             return Err(FileError::damaged("a row group does not fit the schema"));
         }
         Ok(Footer { metadata, root })
@@ -70,7 +74,7 @@ pub(super) fn catch_panic<T>(
     match catch_unwind(AssertUnwindSafe(decode)) {
         Ok(Ok(decoded)) => Ok(decoded),
         Ok(Err(ParquetError::External(error))) => {
-            Err(error.downcast().map_or_else(FileError::damaged, |own| *own))
+            Err(error.downcast().map_or_else(FileError::damaged, |file_error| *file_error))
         }
         Ok(Err(error)) => Err(FileError::damaged(error)),
         Err(_) => Err(FileError::damaged("a page or the footer cannot be decoded")),

@@ -10,13 +10,14 @@ pub(super) fn choose_schema(
     optional: bool,
     hint: Option<&Schema>,
 ) -> Schema {
-    let own = if optional { builder.optional() } else { builder }.build();
-    let agrees = |hint: &&Schema| {
-        hint.type_() == own.type_()
+    let derived = if optional { builder.optional() } else { builder }.build();
+    let is_equivalent = |hint: &&Schema| {
+        hint.type_() == derived.type_()
             && hint.is_optional() == optional
-            && hint.fields() == own.fields()
-            && (hint.key_schema(), hint.value_schema()) == (own.key_schema(), own.value_schema())
-            && logical::decimal_scale(hint) == logical::decimal_scale(&own)
+            && hint.fields() == derived.fields()
+            && (hint.key_schema(), hint.value_schema())
+                == (derived.key_schema(), derived.value_schema())
+            && logical::decimal_scale(hint) == logical::decimal_scale(&derived)
     };
-    hint.filter(agrees).cloned().unwrap_or(own)
+    hint.filter(is_equivalent).cloned().unwrap_or(derived)
 }

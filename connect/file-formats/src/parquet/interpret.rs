@@ -1,6 +1,6 @@
 //! Converts a Parquet schema to a Connect schema and a row assembly plan.
 
-use ::parquet::basic::{ConvertedType as Meaning, Repetition};
+use ::parquet::basic::{ConvertedType, Repetition};
 use ::parquet::schema::types::Type as Column;
 use connect_api::{Schema, SchemaBuilder, Type};
 
@@ -12,14 +12,14 @@ use super::leaf::Leaf;
 use crate::FileError;
 
 pub(super) fn interpret(message: &Column, hint: Option<&Schema>) -> Result<Node, FileError> {
-    let (mut walk, top) = (Interpreter { columns: 0 }, Levels::default());
+    let (mut interpreter, root_levels) = (Interpreter { columns: 0 }, Levels::default());
     if let ([only], Some(hint)) = (message.get_fields(), hint)
         && only.name() == VALUE_COLUMN
         && hint.type_() != Type::Struct
     {
-        return walk.field(only, top, Some(hint));
+        return interpreter.field(only, root_levels, Some(hint));
     }
-    walk.read_struct(message, top, hint.is_some_and(Schema::is_optional), hint)
+    interpreter.read_struct(message, root_levels, hint.is_some_and(Schema::is_optional), hint)
 }
 
 struct Interpreter {
@@ -29,21 +29,30 @@ struct Interpreter {
 type Interpreted = Result<Node, FileError>;
 
 impl Interpreter {
-    /// `around` holds the maximum levels of the field's parent.
-    fn field(&mut self, field: &Column, around: Levels, hint: Option<&Schema>) -> Interpreted {
+    /// `parent_levels` holds the maximum levels of the field's parent.
+    fn field(
+        &mut self,
+        field: &Column,
+        parent_levels: Levels,
+        hint: Option<&Schema>,
+    ) -> Interpreted {
         match repetition(field) {
-            Repetition::REQUIRED => self.value(field, around, false, hint),
+            Repetition::REQUIRED => self.value(field, parent_levels, false, hint),
             Repetition::OPTIONAL => self.value(
                 field,
-                Levels { definition: around.definition + 1, ..around },
+                Levels { definition: parent_levels.definition + 1, ..parent_levels },
                 true,
                 hint,
             ),
             // A repeated field outside a list is itself a list.
             Repetition::REPEATED => {
-                let item =
-                    self.value(field, inside(around), false, hint.and_then(Schema::value_schema))?;
-                Ok(list(item, around, false, hint))
+                let item = self.value(
+                    field,
+                    item_levels(parent_levels),
+                    false,
+                    hint.and_then(Schema::value_schema),
+                )?;
+                Ok(list(item, parent_levels, false, hint))
             }
         }
     }
@@ -52,7 +61,7 @@ impl Interpreter {
     fn value(
         &mut self,
         field: &Column,
-        at: Levels,
+        levels: Levels,
         optional: bool,
         hint: Option<&Schema>,
     ) -> Interpreted {
@@ -61,48 +70,53 @@ impl Interpreter {
             let columns = self.columns..self.columns + 1;
             self.columns += 1;
             let schema = choose_schema(builder, optional, hint);
-            return Ok(Node { schema, at, columns, shape: Shape::Leaf(leaf) });
+            return Ok(Node { schema, levels, columns, shape: Shape::Leaf(leaf) });
         }
         let entries = match field.get_fields() {
             [entries] if repetition(entries) == Repetition::REPEATED => entries,
-            _ => return self.read_struct(field, at, optional, hint),
+            _ => return self.read_struct(field, levels, optional, hint),
         };
         let parts = if entries.is_group() { entries.get_fields() } else { &[] };
         let item_hint = hint.and_then(Schema::value_schema);
         // Legacy writers store items directly in the repeated field, under these names.
         let is_item = entries.name() == "array" || entries.name().ends_with("_tuple");
         match (field.get_basic_info().converted_type(), parts) {
-            (Meaning::LIST, [item]) if !is_item => {
-                Ok(list(self.field(item, inside(at), item_hint)?, at, optional, hint))
+            (ConvertedType::LIST, [item]) if !is_item => {
+                Ok(list(self.field(item, item_levels(levels), item_hint)?, levels, optional, hint))
             }
-            (Meaning::LIST, _) => {
-                Ok(list(self.value(entries, inside(at), false, item_hint)?, at, optional, hint))
-            }
-            (Meaning::MAP | Meaning::MAP_KEY_VALUE, [key, value]) => {
-                let key = self.field(key, inside(at), hint.and_then(Schema::key_schema))?;
-                let value = self.field(value, inside(at), item_hint)?;
+            (ConvertedType::LIST, _) => Ok(list(
+                self.value(entries, item_levels(levels), false, item_hint)?,
+                levels,
+                optional,
+                hint,
+            )),
+            (ConvertedType::MAP | ConvertedType::MAP_KEY_VALUE, [key, value]) => {
+                let key =
+                    self.field(key, item_levels(levels), hint.and_then(Schema::key_schema))?;
+                let value = self.field(value, item_levels(levels), item_hint)?;
                 let builder = SchemaBuilder::map(key.schema.clone(), value.schema.clone());
                 let (schema, columns) =
                     (choose_schema(builder, optional, hint), key.columns.start..self.columns);
-                Ok(Node { schema, at, columns, shape: Shape::Map(Box::new((key, value))) })
+                Ok(Node { schema, levels, columns, shape: Shape::Map(Box::new((key, value))) })
             }
-            _ => self.read_struct(field, at, optional, hint),
+            _ => self.read_struct(field, levels, optional, hint),
         }
     }
 
     fn read_struct(
         &mut self,
         group: &Column,
-        at: Levels,
+        levels: Levels,
         optional: bool,
         hint: Option<&Schema>,
     ) -> Interpreted {
         let (first, mut builder, mut nodes) =
             (self.columns, SchemaBuilder::structure(), Vec::new());
         for (index, field) in group.get_fields().iter().enumerate() {
-            let stated = hint.and_then(|hint| hint.fields().get(index));
-            let stated = stated.filter(|stated| stated.name == field.name());
-            let node = self.field(field, at, stated.map(|stated| &stated.schema))?;
+            let field_hint = hint.and_then(|hint| hint.fields().get(index));
+            let field_hint = field_hint.filter(|field_hint| field_hint.name == field.name());
+            let node =
+                self.field(field, levels, field_hint.map(|field_hint| &field_hint.schema))?;
             builder = builder.field(field.name(), node.schema.clone());
             nodes.push(node);
         }
@@ -110,7 +124,7 @@ impl Interpreter {
             return Err(FileError::Unsupported("a group has no columns".to_owned()));
         }
         let (schema, columns) = (choose_schema(builder, optional, hint), first..self.columns);
-        Ok(Node { schema, at, columns, shape: Shape::Struct(nodes) })
+        Ok(Node { schema, levels, columns, shape: Shape::Struct(nodes) })
     }
 }
 
@@ -120,11 +134,11 @@ fn repetition(field: &Column) -> Repetition {
 }
 
 /// The levels of the items of a list or map.
-fn inside(list: Levels) -> Levels {
+fn item_levels(list: Levels) -> Levels {
     Levels { definition: list.definition + 1, repetition: list.repetition + 1 }
 }
 
-fn list(item: Node, at: Levels, optional: bool, hint: Option<&Schema>) -> Node {
+fn list(item: Node, levels: Levels, optional: bool, hint: Option<&Schema>) -> Node {
     let schema = choose_schema(SchemaBuilder::array(item.schema.clone()), optional, hint);
-    Node { schema, at, columns: item.columns.clone(), shape: Shape::List(Box::new(item)) }
+    Node { schema, levels, columns: item.columns.clone(), shape: Shape::List(Box::new(item)) }
 }

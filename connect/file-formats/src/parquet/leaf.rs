@@ -1,12 +1,12 @@
 //! Maps column values to Connect's data model.
 
-use ::parquet::basic::{ConvertedType as Meaning, Type as Physical};
+use ::parquet::basic::{ConvertedType, Type as Physical};
 use ::parquet::schema::types::Type as Column;
 use bytes::Bytes;
 use connect_api::{Schema, SchemaBuilder, Type, Value, logical};
 use protocol::Str;
 
-use super::decimal::{PRECISION, shortest};
+use super::decimal::{PRECISION, trim_sign_extension};
 use crate::FileError;
 
 /// A physical column value.
@@ -35,21 +35,23 @@ impl Leaf {
         let named =
             |type_, name| (Leaf::Plain(type_), SchemaBuilder::new(type_).name(name).version(1));
         match (column.get_basic_info().converted_type(), column.get_physical_type()) {
-            (Meaning::DECIMAL, _) => {
+            (ConvertedType::DECIMAL, _) => {
                 let precision = column.get_precision().to_string();
                 (
                     Leaf::Decimal,
                     logical::decimal(column.get_scale()).parameter(PRECISION, precision),
                 )
             }
-            (Meaning::UTF8 | Meaning::ENUM | Meaning::JSON, _) => plain(Type::String),
-            (Meaning::DATE, _) => named(Type::Int32, logical::DATE),
-            (Meaning::TIME_MILLIS, _) => named(Type::Int32, logical::TIME),
-            (Meaning::TIMESTAMP_MILLIS, _) => named(Type::Int64, logical::TIMESTAMP),
-            (Meaning::INT_8, _) => plain(Type::Int8),
-            (Meaning::INT_16 | Meaning::UINT_8, _) => plain(Type::Int16),
-            (Meaning::UINT_32, _) => (Leaf::Unsigned32, SchemaBuilder::new(Type::Int64)),
-            (Meaning::UINT_64, _) => (Leaf::Unsigned64, logical::decimal(0)),
+            (ConvertedType::UTF8 | ConvertedType::ENUM | ConvertedType::JSON, _) => {
+                plain(Type::String)
+            }
+            (ConvertedType::DATE, _) => named(Type::Int32, logical::DATE),
+            (ConvertedType::TIME_MILLIS, _) => named(Type::Int32, logical::TIME),
+            (ConvertedType::TIMESTAMP_MILLIS, _) => named(Type::Int64, logical::TIMESTAMP),
+            (ConvertedType::INT_8, _) => plain(Type::Int8),
+            (ConvertedType::INT_16 | ConvertedType::UINT_8, _) => plain(Type::Int16),
+            (ConvertedType::UINT_32, _) => (Leaf::Unsigned32, SchemaBuilder::new(Type::Int64)),
+            (ConvertedType::UINT_64, _) => (Leaf::Unsigned64, logical::decimal(0)),
             (_, Physical::INT32) => match hint.map(Schema::type_) {
                 Some(narrow @ (Type::Int8 | Type::Int16)) => plain(narrow),
                 _ => plain(Type::Int32),
@@ -63,8 +65,9 @@ impl Leaf {
     }
 
     pub(super) fn convert(self, stored: Stored<'_>) -> Result<Value, FileError> {
-        let decimal =
-            |unscaled: &[u8]| Some(Value::Bytes(Bytes::copy_from_slice(shortest(unscaled))));
+        let decimal = |unscaled: &[u8]| {
+            Some(Value::Bytes(Bytes::copy_from_slice(trim_sign_extension(unscaled))))
+        };
         let value = match (self, stored) {
             (Leaf::Plain(Type::Int8), Stored::Integer(n)) => n.try_into().ok().map(Value::Int8),
             (Leaf::Plain(Type::Int16), Stored::Integer(n)) => n.try_into().ok().map(Value::Int16),

@@ -32,9 +32,9 @@ pub(super) fn check(mut footer: &[u8]) -> Result<(), FileError> {
     // Remaining children of each enclosing group.
     let mut open: Vec<i64> = Vec::new();
     for count in children {
-        while open.pop_if(|left| *left <= 0).is_some() {}
-        if let Some(left) = open.last_mut() {
-            *left -= 1;
+        while open.pop_if(|remaining| *remaining <= 0).is_some() {}
+        if let Some(remaining) = open.last_mut() {
+            *remaining -= 1;
         }
         open.push(count);
         if open.len() > MAX_LEVELS || columns > MAX_COLUMNS {
@@ -48,13 +48,13 @@ pub(super) fn check(mut footer: &[u8]) -> Result<(), FileError> {
 fn elements(input: &mut &[u8], children: &mut Vec<i64>) -> Option<()> {
     let (count, _) = list_header(input).filter(|(_, type_)| *type_ == STRUCT)?;
     for _ in 0..count {
-        let mut own = 0;
+        let mut child_count = 0;
         fields(input, &mut |input, id, type_| match (id, type_) {
-            (5, I32) => take_long(input).ok().map(|count| own = count),
+            (5, I32) => take_long(input).ok().map(|count| child_count = count),
             (5, _) => None,
             _ => skip(input, type_, 0),
         })?;
-        children.push(own);
+        children.push(child_count);
     }
     Some(())
 }
@@ -83,9 +83,9 @@ fn skip(input: &mut &[u8], type_: u8, depth: usize) -> Option<()> {
         1 | 2 => Some(()),
         3 => take(1),
         7 => take(8),
-        4..=6 => unsigned(input).map(drop),
+        4..=6 => read_varint(input).map(drop),
         BINARY => {
-            let length = unsigned(input)?.try_into().ok()?;
+            let length = read_varint(input)?.try_into().ok()?;
             input.split_off(..length).map(drop)
         }
         LIST => {
@@ -101,11 +101,11 @@ fn skip(input: &mut &[u8], type_: u8, depth: usize) -> Option<()> {
 /// The number and the type of the items.
 fn list_header(input: &mut &[u8]) -> Option<(u64, u8)> {
     let header = *input.split_off_first()?;
-    let count = if header >> 4 == 15 { unsigned(input)? } else { (header >> 4).into() };
+    let count = if header >> 4 == 15 { read_varint(input)? } else { (header >> 4).into() };
     Some((count, header & 0xf))
 }
 
 /// Reads an unsigned varint. Avro's `long` is the same, with the sign in the lowest bit.
-pub(super) fn unsigned(input: &mut &[u8]) -> Option<u64> {
+pub(super) fn read_varint(input: &mut &[u8]) -> Option<u64> {
     take_long(input).ok().map(|number| ((number << 1) ^ (number >> 63)).cast_unsigned())
 }

@@ -25,7 +25,7 @@ type Decompress = fn(&[u8]) -> Result<Vec<u8>, FileError>;
 
 pub(super) struct Pages {
     /// Treats the chunk as uncompressed.
-    stored: SerializedPageReader<Bytes>,
+    reader: SerializedPageReader<Bytes>,
     decompress: Option<Decompress>,
     column: ColumnDescPtr,
     /// Memory used by all columns' pages for the current batch.
@@ -51,12 +51,12 @@ impl Pages {
             }
         };
         let column = chunk.column_descr_ptr();
-        let stored = ColumnChunkMetaData::builder(column.clone())
+        let reader = ColumnChunkMetaData::builder(column.clone())
             .set_total_compressed_size(bytes.len() as i64)
             .build()
-            .and_then(|alone| SerializedPageReader::new(Arc::new(bytes), &alone, 0, None))
+            .and_then(|metadata| SerializedPageReader::new(Arc::new(bytes), &metadata, 0, None))
             .map_err(FileError::damaged)?;
-        Ok(Pages { stored, decompress, column, memory_used })
+        Ok(Pages { reader, decompress, column, memory_used })
     }
 
     fn open(&self, mut page: Page) -> Result<Page, FileError> {
@@ -64,9 +64,9 @@ impl Pages {
             decompress_page(&mut page, decompress)?;
         }
         // Other pages decode at most one entry per row of the batch.
-        let decoded_whole =
+        let is_fully_decoded =
             page.is_dictionary_page() || self.column.max_rep_level() > 0 || delta::is_used(&page);
-        let entries = if decoded_whole { page.num_values() as usize } else { 0 };
+        let entries = if is_fully_decoded { page.num_values() as usize } else { 0 };
         self.reserve_memory(
             entries.saturating_mul(ENTRY_BYTES).saturating_add(page.buffer().len()),
         )?;
@@ -88,14 +88,14 @@ impl Pages {
 
 fn decompress_page(page: &mut Page, decompress: Decompress) -> Result<(), FileError> {
     // Levels in v2 data pages are never compressed.
-    let (buffer, plain) = match page {
+    let (buffer, levels_length) = match page {
         Page::DataPageV2 { is_compressed: false, .. } => return Ok(()),
         Page::DataPageV2 { buf, def_levels_byte_len, rep_levels_byte_len, .. } => {
             (buf, *def_levels_byte_len as usize + *rep_levels_byte_len as usize)
         }
         Page::DataPage { buf, .. } | Page::DictionaryPage { buf, .. } => (buf, 0),
     };
-    *buffer = match buffer.split_at_checked(plain) {
+    *buffer = match buffer.split_at_checked(levels_length) {
         None => return Err(FileError::damaged("a page is shorter than its levels")),
         Some((_, [])) => return Ok(()),
         Some(([], compressed)) => decompress(compressed)?.into(),
@@ -106,16 +106,16 @@ fn decompress_page(page: &mut Page, decompress: Decompress) -> Result<(), FileEr
 
 impl PageReader for Pages {
     fn get_next_page(&mut self) -> Result<Option<Page>> {
-        let page = self.stored.get_next_page()?.map(|page| self.open(page));
+        let page = self.reader.get_next_page()?.map(|page| self.open(page));
         page.transpose().map_err(|error| ParquetError::External(Box::new(error)))
     }
 
     fn peek_next_page(&mut self) -> Result<Option<PageMetadata>> {
-        self.stored.peek_next_page()
+        self.reader.peek_next_page()
     }
 
     fn skip_next_page(&mut self) -> Result<()> {
-        self.stored.skip_next_page()
+        self.reader.skip_next_page()
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct Plan {
     pub(super) columns: SchemaDescPtr,
     pub(super) properties: WriterPropertiesPtr,
     /// The equivalent Avro schema, if there is one.
-    pub(super) described: Option<String>,
+    pub(super) avro_schema: Option<String>,
 }
 
 impl Plan {
@@ -31,8 +31,8 @@ impl Plan {
         let schema = schema.ok_or_else(|| {
             unsupported_schema("it has no schema; use a converter that gives one, or JsonFormat")
         })?;
-        let mut walk = Planner { settings, columns: 0, matches_avro: true };
-        let (root, fields) = walk.root(schema).map_err(unsupported_schema)?;
+        let mut planner = Planner { settings, columns: 0, matches_avro: true };
+        let (root, fields) = planner.root(schema).map_err(unsupported_schema)?;
         let message = Column::group_type_builder(schema.name().unwrap_or("schema"));
         let message = message.with_fields(fields).build().map_err(unsupported_schema)?;
         let columns = Arc::new(SchemaDescriptor::new(Arc::new(message)));
@@ -41,7 +41,7 @@ impl Plan {
             root,
             properties: chunk::properties(settings.parquet_codec, &columns),
             columns,
-            described: settings.avro.describe(Some(schema)).ok().filter(|_| walk.matches_avro),
+            avro_schema: settings.avro.describe(Some(schema)).ok().filter(|_| planner.matches_avro),
         })
     }
 }

@@ -32,8 +32,8 @@ impl CachedRange {
     /// The bytes of a range, or else a request that covers it.
     fn get(&mut self, range: Range<u64>) -> Result<Bytes, Next> {
         if self.start <= range.start && range.end <= self.start + self.bytes.len() as u64 {
-            let within = |offset: u64| (offset - self.start) as usize;
-            return Ok(self.bytes.slice(within(range.start)..within(range.end)));
+            let relative = |offset: u64| (offset - self.start) as usize;
+            return Ok(self.bytes.slice(relative(range.start)..relative(range.end)));
         }
         (self.start, self.bytes) = (range.start, Bytes::new());
         // Read ahead to include subsequent small row groups.
@@ -56,14 +56,14 @@ impl Reader {
     fn read_footer(&mut self) -> Result<Option<Next>, FileError> {
         let length = match self.cached.tail(CHUNK_BYTES) {
             Ok(tail) => footer::length(&tail)?,
-            Err(needs) => return Ok(Some(needs)),
+            Err(request) => return Ok(Some(request)),
         };
         if length as u64 > self.cached.file_length {
             return Err(FileError::damaged("it is shorter than its footer"));
         }
         match self.cached.tail(length) {
             Ok(bytes) => self.footer = Some(Footer::parse(&self.avro, &bytes)?),
-            Err(needs) => return Ok(Some(needs)),
+            Err(request) => return Ok(Some(request)),
         }
         Ok(None)
     }
@@ -74,14 +74,14 @@ impl FormatDecoder for Reader {
         loop {
             let Some(Footer { metadata, root }) = &self.footer else {
                 match self.read_footer()? {
-                    Some(needs) => return Ok(needs),
+                    Some(request) => return Ok(request),
                     None => continue,
                 }
             };
             if let Some(group) = &mut self.group {
                 match (group.read(root)?, to_skip.checked_sub(1)) {
                     (None, _) => self.group = None,
-                    (Some(_), Some(fewer)) => *to_skip = fewer,
+                    (Some(_), Some(remaining)) => *to_skip = remaining,
                     (Some(value), None) => {
                         return Ok(Next::Value(SchemaAndValue::new(root.schema.clone(), value)));
                     }
@@ -91,13 +91,13 @@ impl FormatDecoder for Reader {
             let Some(group) = metadata.row_groups().get(self.next_group) else {
                 return Ok(Next::End);
             };
-            if let Some(fewer) = to_skip.checked_sub(group.num_rows().unsigned_abs()) {
-                *to_skip = fewer;
+            if let Some(remaining) = to_skip.checked_sub(group.num_rows().unsigned_abs()) {
+                *to_skip = remaining;
             } else {
                 let range = row_group::range(group, self.cached.file_length)?;
                 match self.cached.get(range.clone()) {
                     Ok(bytes) => self.group = Some(RowGroup::new(group, range.start, &bytes)?),
-                    Err(needs) => return Ok(needs),
+                    Err(request) => return Ok(request),
                 }
             }
             self.next_group += 1;

@@ -25,22 +25,26 @@ pub(super) struct RowGroup {
     memory_used: Arc<AtomicUsize>,
     batch_rows: u64,
     /// The rows that are left in the row group, and those of them that are decoded.
-    left: u64,
+    remaining_rows: u64,
     decoded: u64,
 }
 
 /// Returns a row group's byte range in a file of `length` bytes.
 pub(super) fn range(group: &RowGroupMetaData, length: u64) -> Result<Range<u64>, FileError> {
-    let mut all: Option<Range<u64>> = None;
+    let mut group_range: Option<Range<u64>> = None;
     for chunk in group.columns() {
-        let own = chunk_range(chunk).filter(|own| own.end <= length).ok_or_else(out_of_bounds)?;
-        all = Some(all.map_or(own.clone(), |all| all.start.min(own.start)..all.end.max(own.end)));
+        let column_range = chunk_range(chunk)
+            .filter(|column_range| column_range.end <= length)
+            .ok_or_else(out_of_bounds)?;
+        group_range = Some(group_range.map_or(column_range.clone(), |group_range| {
+            group_range.start.min(column_range.start)..group_range.end.max(column_range.end)
+        }));
     }
-    let all = all.ok_or_else(out_of_bounds)?;
-    if all.end - all.start > MAX_ROW_GROUP_BYTES as u64 {
+    let group_range = group_range.ok_or_else(out_of_bounds)?;
+    if group_range.end - group_range.start > MAX_ROW_GROUP_BYTES as u64 {
         return Err(FileError::too_large("a row group", MAX_ROW_GROUP_BYTES));
     }
-    Ok(all)
+    Ok(group_range)
 }
 
 fn chunk_range(chunk: &ColumnChunkMetaData) -> Option<Range<u64>> {
@@ -65,18 +69,18 @@ impl RowGroup {
         let (memory_used, mut cursors, mut size) =
             (Arc::<AtomicUsize>::default(), Vec::new(), 0u64);
         for chunk in group.columns() {
-            let own = chunk_range(chunk).ok_or_else(out_of_bounds)?;
-            let own = bytes.slice((own.start - start) as usize..(own.end - start) as usize);
+            let span = chunk_range(chunk).ok_or_else(out_of_bounds)?;
+            let span = bytes.slice((span.start - start) as usize..(span.end - start) as usize);
             cursors.push(Cursor::new(
                 chunk.column_descr_ptr(),
-                Pages::new(chunk, own, memory_used.clone())?,
+                Pages::new(chunk, span, memory_used.clone())?,
             ));
             size = size.saturating_add(chunk.uncompressed_size().unsigned_abs());
             size = size.saturating_add(chunk.num_values().unsigned_abs());
         }
-        let left = group.num_rows().unsigned_abs();
-        let batch_rows = (BATCH_SIZE / (size / left.max(1)).max(1)).clamp(1, BATCH_ROWS);
-        Ok(RowGroup { cursors, memory_used, batch_rows, left, decoded: 0 })
+        let remaining_rows = group.num_rows().unsigned_abs();
+        let batch_rows = (BATCH_SIZE / (size / remaining_rows.max(1)).max(1)).clamp(1, BATCH_ROWS);
+        Ok(RowGroup { cursors, memory_used, batch_rows, remaining_rows, decoded: 0 })
     }
 
     pub(super) fn read(&mut self, root: &Node) -> Result<Option<Value>, FileError> {
@@ -84,10 +88,10 @@ impl RowGroup {
             if self.cursors.iter().any(|cursor| cursor.peek().is_some()) {
                 return Err(inconsistent_levels());
             }
-            if self.left == 0 {
+            if self.remaining_rows == 0 {
                 return Ok(None);
             }
-            self.decoded = self.left.min(self.batch_rows);
+            self.decoded = self.remaining_rows.min(self.batch_rows);
             self.memory_used.store(0, Ordering::Relaxed);
             for cursor in &mut self.cursors {
                 if !catch_panic(|| cursor.decode(self.decoded as usize))? {
@@ -95,7 +99,7 @@ impl RowGroup {
                 }
             }
         }
-        self.left -= 1;
+        self.remaining_rows -= 1;
         self.decoded -= 1;
         assemble::row(root, &mut self.cursors).map(Some)
     }
@@ -103,6 +107,6 @@ impl RowGroup {
 
 impl std::fmt::Debug for RowGroup {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("RowGroup").field("left", &self.left).finish_non_exhaustive()
+        f.debug_struct("RowGroup").field("left", &self.remaining_rows).finish_non_exhaustive()
     }
 }

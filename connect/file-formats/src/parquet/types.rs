@@ -13,11 +13,11 @@ use super::shred::Shape;
 pub(super) fn group(
     name: &str,
     repetition: Repetition,
-    meaning: Option<LogicalType>,
+    logical_type: Option<LogicalType>,
     fields: Vec<TypePtr>,
 ) -> PlanResult<TypePtr> {
     let builder = Column::group_type_builder(name).with_repetition(repetition);
-    Ok(Arc::new(builder.with_logical_type(meaning).with_fields(fields).build()?))
+    Ok(Arc::new(builder.with_logical_type(logical_type).with_fields(fields).build()?))
 }
 
 pub(super) fn leaf(
@@ -28,7 +28,7 @@ pub(super) fn leaf(
 ) -> PlanResult<(Shape, TypePtr)> {
     let column =
         |physical| Column::primitive_type_builder(name, physical).with_repetition(repetition);
-    let (physical, meaning) = match (schema.type_(), schema.name()) {
+    let (physical, logical_type) = match (schema.type_(), schema.name()) {
         (Type::Bytes, Some(logical::DECIMAL)) => {
             let scale = logical::decimal_scale(schema).filter(|scale| *scale >= 0);
             let scale = scale.ok_or("the scale of a decimal is missing or negative")?;
@@ -65,6 +65,6 @@ pub(super) fn leaf(
         (Type::Bytes, _) => (Physical::BYTE_ARRAY, None),
         (other, _) => return Err(format!("the schema of a {other} lacks its parts").into()),
     };
-    let column = column(physical).with_logical_type(meaning).build()?;
+    let column = column(physical).with_logical_type(logical_type).build()?;
     Ok((Shape::Plain(schema.type_()), Arc::new(column)))
 }

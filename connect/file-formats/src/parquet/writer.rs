@@ -100,12 +100,12 @@ impl FormatEncoder for Writer {
     }
 
     fn end_file(self: Box<Self>, out: &mut Vec<u8>) -> Result<(), FileError> {
-        let Plan { columns, properties, described, .. } = &*self.plan;
+        let Plan { columns, properties, avro_schema, .. } = &*self.plan;
         let file = FileMetaData::new(
             properties.writer_version().as_num(),
             self.row_groups.iter().map(RowGroupMetaData::num_rows).sum(),
             Some(properties.created_by().to_owned()),
-            described.clone().map(|text| vec![KeyValue::new(SCHEMA_KEY.to_owned(), text)]),
+            avro_schema.clone().map(|text| vec![KeyValue::new(SCHEMA_KEY.to_owned(), text)]),
             columns.clone(),
             None,
         );

@@ -78,20 +78,20 @@ impl<'a> Balance<'a> {
 
     /// Removes jobs above each worker's share, unstarted ones first.
     pub(super) fn take_excess(&mut self) {
-        let (share, larger) = self.share();
+        let (share, remainder) = self.share();
         let mut loads: Vec<&mut Load<'a>> = self.loads.iter_mut().collect();
         // The most loaded workers get the larger shares.
         loads.sort_by_cached_key(|load| {
             Reverse((load.running.values().map(Vec::len).sum::<usize>(), load.count))
         });
-        let mut larger_left = larger;
+        let mut extra_slots = remainder;
         let mut taken = BTreeMap::new();
         for load in loads {
-            let is_larger = load.count > share && larger_left > 0;
-            larger_left -= usize::from(is_larger);
-            let excess = load.count.saturating_sub(share + usize::from(is_larger));
-            let freed = take(&mut load.assigned, excess, &mut taken);
-            load.revoked = take(&mut load.running, excess - freed.len(), &mut taken);
+            let gets_extra = load.count > share && extra_slots > 0;
+            extra_slots -= usize::from(gets_extra);
+            let excess = load.count.saturating_sub(share + usize::from(gets_extra));
+            let freed = take_jobs(&mut load.assigned, excess, &mut taken);
+            load.revoked = take_jobs(&mut load.running, excess - freed.len(), &mut taken);
             load.count -= excess;
             self.free.extend(freed);
             planted!(AssignWhileRevoking, self.free.extend(&load.revoked));
@@ -101,16 +101,17 @@ impl<'a> Balance<'a> {
     /// Assigns each free job to the worker with capacity that has the fewest jobs of the same
     /// connector. Records all assignments in `changes`.
     pub(super) fn finish(mut self, changes: &mut [Change]) {
-        let (share, larger) = self.share();
-        let mut above = self.loads.iter().filter(|load| load.count > share).count();
+        let (share, remainder) = self.share();
+        let mut extra_count = self.loads.iter().filter(|load| load.count > share).count();
         self.free.sort_unstable();
         for job in self.free {
-            let limit = share + usize::from(above < larger);
-            let with_space = self.loads.iter_mut().filter(|load| load.count < limit);
-            let best = with_space.min_by_key(|load| (load.count_of(job.connector()), load.count));
-            if let Some(load) = best {
+            let limit = share + usize::from(extra_count < remainder);
+            let with_capacity = self.loads.iter_mut().filter(|load| load.count < limit);
+            let target =
+                with_capacity.min_by_key(|load| (load.count_of(job.connector()), load.count));
+            if let Some(load) = target {
                 load.assign(job);
-                above += usize::from(load.count > share);
+                extra_count += usize::from(load.count > share);
             }
         }
         for (load, change) in self.loads.into_iter().zip(changes) {
@@ -122,12 +123,12 @@ impl<'a> Balance<'a> {
 
 /// Removes up to `count` jobs, preferring the connector with the most jobs here and the fewest
 /// `taken` overall.
-fn take<'a>(
+fn take_jobs<'a>(
     jobs: &mut ByConnector<'a>,
     count: usize,
     taken: &mut BTreeMap<&'a str, usize>,
 ) -> Vec<&'a Job> {
-    let priority = |here: usize, taken: usize| here.cast_signed() - taken.cast_signed();
+    let priority = |local: usize, taken: usize| local.cast_signed() - taken.cast_signed();
     let entry = |(connector, jobs): (&&'a str, &Vec<&Job>)| {
         (priority(jobs.len(), taken.get(connector).copied().unwrap_or(0)), *connector)
     };
@@ -136,12 +137,12 @@ fn take<'a>(
     while result.len() < count
         && let Some((_, connector)) = connectors.pop()
     {
-        let Some(here) = jobs.get_mut(connector) else { continue };
-        let Some(job) = here.pop() else { continue };
+        let Some(local) = jobs.get_mut(connector) else { continue };
+        let Some(job) = local.pop() else { continue };
         result.push(job);
         let taken = taken.entry(connector).or_default();
         *taken += 1;
-        connectors.push((priority(here.len(), *taken), connector));
+        connectors.push((priority(local.len(), *taken), connector));
     }
     result
 }

@@ -175,15 +175,18 @@ impl Member {
     /// Ends a suspension, after `owned` has been updated by the assignment.
     pub(super) fn resume_or_drop(&mut self, synced: &Synced<'_>) {
         let Some(mut suspension) = self.suspension.take() else { return };
-        let step = synced.generation.checked_sub(suspension.generation);
+        let generation_gap = synced.generation.checked_sub(suspension.generation);
         // A static member that rejoins the same generation receives only that generation's delta.
-        let is_same = step == Some(0) && synced.is_leader && !suspension.has_assigned;
-        planted!(ResumeAfterMissedGeneration, is_same => true);
-        if is_same {
+        let is_same_generation =
+            generation_gap == Some(0) && synced.is_leader && !suspension.has_assigned;
+        planted!(ResumeAfterMissedGeneration, is_same_generation => true);
+        if is_same_generation {
             self.owned.append(&mut suspension.owned);
         }
-        let is_next = step == Some(1 + i32::from(suspension.was_empty));
-        if !(is_same || is_next) || self.started_but_not_owned().next().is_some() {
+        let is_next_generation = generation_gap == Some(1 + i32::from(suspension.was_empty));
+        if !(is_same_generation || is_next_generation)
+            || self.started_but_not_owned().next().is_some()
+        {
             self.drop_jobs();
         }
     }

@@ -352,11 +352,11 @@ impl Member {
         members.sort_by(|(a, a_state), (b, b_state)| (&a_state.url, a).cmp(&(&b_state.url, b)));
         let offsets = members.iter().map(|(_, state)| state.config_offset);
         let config_offset = offsets.fold(self.configs.offset, i64::max);
-        let lacks_key = protocol == Protocol::Sessioned && !has_session_key && !self.is_alone;
+        let is_key_missing = protocol == Protocol::Sessioned && !has_session_key && !self.is_alone;
         let is_behind = self.configs.offset < config_offset;
         let (ids, workers): (Vec<&str>, Vec<Worker>) =
             members.into_iter().map(|(id, state)| (id, worker(state))).unzip();
-        let (changes, delay_ms) = if is_behind || lacks_key {
+        let (changes, delay_ms) = if is_behind || is_key_missing {
             (vec![Change::default(); ids.len()], 0)
         } else {
             let round = self.assignor.assign(protocol, &self.configs.work, &workers, now);
@@ -366,7 +366,7 @@ impl Member {
         let jobs = others.flat_map(|(_, (worker, change))| worker.owned.union(&change.assigned));
         self.jobs_of_others = Some(Arc::new(jobs.cloned().collect()));
         let encode = |(id, Change { assigned, revoked })| {
-            let failed = is_behind || (lacks_key && id == leader);
+            let failed = is_behind || (is_key_missing && id == leader);
             let (leader, leader_url) = (leader.to_owned(), self.settings.url.clone());
             let assignment = Assignment {
                 failed,
@@ -393,18 +393,18 @@ impl Member {
     pub fn poll(&mut self, now: u64) -> Vec<Action> {
         let mut actions = Vec::new();
         self.check_lease(now);
-        let gives_up = self.catch_up_deadline().is_some_and(|deadline| deadline <= now);
+        let is_timed_out = self.catch_up_deadline().is_some_and(|deadline| deadline <= now);
         if !self.is_suspended() {
-            self.stop_and_start(self.may_run(now) && !gives_up, &mut actions);
+            self.stop_and_start(self.may_run(now) && !is_timed_out, &mut actions);
         }
         let must_catch_up = self.must_catch_up();
         if let Some(generation) = self.generation.as_mut().filter(|_| must_catch_up) {
             let is_first = !std::mem::replace(&mut generation.requested_configs, true);
-            let leaves = gives_up && self.stopping.is_empty();
-            if is_first || leaves {
+            let should_leave = is_timed_out && self.stopping.is_empty();
+            if is_first || should_leave {
                 actions.push(Action::ReadConfigs);
             }
-            if leaves {
+            if should_leave {
                 self.phase = Phase::Behind { has_read: false };
                 self.lost();
             }

@@ -69,27 +69,28 @@ pub(super) fn read(
         _ => return Err(ConfigProblem::invalid(LISTENERS, "this worker takes one listener")),
     };
     if key == LISTENERS {
-        let provided = [parsed.text(HOST).map(|_| HOST), parsed.int(PORT).map(|_| PORT)];
-        warnings.extend(provided.into_iter().flatten().map(|key| ConfigProblem {
+        let legacy_keys = [parsed.text(HOST).map(|_| HOST), parsed.int(PORT).map(|_| PORT)];
+        warnings.extend(legacy_keys.into_iter().flatten().map(|key| ConfigProblem {
             key: key.to_owned(),
             message: format!("{key} has no effect: the file has {LISTENERS}"),
         }));
     }
     let listen = resolve(key, host, port)?;
-    let named = parsed.text(ADVERTISED_HOST).filter(|name| !name.is_empty());
-    let is_for_others = named.is_some_and(|name| !["localhost", "127.0.0.1"].contains(&name));
-    if host.is_empty() && (is_for_others || mode == Mode::Distributed) {
+    let configured_host = parsed.text(ADVERTISED_HOST).filter(|name| !name.is_empty());
+    let is_advertised_remotely =
+        configured_host.is_some_and(|name| !["localhost", "127.0.0.1"].contains(&name));
+    if host.is_empty() && (is_advertised_remotely || mode == Mode::Distributed) {
         let message = format!(
             "other machines cannot reach this worker, which listens on {listen}; set \
              listeners=http://0.0.0.0:{port} for them, or listeners=http://{listen} for this machine alone"
         );
-        let key = if is_for_others { ADVERTISED_HOST } else { LISTENERS };
+        let key = if is_advertised_remotely { ADVERTISED_HOST } else { LISTENERS };
         warnings.push(ConfigProblem { key: key.to_owned(), message });
     }
-    let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let advertised_host = named.unwrap_or(match host {
+    let hostname = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let advertised_host = configured_host.unwrap_or(match host {
         "" => "127.0.0.1",
-        _ if listen.ip().is_unspecified() => &machine,
+        _ if listen.ip().is_unspecified() => &hostname,
         _ => host,
     });
     // With port 0, the actual port is known only after binding.

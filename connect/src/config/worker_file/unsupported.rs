@@ -15,12 +15,12 @@ use crate::tasks::overrides::policy::{ALLOWLIST, POLICY};
 use crate::tasks::overrides::{SettingError, set_consumer, set_producer};
 
 const UNKNOWN_SECURITY: &str = "this worker has no such security setting";
-const BY_KEY: &str = "this worker's producers choose a record's partition by its key";
+const PARTITIONING_REASON: &str = "this worker's producers choose a record's partition by its key";
 
 /// Prefixes of keys that converters and providers read.
-const PASSED_ON: [&str; 4] =
+const PLUGIN_PREFIXES: [&str; 4] =
     ["key.converter.", "value.converter.", "header.converter.", "config.providers."];
-const CLIENTS: [&str; 3] = ["producer.", "consumer.", "admin."];
+const CLIENT_PREFIXES: [&str; 3] = ["producer.", "consumer.", "admin."];
 
 enum KeySupport {
     /// The worker already behaves as the key specifies.
@@ -62,52 +62,57 @@ pub(super) fn check(
 }
 
 fn key_support(key: &str, value: &str, bootstrap: &str) -> KeySupport {
-    if PASSED_ON.iter().any(|prefix| key.starts_with(prefix)) {
+    if PLUGIN_PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
         return KeySupport::Satisfied;
     }
-    let only = |allowed: &[&str], reason: &str| {
+    let allow_only = |allowed: &[&str], reason: &str| {
         let is_allowed = allowed.iter().any(|allowed| allowed.eq_ignore_ascii_case(value));
         if is_allowed { KeySupport::Satisfied } else { KeySupport::Rejected(reason.to_owned()) }
     };
     let lower = key.to_ascii_lowercase();
-    let name = CLIENTS.iter().find_map(|client| lower.strip_prefix(client)).unwrap_or(&lower);
+    let name =
+        CLIENT_PREFIXES.iter().find_map(|client| lower.strip_prefix(client)).unwrap_or(&lower);
     let has = |word| name.split(['.', '_']).any(|part| part == word);
     match name {
         _ if key == lower && ClientSecurity::is_key(name) => KeySupport::Satisfied,
         _ if key == POLICY || key == ALLOWLIST || http_login::is_key(key) => KeySupport::Satisfied,
-        _ if name.ends_with("security.protocol") => only(&["PLAINTEXT"], UNKNOWN_SECURITY),
-        _ if name.starts_with("listeners.https.") => only(&[""], NO_TLS),
-        _ if has("ssl") || has("sasl") || has("security") => only(&[""], UNKNOWN_SECURITY),
+        _ if name.ends_with("security.protocol") => allow_only(&["PLAINTEXT"], UNKNOWN_SECURITY),
+        _ if name.starts_with("listeners.https.") => allow_only(&[""], NO_TLS),
+        _ if has("ssl") || has("sasl") || has("security") => allow_only(&[""], UNKNOWN_SECURITY),
         "rest.extension.classes" => {
-            only(&[""], "this worker has no REST extensions, and so no authentication")
+            allow_only(&[""], "this worker has no REST extensions, and so no authentication")
         }
         "response.http.headers.config" => {
-            only(&[""], "this worker adds no headers to its responses")
+            allow_only(&[""], "this worker adds no headers to its responses")
         }
-        POLICY => only(&["All"], "write the key in lower case, without a prefix"),
+        POLICY => allow_only(&["All"], "write the key in lower case, without a prefix"),
         "inter.worker.key.generation.algorithm"
         | "inter.worker.signature.algorithm"
         | "inter.worker.verification.algorithms" => {
-            only(&["HmacSHA256"], "workers sign their requests with HmacSHA256")
+            allow_only(&["HmacSHA256"], "workers sign their requests with HmacSHA256")
         }
-        "inter.worker.key.size" => only(&["", "256"], "session keys have 256 bits"),
+        "inter.worker.key.size" => allow_only(&["", "256"], "session keys have 256 bits"),
         BOOTSTRAP => {
-            only(&[bootstrap], "all clients of this worker use the same bootstrap.servers")
+            allow_only(&[bootstrap], "all clients of this worker use the same bootstrap.servers")
         }
-        "internal.key.converter" | "internal.value.converter" => only(
+        "internal.key.converter" | "internal.value.converter" => allow_only(
             &["org.apache.kafka.connect.json.JsonConverter", "JsonConverter"],
             "this worker keeps offsets and configurations as JSON",
         ),
         "internal.key.converter.schemas.enable" | "internal.value.converter.schemas.enable" => {
-            only(&["false"], "this worker keeps offsets and configurations without schemas")
+            allow_only(&["false"], "this worker keeps offsets and configurations without schemas")
         }
         "group.id" if lower.starts_with("consumer.") => {
-            only(&[""], "each sink keeps its offsets in the group connect-NAME")
+            allow_only(&[""], "each sink keeps its offsets in the group connect-NAME")
         }
-        "partitioner.class" if lower.starts_with("producer.") => only(&[""], BY_KEY),
-        "partitioner.ignore.keys" if lower.starts_with("producer.") => only(&["false"], BY_KEY),
+        "partitioner.class" if lower.starts_with("producer.") => {
+            allow_only(&[""], PARTITIONING_REASON)
+        }
+        "partitioner.ignore.keys" if lower.starts_with("producer.") => {
+            allow_only(&["false"], PARTITIONING_REASON)
+        }
         "interceptor.classes" if name != lower => {
-            only(&[""], "this worker's clients have no interceptors")
+            allow_only(&[""], "this worker's clients have no interceptors")
         }
         "plugin.path" | "plugin.discovery" => {
             KeySupport::NoEffect("plugins are built into this worker")
@@ -119,12 +124,12 @@ fn key_support(key: &str, value: &str, bootstrap: &str) -> KeySupport {
 /// Validates a producer or consumer key like a connector override.
 fn client_setting(key: &str, value: &str) -> KeySupport {
     let (client, name) = key.split_once('.').unwrap_or_default();
-    let set = match client {
+    let result = match client {
         "producer" => set_producer(&mut ProducerConfig::default(), name, value),
         "consumer" => set_consumer(&mut ConsumerConfig::default(), name, value),
         _ => return KeySupport::NoEffect("this worker has no such setting in this mode"),
     };
-    match set {
+    match result {
         Ok(()) => KeySupport::Satisfied,
         Err(invalid @ SettingError::Invalid { .. }) => KeySupport::Rejected(invalid.to_string()),
         Err(SettingError::Unknown { .. }) => {

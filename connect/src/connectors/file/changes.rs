@@ -12,7 +12,7 @@ pub const SHORTEST_WAIT: Duration = Duration::from_millis(100);
 const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// The poll interval is the idle time divided by this.
-const PART: u32 = 10;
+const IDLE_DIVISOR: u32 = 10;
 
 /// A fingerprint of file metadata. Empty if the file is missing or inaccessible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +54,7 @@ impl Unchanged {
 
     /// Returns the delay before the next check.
     pub fn wait(&self, now: Instant) -> Duration {
-        (now.duration_since(self.since) / PART).clamp(SHORTEST_WAIT, MAX_WAIT)
+        (now.duration_since(self.since) / IDLE_DIVISOR).clamp(SHORTEST_WAIT, MAX_WAIT)
     }
 }
 

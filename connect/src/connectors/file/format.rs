@@ -84,8 +84,8 @@ impl LineFormat {
     }
 }
 
-fn push(out: &mut Vec<u8>, displayed: impl ToString) {
-    out.extend_from_slice(displayed.to_string().as_bytes());
+fn push(out: &mut Vec<u8>, value: impl ToString) {
+    out.extend_from_slice(value.to_string().as_bytes());
 }
 
 fn field(name: &str) -> Result<Part, String> {

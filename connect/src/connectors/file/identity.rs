@@ -45,17 +45,17 @@ pub struct Identity {
     before: Vec<u8>,
     /// The stored checksum, used until the bytes before the position have been read.
     stored: Option<u32>,
-    suspicion: Option<Suspicion>,
+    suspected: Option<SuspectedReplacement>,
 }
 
 /// A suspected replacement.
 #[derive(Clone, Debug)]
-struct Suspicion {
+struct SuspectedReplacement {
     /// Time of the first mismatch.
     started_at: Instant,
     last: Look,
     /// Time of the last observed change.
-    unchanged: Instant,
+    last_changed_at: Instant,
 }
 
 impl Identity {
@@ -72,8 +72,8 @@ impl Identity {
         }
         self.before.extend_from_slice(&bytes[bytes.len().saturating_sub(COMPARED_BYTES)..]);
         if self.before.len() > 8 * COMPARED_BYTES {
-            let surplus = self.before.len() - COMPARED_BYTES;
-            self.before.drain(..surplus);
+            let excess = self.before.len() - COMPARED_BYTES;
+            self.before.drain(..excess);
         }
     }
 
@@ -110,22 +110,25 @@ impl Identity {
                 self.before = sample.before;
             }
             self.beginning = sample.beginning;
-            self.suspicion = None;
+            self.suspected = None;
             return Verdict::Same;
         }
-        let (known, found) = (&self.beginning, &sample.beginning);
-        let begins_as_before = known.iter().zip(found).all(|(known, found)| known == found);
-        let may_grow = sample.length < position && begins_as_before;
-        let Some(suspicion) = self.suspicion.take() else {
-            self.suspicion = Some(Suspicion { started_at: now, last: sample, unchanged: now });
+        let (expected, actual) = (&self.beginning, &sample.beginning);
+        let has_same_prefix =
+            expected.iter().zip(actual).all(|(expected, actual)| expected == actual);
+        let may_grow = sample.length < position && has_same_prefix;
+        let Some(suspected) = self.suspected.take() else {
+            self.suspected =
+                Some(SuspectedReplacement { started_at: now, last: sample, last_changed_at: now });
             return Verdict::Unclear;
         };
-        let unchanged = if suspicion.last == sample { suspicion.unchanged } else { now };
-        let is_quiet = now.duration_since(unchanged) >= QUIET_PERIOD;
-        if !may_grow || is_quiet || now.duration_since(suspicion.started_at) >= MAX_COPY_DURATION {
+        let last_changed_at =
+            if suspected.last == sample { suspected.last_changed_at } else { now };
+        let is_quiet = now.duration_since(last_changed_at) >= QUIET_PERIOD;
+        if !may_grow || is_quiet || now.duration_since(suspected.started_at) >= MAX_COPY_DURATION {
             return Verdict::Other;
         }
-        self.suspicion = Some(Suspicion { last: sample, unchanged, ..suspicion });
+        self.suspected = Some(SuspectedReplacement { last: sample, last_changed_at, ..suspected });
         Verdict::Unclear
     }
 }

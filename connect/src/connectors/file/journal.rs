@@ -64,7 +64,8 @@ impl Checkpoint {
         match committed {
             None => self.committed.is_none(),
             Some(committed) => {
-                committed <= self.next && self.committed.is_none_or(|known| known <= committed)
+                committed <= self.next
+                    && self.committed.is_none_or(|last_committed| last_committed <= committed)
             }
         }
     }
@@ -90,7 +91,7 @@ impl JournaledFile {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let journal = path.with_file_name(format!(".{name}.journal"));
         if let Some(dir) = path.parent() {
-            std::fs::create_dir_all(dir).map_err(at("create the directory", dir))?;
+            std::fs::create_dir_all(dir).map_err(io_error("create the directory", dir))?;
         }
         let (file, mut length) = open_locked(path)?;
         let mut state = load(&journal)?.unwrap_or_default();
@@ -101,7 +102,7 @@ impl JournaledFile {
                 to = state.length,
                 "truncating data written after the last flush; it will be written again"
             );
-            file.set_len(state.length).map_err(at("truncate", path))?;
+            file.set_len(state.length).map_err(io_error("truncate", path))?;
             length = state.length;
         }
         if length < state.length {
@@ -123,16 +124,16 @@ impl JournaledFile {
     /// because it is ahead.
     pub fn start(&mut self, partition: &TopicPartition, committed: Option<i64>) -> Option<i64> {
         let key = partition.to_string();
-        if let Some(mark) = self.state.partitions.get_mut(&key) {
-            if mark.is_consistent_with(committed) {
+        if let Some(checkpoint) = self.state.partitions.get_mut(&key) {
+            if checkpoint.is_consistent_with(committed) {
                 // Record the committed offset now, so that a later reset can be detected.
-                mark.committed = committed;
-                return (committed != Some(mark.next)).then_some(mark.next);
+                checkpoint.committed = committed;
+                return (committed != Some(checkpoint.next)).then_some(checkpoint.next);
             }
             tracing::info!(
                 file = %self.path.display(),
                 %partition,
-                journal = mark.next,
+                journal = checkpoint.next,
                 committed,
                 "the committed offset was moved; following it"
             );
@@ -146,17 +147,17 @@ impl JournaledFile {
 
     /// Creates a new file if the old one was moved or deleted.
     fn recreate_if_moved(&mut self) -> Result<(), JournalError> {
-        let open = self.file.metadata().map_err(at("read", &self.path))?;
-        let same = match std::fs::metadata(&self.path) {
+        let open = self.file.metadata().map_err(io_error("read", &self.path))?;
+        let is_same_file = match std::fs::metadata(&self.path) {
             Ok(at_path) => (at_path.dev(), at_path.ino()) == (open.dev(), open.ino()),
             Err(e) if e.kind() == io::ErrorKind::NotFound => false,
-            Err(e) => return Err(at("read", &self.path)(e)),
+            Err(e) => return Err(io_error("read", &self.path)(e)),
         };
-        if same {
+        if is_same_file {
             return Ok(());
         }
         tracing::info!(file = %self.path.display(), "the file was moved away; beginning a new one");
-        self.file.sync_data().map_err(at("flush", &self.path))?;
+        self.file.sync_data().map_err(io_error("flush", &self.path))?;
         (self.file, self.length) = open_locked(&self.path)?;
         self.state.length = self.length;
         self.save()
@@ -165,7 +166,7 @@ impl JournaledFile {
     /// Adopts the length of an externally truncated file. It must be journaled before any append,
     /// or unflushed data would count as flushed after a crash.
     fn handle_truncation(&mut self) -> Result<(), JournalError> {
-        let length = self.file.metadata().map_err(at("read", &self.path))?.len();
+        let length = self.file.metadata().map_err(io_error("read", &self.path))?.len();
         if length >= self.length {
             return Ok(());
         }
@@ -201,13 +202,16 @@ impl JournaledFile {
     /// If syncing fails. The file must then be reopened.
     pub fn flush(&mut self, offsets: &SinkOffsets) -> Result<(), JournalError> {
         self.handle_truncation()?;
-        let moved = offsets.iter().any(|(partition, next)| {
-            self.state.partitions.get(&partition.to_string()).is_none_or(|mark| mark.next != *next)
+        let has_new_offsets = offsets.iter().any(|(partition, next)| {
+            self.state
+                .partitions
+                .get(&partition.to_string())
+                .is_none_or(|checkpoint| checkpoint.next != *next)
         });
-        if !moved && self.length == self.state.length {
+        if !has_new_offsets && self.length == self.state.length {
             return Ok(());
         }
-        self.file.sync_data().map_err(at("flush", &self.path))?;
+        self.file.sync_data().map_err(io_error("flush", &self.path))?;
         self.state.length = self.length;
         for (partition, next) in offsets {
             self.state.partitions.entry(partition.to_string()).or_default().next = *next;
@@ -219,13 +223,13 @@ impl JournaledFile {
     /// missing group offset later means it was deleted, perhaps with the topic, and the journal's
     /// must not be used. Later commits are journaled on flush or close.
     pub fn committed(&mut self, offsets: &SinkOffsets) {
-        let mut first = false;
+        let mut is_first_commit = false;
         for (partition, offset) in offsets {
-            if let Some(mark) = self.state.partitions.get_mut(&partition.to_string()) {
-                first |= mark.committed.replace(*offset).is_none();
+            if let Some(checkpoint) = self.state.partitions.get_mut(&partition.to_string()) {
+                is_first_commit |= checkpoint.committed.replace(*offset).is_none();
             }
         }
-        if first && let Err(error) = self.save() {
+        if is_first_commit && let Err(error) = self.save() {
             tracing::warn!(%error, "the first commit is not in the journal until the next flush");
         }
     }
@@ -237,7 +241,7 @@ impl JournaledFile {
     pub fn close(mut self) -> Result<(), JournalError> {
         self.handle_truncation()?;
         if self.length > self.state.length {
-            self.file.set_len(self.state.length).map_err(at("truncate", &self.path))?;
+            self.file.set_len(self.state.length).map_err(io_error("truncate", &self.path))?;
         }
         self.state.open = false;
         self.save()
@@ -263,25 +267,26 @@ impl JournaledFile {
                 _ => Ok(()),
             }
         };
-        write().map_err(at("write", &self.journal))
+        write().map_err(io_error("write", &self.journal))
     }
 }
 
-fn at<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> JournalError + 'a {
+fn io_error<'a>(what: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> JournalError + 'a {
     move |source| JournalError::Io { what, path: path.to_owned(), source }
 }
 
 /// Opens and exclusively locks a file for appending. Also returns its length.
 fn open_locked(path: &Path) -> Result<(File, u64), JournalError> {
-    let file = File::options().append(true).create(true).open(path).map_err(at("write", path))?;
+    let file =
+        File::options().append(true).create(true).open(path).map_err(io_error("write", path))?;
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
             return Err(JournalError::Locked { path: path.to_owned() });
         }
-        Err(TryLockError::Error(source)) => return Err(at("lock", path)(source)),
+        Err(TryLockError::Error(source)) => return Err(io_error("lock", path)(source)),
     }
-    let length = file.metadata().map_err(at("read", path))?.len();
+    let length = file.metadata().map_err(io_error("read", path))?.len();
     Ok((file, length))
 }
 
@@ -290,12 +295,12 @@ fn load(journal: &Path) -> Result<Option<State>, JournalError> {
     let length = match std::fs::metadata(journal) {
         Ok(metadata) => metadata.len(),
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(e) => return Err(at("read", journal)(e)),
+        Err(e) => return Err(io_error("read", journal)(e)),
     };
     if length > MAX_JOURNAL_BYTES {
         return Err(damaged(format!("it has {length} bytes")));
     }
-    let bytes = std::fs::read(journal).map_err(at("read", journal))?;
+    let bytes = std::fs::read(journal).map_err(io_error("read", journal))?;
     serde_json::from_slice(&bytes).map(Some).map_err(|e| damaged(e.to_string()))
 }
 

@@ -28,7 +28,7 @@ pub fn look(file: &File, position: u64, before: usize) -> io::Result<Look> {
 
 /// Reads until the buffer is full or the file ends.
 pub fn read_at(file: &File, mut buffer: &mut [u8], mut from: u64) -> io::Result<usize> {
-    let whole = buffer.len();
+    let total = buffer.len();
     while !buffer.is_empty() {
         match file.read_at(buffer, from) {
             Ok(0) => break,
@@ -40,7 +40,7 @@ pub fn read_at(file: &File, mut buffer: &mut [u8], mut from: u64) -> io::Result<
             Err(e) => return Err(e),
         }
     }
-    Ok(whole - buffer.len())
+    Ok(total - buffer.len())
 }
 
 /// Counts the lines before a position. Scans the file, so use it only to report invalid or

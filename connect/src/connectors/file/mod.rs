@@ -36,7 +36,7 @@ use crate::api::config::Config;
 /// The key for the file path, relative to the worker's file directory.
 pub const FILE: &str = "file";
 
-fn named(config: &Config, key: &str) -> Vec<String> {
+fn non_empty_value(config: &Config, key: &str) -> Vec<String> {
     let value = config.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
     value.map(str::to_owned).into_iter().collect()
 }

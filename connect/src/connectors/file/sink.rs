@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 use super::format::LineFormat;
 use super::journal::{JournalError, JournaledFile};
 use super::writer_registry::Writer;
-use super::{FILE, check_file, named};
+use super::{FILE, check_file, non_empty_value};
 use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use crate::api::{
     ConnectError, Connector, OpenedPartition, SinkConnector, SinkOffsets, SinkRecord, SinkTask,
@@ -26,7 +26,7 @@ const LINE_FORMAT: &str = "line.format";
 
 /// Timeout for acquiring the file lock. A force-deleted pod can overlap with its replacement and
 /// hold the lock until the kubelet kills it.
-const FILE_WAIT: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
+const LOCK_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
 const FILE_RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// A sink connector that writes one file with a single task.
@@ -61,7 +61,7 @@ impl Connector for FileStreamSinkConnector {
     }
 
     fn uses(&self, config: &Config) -> Uses {
-        Uses { files_written: named(config, FILE), ..Uses::default() }
+        Uses { files_written: non_empty_value(config, FILE), ..Uses::default() }
     }
 
     fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
@@ -93,12 +93,12 @@ impl FileStreamSinkTask {
     /// Runs a file operation on a blocking thread.
     async fn with_file<T: Send + 'static>(
         &mut self,
-        step: impl FnOnce(&mut JournaledFile) -> Result<T, JournalError> + Send + 'static,
+        operation: impl FnOnce(&mut JournaledFile) -> Result<T, JournalError> + Send + 'static,
     ) -> Result<T, ConnectError> {
         let mut file =
             self.file.take().ok_or_else(|| ConnectError::fatal("the file is not open"))?;
         let work = tokio::task::spawn_blocking(move || {
-            let result = step(&mut file);
+            let result = operation(&mut file);
             (file, result)
         });
         let (file, result) =
@@ -113,7 +113,7 @@ fn open_when_unlocked(path: &Path) -> Result<JournaledFile, JournalError> {
     let started = Instant::now();
     loop {
         match JournaledFile::open(path) {
-            Err(JournalError::Locked { .. }) if started.elapsed() < FILE_WAIT => {
+            Err(JournalError::Locked { .. }) if started.elapsed() < LOCK_TIMEOUT => {
                 std::thread::sleep(FILE_RETRY_DELAY);
             }
             opened => return opened,
@@ -166,13 +166,13 @@ impl SinkTask for FileStreamSinkTask {
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
         Box::pin(async move {
             let Some(file) = &mut self.file else { return Ok(SinkOffsets::new()) };
-            let moved = partitions.iter().filter_map(|opened| {
+            let start_offsets = partitions.iter().filter_map(|opened| {
                 let start = file.start(&opened.partition, opened.committed)?;
                 Some((opened.partition.clone(), start))
             });
-            let moved = moved.collect();
+            let start_offsets = start_offsets.collect();
             self.with_file(|file| file.save()).await?;
-            Ok(moved)
+            Ok(start_offsets)
         })
     }
 

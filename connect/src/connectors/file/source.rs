@@ -11,7 +11,7 @@
 use super::offset::FileOffset;
 use super::source_task::FileStreamSourceTask;
 use super::text;
-use super::{FILE, check_file, named};
+use super::{FILE, check_file, non_empty_value};
 use crate::api::config::{Config, ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 use crate::api::{
     ConnectError, Connector, ExactlyOnceSupport, OffsetMap, SourceConnector, SourceTask, Uses,
@@ -114,8 +114,8 @@ impl Connector for FileStreamSourceConnector {
 
     fn uses(&self, config: &Config) -> Uses {
         Uses {
-            topics_written: named(config, TOPIC),
-            files_read: named(config, FILE),
+            topics_written: non_empty_value(config, TOPIC),
+            files_read: non_empty_value(config, FILE),
             ..Uses::default()
         }
     }

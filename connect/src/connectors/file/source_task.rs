@@ -37,11 +37,11 @@ pub(super) struct FileStreamSourceTask {
     offset: FileOffset,
     path: PathBuf,
     /// Whether the file is no longer being written.
-    finished: bool,
+    is_finished: bool,
 }
 
 impl FileStreamSourceTask {
-    pub(super) fn new(finished: bool) -> FileStreamSourceTask {
+    pub(super) fn new(is_finished: bool) -> FileStreamSourceTask {
         FileStreamSourceTask {
             reader: None,
             topic: Str::default(),
@@ -53,7 +53,7 @@ impl FileStreamSourceTask {
             unchanged: None,
             offset: FileOffset::default(),
             path: PathBuf::new(),
-            finished,
+            is_finished,
         }
     }
 
@@ -64,14 +64,14 @@ impl FileStreamSourceTask {
 
     async fn read(&mut self) -> Result<Vec<Line>, ConnectError> {
         let mut reader = self.reader.take().unwrap_or_else(|| self.open());
-        let (batch, rest) = (self.batch, self.rest());
+        let (batch, unterminated_length) = (self.batch, self.unterminated_length());
         let work = tokio::task::spawn_blocking(move || {
             let stamp = reader.stamp();
             let mut result = reader.read(batch);
             // The unterminated tail is unchanged since the last read, so no write is in progress.
             if let Ok((lines, Seen::End { unfinished })) = &mut result
                 && lines.is_empty()
-                && Some(*unfinished) == rest
+                && Some(*unfinished) == unterminated_length
             {
                 match reader.take_rest() {
                     Ok(line) => lines.extend(line),
@@ -94,7 +94,7 @@ impl FileStreamSourceTask {
     /// Waits for the next check of an idle file and returns whether it changed.
     async fn has_changed(&self, unchanged: Unchanged) -> Result<bool, ConnectError> {
         tokio::time::sleep(unchanged.wait(Instant::now())).await;
-        if self.rest().is_some() {
+        if self.unterminated_length().is_some() {
             return Ok(true);
         }
         let path = self.path.clone();
@@ -104,9 +104,11 @@ impl FileStreamSourceTask {
     }
 
     /// Returns the length of a last line that will never be terminated.
-    fn rest(&self) -> Option<usize> {
+    fn unterminated_length(&self) -> Option<usize> {
         match self.seen {
-            Some(Seen::End { unfinished }) if self.finished && unfinished > 0 => Some(unfinished),
+            Some(Seen::End { unfinished }) if self.is_finished && unfinished > 0 => {
+                Some(unfinished)
+            }
             _ => None,
         }
     }
@@ -184,7 +186,7 @@ impl SourceTask for FileStreamSourceTask {
     }
 
     fn at_end(&self) -> bool {
-        matches!(self.seen, Some(Seen::End { .. })) && self.rest().is_none()
+        matches!(self.seen, Some(Seen::End { .. })) && self.unterminated_length().is_none()
     }
 
     fn note(&self) -> Option<String> {
@@ -195,7 +197,7 @@ impl SourceTask for FileStreamSourceTask {
                 let path = self.path.display();
                 return Some(format!("waits for the file {path}, which does not exist"));
             }
-            Some(Seen::End { unfinished }) if unfinished > 0 && !self.finished => {
+            Some(Seen::End { unfinished }) if unfinished > 0 && !self.is_finished => {
                 // Omit the length, which would change with every write.
                 notes.push(format!("the last line of {file} waits for its line ending"));
             }

@@ -132,7 +132,7 @@ impl TextReader {
         if opened == Opened::Missing {
             return Ok(Seen::Missing);
         }
-        let mut checked = false;
+        let mut is_verified = false;
         loop {
             while let Some(line) = self.take_line()? {
                 lines.push(line);
@@ -140,10 +140,10 @@ impl TextReader {
                     return Ok(Seen::More);
                 }
             }
-            if !checked && !self.is_same()? {
+            if !is_verified && !self.is_same()? {
                 return Ok(Seen::More);
             }
-            checked = true;
+            is_verified = true;
             if !self.fill()? {
                 let unfinished = self.buffer.len() - self.mark();
                 if unfinished <= CHUNK_BYTES {
@@ -169,12 +169,12 @@ impl TextReader {
             return Err(ReadError::LineTooLong { path: self.path.clone(), line });
         }
         let Some(file) = &self.file else { return Ok(false) };
-        let old = self.buffer.len();
-        self.buffer.resize(old + CHUNK_BYTES, 0);
-        let read = read_at(file, &mut self.buffer[old..], self.position + old as u64);
-        self.buffer.truncate(old + read.as_ref().copied().unwrap_or(0));
+        let old_length = self.buffer.len();
+        self.buffer.resize(old_length + CHUNK_BYTES, 0);
+        let read = read_at(file, &mut self.buffer[old_length..], self.position + old_length as u64);
+        self.buffer.truncate(old_length + read.as_ref().copied().unwrap_or(0));
         let read = read.map_err(|e| self.io(e))?;
-        if old == 0 && read > 0 {
+        if old_length == 0 && read > 0 {
             // Check after reading, since the file may have been empty until now.
             let mut first = [0; DECISIVE_BYTES];
             let length = read_at(file, &mut first, 0).map_err(|e| self.io(e))?;
@@ -224,8 +224,8 @@ impl TextReader {
             return Ok(None);
         }
         let last = self.buffer.len().saturating_sub(self.format.unit());
-        let ends = self.format.ending_at(&self.buffer, last).is_some();
-        self.take(if ends { last } else { self.buffer.len() }, self.buffer.len())
+        let has_terminator = self.format.ending_at(&self.buffer, last).is_some();
+        self.take(if has_terminator { last } else { self.buffer.len() }, self.buffer.len())
     }
 
     /// Consumes bytes up to `next` as a line whose text ends at `text`. Returns `None` if they only

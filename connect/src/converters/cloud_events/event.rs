@@ -81,11 +81,12 @@ impl Event<'_> {
         let name = self.header("dataSchemaName")?;
         let name = name.unwrap_or_else(|| format!("io.debezium.connector.{connector}.Data"));
         // Debezium keeps the whole envelope for MariaDB. A logical message has no row.
-        let is_whole = self.mapping.metadata_in_headers
+        let keeps_envelope = self.mapping.metadata_in_headers
             || connector == "mariadb"
             || self.record.get("after").is_none();
-        let kept = |(name, ..): &Field| is_whole || name == "before" || name == "after";
-        build_struct(&name, fields(self.record).filter(kept).collect())
+        let is_included =
+            |(name, ..): &Field| keeps_envelope || name == "before" || name == "after";
+        build_struct(&name, fields(self.record).filter(is_included).collect())
     }
 
     /// `data_schema` is the URL of the schema of Avro data.
@@ -112,14 +113,14 @@ impl Event<'_> {
         let field = |(name, text): (&str, Option<String>)| {
             Some((name.to_owned(), Schema::string(), Value::String(text?.into())))
         };
-        let mut all: Vec<Field> = texts.into_iter().filter_map(field).collect();
+        let mut attributes: Vec<Field> = texts.into_iter().filter_map(field).collect();
         if self.mapping.has_extensions {
             let operation = ("op".to_owned(), Schema::string(), self.operation.clone());
             let transaction = ["id", "total_order", "data_collection_order"].map(|name| {
                 let value = self.transaction.as_ref().and_then(|item| item.get(name)).cloned();
                 (format!("tx{name}"), Schema::optional_string(), value.unwrap_or_default())
             });
-            all.extend(
+            attributes.extend(
                 [operation]
                     .into_iter()
                     .chain(fields(&self.source))
@@ -127,7 +128,7 @@ impl Event<'_> {
                     .map(extension),
             );
         }
-        Ok(all)
+        Ok(attributes)
     }
 
     pub(super) fn schema_name(&self) -> String {

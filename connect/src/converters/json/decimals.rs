@@ -42,8 +42,9 @@ fn replace(schema: Option<&Schema>, json: &mut Json, digits: &Json) -> Result<()
     match (&mut *json, logical::decimal_scale(schema)) {
         (Json::Number(_), Some(scale)) => {
             let unscaled = digits.as_str().and_then(|it| logical::decimal_from_str(it, scale));
-            let unfit = || DataError::new(format!("the number is not a decimal of scale {scale}"));
-            *json = base64::encode(&unscaled.ok_or_else(unfit)?).into();
+            let invalid =
+                || DataError::new(format!("the number is not a decimal of scale {scale}"));
+            *json = base64::encode(&unscaled.ok_or_else(invalid)?).into();
         }
         (Json::Object(members), _) => {
             for (name, member) in members {

@@ -29,19 +29,19 @@ pub(super) fn value(
             ))),
         };
     }
-    let wrong = || DataError::new(format!("the value is not a valid {}", schema.type_()));
+    let type_mismatch = || DataError::new(format!("the value is not a valid {}", schema.type_()));
     Ok(match schema.type_() {
-        Type::Int8 => Value::Int8(integer(json).ok_or_else(wrong)?),
-        Type::Int16 => Value::Int16(integer(json).ok_or_else(wrong)?),
-        Type::Int32 => Value::Int32(integer(json).ok_or_else(wrong)?),
-        Type::Int64 => Value::Int64(integer(json).ok_or_else(wrong)?),
-        Type::Float32 => Value::Float32(float(json).ok_or_else(wrong)? as f32),
-        Type::Float64 => Value::Float64(float(json).ok_or_else(wrong)?),
-        Type::Boolean => Value::Boolean(json.as_bool().ok_or_else(wrong)?),
-        Type::String => Value::String(Str::copy(json.as_str().ok_or_else(wrong)?)),
-        Type::Bytes => Value::Bytes(binary(schema, json).ok_or_else(wrong)?),
+        Type::Int8 => Value::Int8(integer(json).ok_or_else(type_mismatch)?),
+        Type::Int16 => Value::Int16(integer(json).ok_or_else(type_mismatch)?),
+        Type::Int32 => Value::Int32(integer(json).ok_or_else(type_mismatch)?),
+        Type::Int64 => Value::Int64(integer(json).ok_or_else(type_mismatch)?),
+        Type::Float32 => Value::Float32(float(json).ok_or_else(type_mismatch)? as f32),
+        Type::Float64 => Value::Float64(float(json).ok_or_else(type_mismatch)?),
+        Type::Boolean => Value::Boolean(json.as_bool().ok_or_else(type_mismatch)?),
+        Type::String => Value::String(Str::copy(json.as_str().ok_or_else(type_mismatch)?)),
+        Type::Bytes => Value::Bytes(binary(schema, json).ok_or_else(type_mismatch)?),
         Type::Array => {
-            let items = json.as_array().ok_or_else(wrong)?.iter();
+            let items = json.as_array().ok_or_else(type_mismatch)?.iter();
             let item = schema.value_schema();
             Value::Array(
                 items.map(|json| value(item, json, replace_null)).collect::<Result<_, _>>()?,
@@ -49,7 +49,7 @@ pub(super) fn value(
         }
         Type::Map => map(schema, json, replace_null)?,
         Type::Struct => {
-            let object = json.as_object().ok_or_else(wrong)?;
+            let object = json.as_object().ok_or_else(type_mismatch)?;
             let values = schema.fields().iter().map(|field| {
                 let json = object.get(&field.name).unwrap_or(&Json::Null);
                 value(Some(&field.schema), json, replace_null)

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use protocol::Str;
 
 use super::scanner::{Scanner, are_distinct};
-use super::schemaless::{self, USUAL_FIELDS};
+use super::schemaless::{self, INITIAL_FIELD_CAPACITY};
 use crate::api::{Schema, SchemaAndValue, Struct, Type, Value, base64, logical};
 
 /// A decoder for one schema, or by default for schemaless values.
@@ -146,7 +146,7 @@ impl Reader<'_> {
             return self.pairs(keys, values).map(Value::Map);
         }
         self.scanner.open(b'{')?;
-        let mut pairs = Vec::with_capacity(USUAL_FIELDS);
+        let mut pairs = Vec::with_capacity(INITIAL_FIELD_CAPACITY);
         while self.has_item(b'}', pairs.is_empty())? {
             pairs.push((Value::String(self.string()?), Value::Null));
             self.member(values, &mut pairs.last_mut()?.1)?;

@@ -65,7 +65,9 @@ impl Envelopes {
             return out.extend_from_slice(br#"{"schema":null,"payload":"#);
         };
         let mut heads = self.written.lock();
-        if promote(&mut heads, |(known, _)| (known == schema).then_some(())).is_none() {
+        if promote(&mut heads, |(cached_schema, _)| (cached_schema == schema).then_some(()))
+            .is_none()
+        {
             let head = head(&schema::to_json(schema, decimals).to_string());
             insert(&mut heads, (schema.clone(), head), |(_, head)| head.len());
         }

@@ -92,8 +92,8 @@ impl JsonConverter {
             return Ok(None);
         }
         let encoder = self.decimals.encoder(self.replace_null);
-        let room = self.last_bytes.load(Ordering::Relaxed) + SPARE_BYTES;
-        let mut out = Vec::with_capacity(room.min(MAX_INITIAL_BYTES));
+        let capacity = self.last_bytes.load(Ordering::Relaxed) + SPARE_BYTES;
+        let mut out = Vec::with_capacity(capacity.min(MAX_INITIAL_BYTES));
         if self.schemas {
             self.envelopes.begin(&mut out, value.schema.as_ref(), self.decimals);
         }
@@ -110,7 +110,7 @@ impl JsonConverter {
         let Some(bytes) = bytes.filter(|bytes| !bytes.is_empty()) else {
             return Ok(SchemaAndValue::NULL);
         };
-        self.read_directly(bytes).map_or_else(|| self.read_generally(bytes), Ok)
+        self.read_directly(bytes).map_or_else(|| self.read_with_general_parser(bytes), Ok)
     }
 
     fn read_directly(&self, bytes: &Bytes) -> Option<SchemaAndValue> {
@@ -121,7 +121,7 @@ impl JsonConverter {
         }
     }
 
-    fn read_generally(&self, bytes: &[u8]) -> Result<SchemaAndValue, DataError> {
+    fn read_with_general_parser(&self, bytes: &[u8]) -> Result<SchemaAndValue, DataError> {
         if !self.schemas {
             let Schemaless(value) = parse(bytes)?;
             reject_rounding(bytes)?;
@@ -245,8 +245,8 @@ impl ConverterPlugin for JsonPlugin {
                 ConfigKey::with_default(DECIMAL_FORMAT, ConfigType::String, "BASE64")
                     .doc(Importance::Low, "How decimals are written: BASE64 or NUMERIC.")
                     .check(Validator::Custom(|text| {
-                        let known = ["BASE64", "NUMERIC"];
-                        if known.iter().any(|name| name.eq_ignore_ascii_case(text)) {
+                        let formats = ["BASE64", "NUMERIC"];
+                        if formats.iter().any(|name| name.eq_ignore_ascii_case(text)) {
                             Ok(())
                         } else {
                             Err("String must be one of: BASE64, NUMERIC".to_owned())

@@ -18,7 +18,7 @@ const MAX_DEPTH: usize = 64;
 const FLOAT64_DIGITS: usize = 15;
 
 /// Larger objects are sorted to find repeated names.
-pub(super) const FEW_NAMES: usize = 16;
+pub(super) const MAX_LINEAR_SCAN_NAMES: usize = 16;
 
 pub(super) struct Scanner<'a> {
     text: &'a str,
@@ -147,7 +147,7 @@ pub(super) fn is_rounded_integer(number: &str) -> bool {
 
 /// Returns whether the items have distinct names.
 pub(super) fn are_distinct<T>(items: &[T], name: impl Fn(&T) -> &[u8]) -> bool {
-    if items.len() <= FEW_NAMES {
+    if items.len() <= MAX_LINEAR_SCAN_NAMES {
         // A bit for each name seen avoids most comparisons.
         let mut seen = 0_u64;
         let is_new = |at: usize| {

@@ -10,7 +10,7 @@ use super::scanner::are_distinct;
 use crate::api::Value;
 
 /// Initial capacity of a non-empty object.
-pub(super) const USUAL_FIELDS: usize = 8;
+pub(super) const INITIAL_FIELD_CAPACITY: usize = 8;
 
 /// A value that is read from any JSON. Its depth is bounded by the JSON parser's.
 pub(super) struct Schemaless(pub(super) Value);
@@ -67,7 +67,7 @@ impl<'de> Visitor<'de> for Reader {
         let mut fields = Vec::new();
         while let Some((Schemaless(name), Schemaless(value))) = json.next_entry()? {
             if fields.is_empty() {
-                fields.reserve_exact(USUAL_FIELDS);
+                fields.reserve_exact(INITIAL_FIELD_CAPACITY);
             }
             fields.push((name, value));
         }
@@ -92,15 +92,15 @@ fn text(name: &Value) -> &str {
 
 /// Deduplicates fields, keeping each name's first position and last value.
 fn without_repeated_names(fields: Vec<(Value, Value)>) -> Vec<(Value, Value)> {
-    let mut firsts = HashMap::with_capacity(fields.len());
-    let places = fields.iter().map(|(name, _)| {
-        let next = firsts.len();
-        *firsts.entry(text(name)).or_insert(next)
+    let mut first_indexes = HashMap::with_capacity(fields.len());
+    let indexes = fields.iter().map(|(name, _)| {
+        let next = first_indexes.len();
+        *first_indexes.entry(text(name)).or_insert(next)
     });
-    let places: Vec<usize> = places.collect();
-    let mut unique = Vec::with_capacity(firsts.len());
-    for (field, place) in fields.into_iter().zip(places) {
-        match unique.get_mut(place) {
+    let indexes: Vec<usize> = indexes.collect();
+    let mut unique = Vec::with_capacity(first_indexes.len());
+    for (field, index) in fields.into_iter().zip(indexes) {
+        match unique.get_mut(index) {
             Some(earlier) => *earlier = field,
             None => unique.push(field),
         }
@@ -112,13 +112,13 @@ fn without_repeated_names(fields: Vec<(Value, Value)>) -> Vec<(Value, Value)> {
 mod tests {
     use serde_json::Value as Json;
 
-    use super::super::scanner::FEW_NAMES;
+    use super::super::scanner::MAX_LINEAR_SCAN_NAMES;
     use super::*;
 
     fn random_json(random: &mut fastrand::Rng, depth: u32) -> String {
         const LEAVES: [&str; 8] =
             ["null", "true", "-1", "1.0", "1e3", "9223372036854775808", r#""\u00e9""#, r#""""#];
-        let count = random.usize(..2 * FEW_NAMES);
+        let count = random.usize(..2 * MAX_LINEAR_SCAN_NAMES);
         match if depth == 0 { 0 } else { random.u8(..3) } {
             0 => random.choice(LEAVES).unwrap().to_owned(),
             1 => {

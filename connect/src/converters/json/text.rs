@@ -17,7 +17,7 @@ use crate::api::{Converter, DataError, SchemaAndValue, Value};
 const ENCODER: Encoder = Encoder { numeric_decimals: false, replace_null: false };
 
 /// Initial capacity for the names of all open objects.
-const USUAL_NAMES: usize = 32;
+const INITIAL_NAME_CAPACITY: usize = 32;
 
 /// Wraps a converter without schemas.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl Converter for TextReader {
 
 /// `None` defers to the general parser, as in [`super::scanner`].
 pub(super) fn normalize(record: &Bytes) -> Option<Bytes> {
-    let (scanner, names) = (Scanner::new(record)?, Vec::with_capacity(USUAL_NAMES));
+    let (scanner, names) = (Scanner::new(record)?, Vec::with_capacity(INITIAL_NAME_CAPACITY));
     let mut normalizer = Normalizer { scanner, record, names, out: Vec::new(), copied: 0 };
     normalizer.value()?;
     if normalizer.scanner.tokens.peek().is_some() {

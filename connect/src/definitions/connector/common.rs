@@ -6,13 +6,15 @@ const TRANSFORMS_GROUP: &str = "Transforms";
 const PREDICATES_GROUP: &str = "Predicates";
 
 pub(super) fn identity_def() -> ConfigDef {
-    let converter = |name: &str, order: i32, displayed: &str| {
+    let converter = |name: &str, order: i32, display_name: &str| {
         ConfigKey::optional(name, ConfigType::Class)
             .doc(
                 Importance::Low,
-                format!("{displayed} of this connector; without it, that of the worker is used."),
+                format!(
+                    "{display_name} of this connector; without it, that of the worker is used."
+                ),
             )
-            .show(COMMON, order, Width::Short, displayed)
+            .show(COMMON, order, Width::Short, display_name)
     };
     ConfigDef::new()
         .define(

@@ -26,7 +26,7 @@ impl Started {
             return Ok(());
         }
         let mut producer = self.leader_producer.lock().await;
-        if producer.is_none() || !self.role.borrow().leads() {
+        if producer.is_none() || !self.role.borrow().is_leader() {
             *producer = None;
             *producer = Some(self.new_leader_producer().await?);
         }
@@ -37,7 +37,7 @@ impl Started {
     pub(super) async fn abort_abandoned_write(&self) -> Result<(), HerderError> {
         if self.shared.settings.group().fences_leaders {
             let mut producer = self.leader_producer.lock().await;
-            if producer.is_none() && self.role.borrow().leads() {
+            if producer.is_none() && self.role.borrow().is_leader() {
                 *producer = Some(self.new_leader_producer().await?);
             }
         }
@@ -59,15 +59,15 @@ impl Started {
         &self,
         records: Vec<(String, Option<String>)>,
     ) -> Result<(), HerderError> {
-        let mut kept = self.leader_producer.lock().await;
+        let mut slot = self.leader_producer.lock().await;
         // After a failure or cancellation the producer is dropped. Its successor aborts the open
         // transaction.
-        let producer = match kept.take() {
+        let producer = match slot.take() {
             Some(producer) => producer,
             None => self.new_leader_producer().await?,
         };
         // Check after initializing the producer, so that any later leader fences it.
-        if !self.role.borrow().leads() {
+        if !self.role.borrow().is_leader() {
             return Err(rebalancing());
         }
         producer.begin_transaction().await.map_err(write_error)?;
@@ -81,7 +81,7 @@ impl Started {
             producer.send(record).await.map_err(write_error)?;
         }
         producer.commit_transaction().await.map_err(write_error)?;
-        *kept = Some(producer);
+        *slot = Some(producer);
         Ok(self.config_log.read_to_end().await?)
     }
 
@@ -97,12 +97,12 @@ impl Started {
             return Ok(());
         }
         // A concurrent round would fence the tasks that this round allows to start.
-        let round = self.task_counts.fencing_lock(name);
-        let _one_round = round.lock().await;
+        let fencing_lock = self.task_counts.fencing_lock(name);
+        let _fencing_guard = fencing_lock.lock().await;
         let group = self.shared.settings.tasks.group_id.lock().clone();
         let mut fenced = None;
         loop {
-            let no_task_configs = self.task_config_lock.lock().await;
+            let task_config_guard = self.task_config_lock.lock().await;
             self.catch_up_as_leader().await?;
             let (tasks, count) = (self.committed_tasks(name)?, self.task_counts.get(name));
             if count.is_current {
@@ -112,9 +112,10 @@ impl Started {
                 return self.write_as_leader(vec![TaskCounts::record(name, tasks)]).await;
             }
             // Fencing may take a minute, and other connectors need the lock.
-            drop(no_task_configs);
-            let ended = fence_tasks(&self.shared.client, &group, name, count.to_fence(tasks)).await;
-            ended.map_err(|error| HerderError::Timeout(error.to_string()))?;
+            drop(task_config_guard);
+            let result =
+                fence_tasks(&self.shared.client, &group, name, count.to_fence(tasks)).await;
+            result.map_err(|error| HerderError::Timeout(error.to_string()))?;
             fenced = Some(count);
         }
     }

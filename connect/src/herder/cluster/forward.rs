@@ -98,7 +98,7 @@ impl Peers {
         {
             response = self.exchange(&format!("https://{address}"), request, forward).await?;
         }
-        response.map(|(status, body)| outcome(status, body)).transpose()
+        response.map(|(status, body)| parse_response(status, body)).transpose()
     }
 
     async fn exchange(
@@ -107,16 +107,16 @@ impl Peers {
         request: &Request,
         forward: Forward,
     ) -> Result<Option<(StatusCode, Json)>, HerderError> {
-        let again = match forward {
+        let may_forward_again = match forward {
             Forward::Never => return Err(rebalancing()),
-            left => left == Forward::Twice,
+            remaining => remaining == Forward::Twice,
         };
-        let failed = |error: reqwest::Error| {
+        let request_error = |error: reqwest::Error| {
             let error = error.without_url();
             HerderError::Timeout(format!("The worker {url} has not answered the request: {error}"))
         };
         let separator = if request.path.contains('?') { '&' } else { '?' };
-        let path = format!("{}{separator}forward={again}", request.path);
+        let path = format!("{}{separator}forward={may_forward_again}", request.path);
         let signature = self.keys.sign(&request.body).filter(|_| request.is_signed);
         let Ok(mut builder) = self.http.request(request.method.clone(), url, &path) else {
             return Ok(None);
@@ -130,11 +130,11 @@ impl Peers {
                 tracing::debug!(url, ?error, "failed to connect to another worker");
                 return Ok(None);
             }
-            sent => sent.map_err(failed)?,
+            sent => sent.map_err(request_error)?,
         };
         let mut body = Vec::new();
         while body.len() <= MAX_RESPONSE_BYTES
-            && let Some(chunk) = response.chunk().await.map_err(failed)?
+            && let Some(chunk) = response.chunk().await.map_err(request_error)?
         {
             body.extend_from_slice(&chunk);
         }
@@ -153,7 +153,7 @@ pub(crate) fn peer_client(properties: &Config) -> Result<PeerClient, SettingsErr
     })
 }
 
-fn outcome(status: StatusCode, body: Json) -> Result<Json, HerderError> {
+fn parse_response(status: StatusCode, body: Json) -> Result<Json, HerderError> {
     if status.is_success() {
         return Ok(body);
     }
@@ -182,13 +182,13 @@ impl Started {
         let mut roles = self.role.subscribe();
         loop {
             let role = roles.borrow_and_update().clone();
-            if role.leads() {
+            if role.is_leader() {
                 return Ok(false);
             }
             if let Leader::At(url) = &role.leader {
                 let response = tokio::select! {
                     response = self.peers.send(url, request, forward) => response?,
-                    _ = roles.wait_for(|now| now.leader != role.leader) => return Err(interrupted()),
+                    _ = roles.wait_for(|latest| latest.leader != role.leader) => return Err(interrupted()),
                 };
                 if response.is_some() {
                     self.read_configs().await?;

@@ -105,7 +105,7 @@ impl Role {
         })
     }
 
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.leader == Leader::This && self.lease.is_valid()
     }
 }

@@ -101,9 +101,9 @@ impl SessionKeys {
                 "The request is signed with another algorithm than {ALGORITHM}; set inter.worker.signature.algorithm to it"
             )));
         }
-        let known = self.0.lock();
+        let current = self.0.lock();
         let tag = base64::decode(&signature.base64).unwrap_or_default();
-        if known.as_ref().is_some_and(|known| hmac::verify(&known.key, body, &tag).is_ok()) {
+        if current.as_ref().is_some_and(|current| hmac::verify(&current.key, body, &tag).is_ok()) {
             return Ok(());
         }
         Err(HerderError::Forbidden("The request is not signed with the session key".to_owned()))

@@ -47,12 +47,14 @@ impl Started {
     pub(crate) async fn catch_up_as_leader(&self) -> Result<(), HerderError> {
         let (mut roles, deadline) = (self.role.subscribe(), Instant::now() + REBALANCE_WAIT);
         loop {
-            let known = roles.wait_for(|role| role.leads() || matches!(role.leader, Leader::At(_)));
-            if !matches!(timeout_at(deadline, known).await, Ok(Ok(role)) if role.leads()) {
+            let leader_known =
+                roles.wait_for(|role| role.is_leader() || matches!(role.leader, Leader::At(_)));
+            if !matches!(timeout_at(deadline, leader_known).await, Ok(Ok(role)) if role.is_leader())
+            {
                 return Err(rebalancing());
             }
             self.catch_up().await?;
-            if self.role.borrow().leads() {
+            if self.role.borrow().is_leader() {
                 return Ok(());
             }
         }
@@ -60,7 +62,7 @@ impl Started {
 
     /// Acquires the write lock. The state machine's configs stay current while it is held.
     pub(crate) async fn lock_writing(&self) -> Result<MutexGuard<'_, ()>, HerderError> {
-        let guard = self.writing.lock().await;
+        let guard = self.write_lock.lock().await;
         self.catch_up_as_leader().await?;
         Ok(guard)
     }
@@ -74,7 +76,7 @@ impl Started {
         &self,
         records: Vec<(String, Option<String>)>,
     ) -> Result<(), HerderError> {
-        if !self.role.borrow().leads() {
+        if !self.role.borrow().is_leader() {
             return Err(rebalancing());
         }
         if self.shared.settings.group().fences_leaders {
@@ -118,7 +120,7 @@ impl Started {
             return Ok(());
         }
         // Avoid the write lock, whose holder may be waiting for the connector to stop.
-        let _one_at_a_time = self.task_config_lock.lock().await;
+        let _task_config_guard = self.task_config_lock.lock().await;
         self.catch_up_as_leader().await?;
         let target = self.machine.lock().config().get(name).map(|entry| entry.target);
         match target {

@@ -47,8 +47,8 @@ pub(super) async fn write_configs(
             if let Err(error) = written {
                 tracing::warn!(connector = %name, %error, "cannot write the task configurations; trying again");
                 tokio::time::sleep(WRITE_BACKOFF).await;
-                let again = Event::ReconfigurationRequested { name, epoch };
-                if events.send(Message::Event(again)).await.is_err() {
+                let retry = Event::ReconfigurationRequested { name, epoch };
+                if events.send(Message::Event(retry)).await.is_err() {
                     return;
                 }
             }

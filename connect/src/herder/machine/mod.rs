@@ -155,8 +155,9 @@ impl Machine {
     /// before the replay.
     pub fn is_stopped(&self, name: &str) -> bool {
         let status = self.status(&StatusKey::Connector(name.to_owned()));
-        let at_rest = !self.replayed || status.is_some_and(|status| status.state == State::Stopped);
-        at_rest && !self.has_tasks_running(name)
+        let is_connector_stopped =
+            !self.replayed || status.is_some_and(|status| status.state == State::Stopped);
+        is_connector_stopped && !self.has_tasks_running(name)
     }
 
     /// Handles an event and returns the resulting commands.

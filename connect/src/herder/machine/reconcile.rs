@@ -42,8 +42,8 @@ impl Machine {
 
     fn reconcile_connector(&mut self, name: &str, out: &mut Vec<Command>) {
         let desired = self.desired_connector(name).map(|entry| {
-            let running = entry.target != TargetState::Stopped;
-            (Arc::clone(&entry.config), running)
+            let should_run = entry.target != TargetState::Stopped;
+            (Arc::clone(&entry.config), should_run)
         });
         if let Some(run) = self.connectors.get_mut(name) {
             let is_desired = match &desired {
@@ -63,12 +63,12 @@ impl Machine {
             }
             self.connectors.remove(name);
         }
-        let Some((config, running)) = desired else {
+        let Some((config, should_run)) = desired else {
             self.restarting.remove(&StatusKey::Connector(name.to_owned()));
             return;
         };
         let epoch = self.allocate_epoch();
-        let phase = if running { Phase::Starting } else { Phase::Stopped };
+        let phase = if should_run { Phase::Starting } else { Phase::Stopped };
         let run = ConnectorRun {
             epoch,
             config: Arc::clone(&config),
@@ -78,7 +78,7 @@ impl Machine {
             tasks: None,
         };
         self.connectors.insert(name.to_owned(), run);
-        if running {
+        if should_run {
             out.push(Command::StartConnector { name: name.to_owned(), epoch, config });
         } else {
             self.commit_no_tasks(name, epoch, out);
@@ -88,10 +88,10 @@ impl Machine {
     /// A STOPPED connector has no tasks. They are regenerated on resume.
     pub(super) fn commit_no_tasks(&mut self, name: &str, epoch: Epoch, out: &mut Vec<Command>) {
         let entry = self.config.get(name);
-        let none = entry
+        let has_no_tasks = entry
             .and_then(|entry| entry.applied.as_ref())
             .is_some_and(|applied| applied.tasks.is_empty());
-        if !none {
+        if !has_no_tasks {
             let records = vec![ConfigRecord::Commit { name: name.to_owned(), tasks: 0 }];
             out.push(Command::WriteConfig { name: name.to_owned(), epoch, records });
         }
@@ -127,7 +127,7 @@ impl Machine {
             self.restarting.remove(&StatusKey::Task(id.clone()));
             return;
         };
-        if self.recreates_tasks(&id.connector) {
+        if self.is_regenerating_tasks(&id.connector) {
             return;
         }
         let epoch = self.allocate_epoch();
@@ -145,7 +145,7 @@ impl Machine {
 
     /// Returns whether a changed connector is regenerating its tasks. Old tasks keep running but
     /// are not started.
-    fn recreates_tasks(&self, name: &str) -> bool {
+    fn is_regenerating_tasks(&self, name: &str) -> bool {
         let phase = self.connectors.get(name).map(|run| &run.phase);
         let entry = self.config.get(name);
         let is_changed = entry.is_some_and(|entry| {

@@ -33,8 +33,8 @@ impl Machine {
             return;
         };
         let is_late = status.state == State::Unassigned
-            && self.reported.get(&key).is_some_and(|known| {
-                known.worker_id != status.worker_id && known.generation > status.generation
+            && self.reported.get(&key).is_some_and(|current| {
+                current.worker_id != status.worker_id && current.generation > status.generation
             });
         if !is_late {
             self.reported.insert(key, status);
@@ -45,8 +45,8 @@ impl Machine {
     pub(super) fn report(&mut self, out: &mut Vec<Command>) {
         let running = self.local_states();
         self.written.retain(|key| running.contains_key(key));
-        let others = self.reported.iter().filter(|(key, _)| !running.contains_key(key));
-        let corrections: Vec<_> = others
+        let not_running = self.reported.iter().filter(|(key, _)| !running.contains_key(key));
+        let corrections: Vec<_> = not_running
             .filter_map(|(key, status)| Some((key.clone(), self.correction(key, status)?)))
             .collect();
         for (key, state) in corrections {
@@ -54,8 +54,8 @@ impl Machine {
             self.write_status(key, status, out);
         }
         for (key, (state, trace)) in running {
-            let known = self.reported.get(&key).filter(|_| self.written.contains(&key));
-            if !known.is_some_and(|known| known.state == state && known.trace == trace) {
+            let current = self.reported.get(&key).filter(|_| self.written.contains(&key));
+            if !current.is_some_and(|current| current.state == state && current.trace == trace) {
                 self.written.insert(key.clone());
                 self.write_status(key, Some(self.local_status(state, trace)), out);
             }
@@ -84,8 +84,8 @@ impl Machine {
     fn correction(&self, key: &StatusKey, status: &Status) -> Option<Option<State>> {
         let is_own = status.worker_id == self.worker_id;
         if !self.is_configured(key) {
-            let is_left_over = self.ownership.is_leader() && !self.runs_elsewhere(status);
-            return (is_own || is_left_over).then_some(None);
+            let is_orphaned = self.ownership.is_leader() && !self.runs_elsewhere(status);
+            return (is_own || is_orphaned).then_some(None);
         }
         let is_abandoned = self.ownership.has_left(&status.worker_id)
             && status.generation <= self.ownership.generation();
@@ -112,8 +112,8 @@ impl Machine {
     }
 
     fn runs_elsewhere(&self, status: &Status) -> bool {
-        let starts_again = status.trace.as_ref().is_some_and(|trace| trace.contains(TRYING_AGAIN));
-        (starts_again || matches!(status.state, State::Running | State::Paused | State::Restarting))
+        let will_restart = status.trace.as_ref().is_some_and(|trace| trace.contains(TRYING_AGAIN));
+        (will_restart || matches!(status.state, State::Running | State::Paused | State::Restarting))
             && status.worker_id != self.worker_id
             && !self.ownership.has_left(&status.worker_id)
     }

@@ -84,7 +84,7 @@ impl Machine {
     }
 
     /// Whether a connector or task was started here and has not ended.
-    pub(crate) fn runs(&self, job: &Job) -> bool {
+    pub(crate) fn is_running(&self, job: &Job) -> bool {
         match job {
             Job::Connector(name) => self.connectors.contains_key(name),
             Job::Task(id) => self.tasks.contains_key(id),

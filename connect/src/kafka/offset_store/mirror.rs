@@ -45,11 +45,11 @@ async fn copy(
 ) {
     let mut changes = changed.subscribe();
     while changes.wait_for(|()| !pending.lock().is_empty()).await.is_ok() {
-        let taken = pending.lock().clone();
-        let offsets: Vec<OffsetChange> = taken.values().cloned().collect();
+        let snapshot = pending.lock().clone();
+        let offsets: Vec<OffsetChange> = snapshot.values().cloned().collect();
         match store.append(&connector, &offsets).await {
             Ok(()) => {
-                pending.lock().retain(|name, latest| taken.get(name) != Some(latest));
+                pending.lock().retain(|name, latest| snapshot.get(name) != Some(latest));
                 changed.send_replace(());
             }
             Err(error) => {
@@ -69,16 +69,16 @@ impl OffsetStore {
         changes: &[OffsetChange],
     ) -> Result<(), StoreError> {
         let Some(fallback) = &self.fallback else { return Ok(()) };
-        let forgotten: Vec<OffsetChange> =
+        let deletions: Vec<OffsetChange> =
             changes.iter().filter(|(_, offset)| offset.is_none()).cloned().collect();
-        fallback.store.append(connector, &forgotten).await
+        fallback.store.append(connector, &deletions).await
     }
 
     /// Queues committed offsets for mirroring to the worker's topic.
     pub(crate) fn mirror(&self, changes: Vec<OffsetChange>) {
         let Some(fallback) = &self.fallback else { return };
-        let set = changes.into_iter().filter(|(_, offset)| offset.is_some());
-        fallback.pending.lock().extend(set.map(|change| (canonical(&change.0), change)));
+        let updates = changes.into_iter().filter(|(_, offset)| offset.is_some());
+        fallback.pending.lock().extend(updates.map(|change| (canonical(&change.0), change)));
         fallback.changed.send_replace(());
     }
 

@@ -71,14 +71,14 @@ impl LeasedProducer {
         permit: Arc<dyn Permit>,
     ) -> Option<Result<Vec<RecordMetadata>, ProduceError>> {
         let new = || (Producer::new(&self.client, self.config.clone()), CancellationToken::new());
-        let (producer, given_up) = self.current.lock().get_or_insert_with(new).clone();
+        let (producer, cancellation) = self.current.lock().get_or_insert_with(new).clone();
         tokio::select! {
             biased;
-            () = given_up.cancelled() => None,
+            () = cancellation.cancelled() => None,
             () = permit.expired() => {
                 let mut current = self.current.lock();
-                given_up.cancel();
-                current.take_if(|(_, given_up)| given_up.is_cancelled());
+                cancellation.cancel();
+                current.take_if(|(_, cancellation)| cancellation.is_cancelled());
                 None
             }
             outcome = produce(&producer, records) => Some(outcome),

@@ -31,7 +31,7 @@ pub(super) struct Topic {
     _tail: std::sync::Arc<DropGuard>,
 }
 
-const POLL: Duration = Duration::from_secs(1);
+const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
 const BACKOFF: Duration = Duration::from_millis(500);
 
@@ -114,15 +114,15 @@ impl Topic {
             Some(leased) => leased.produce(records).await,
             None => produce(&self.producer, records).await,
         };
-        let failed = |source| StoreError::Produce { topic: self.topic.to_string(), source };
+        let produce_error = |source| StoreError::Produce { topic: self.topic.to_string(), source };
         let mut written = Positions::new();
-        let mut unknown = false;
-        for metadata in produced.map_err(failed)? {
+        let mut has_unknown_offset = false;
+        for metadata in produced.map_err(produce_error)? {
             // A duplicate batch is acknowledged without its offset.
-            unknown |= metadata.offset < 0;
+            has_unknown_offset |= metadata.offset < 0;
             written.insert(metadata.partition, metadata.offset + 1);
         }
-        if unknown { self.read_to_end().await } else { self.wait_for(written).await }
+        if has_unknown_offset { self.read_to_end().await } else { self.wait_for(written).await }
     }
 
     pub(super) async fn read_to_end(&self) -> Result<(), StoreError> {
@@ -173,8 +173,8 @@ async fn partitions(client: &Client, topic: &str) -> Result<Vec<i32>, StoreError
     let deadline = Instant::now() + READ_TIMEOUT;
     loop {
         let described = client.admin().describe_topics(&[topic.to_owned()]).await?;
-        let known = described.into_iter().next().filter(|description| description.error.is_none());
-        match known {
+        let found = described.into_iter().next().filter(|description| description.error.is_none());
+        match found {
             Some(description) if !description.partitions.is_empty() => {
                 return Ok(description.partitions.iter().map(|partition| partition.id).collect());
             }
@@ -193,23 +193,23 @@ async fn tail(
     last_offset: watch::Sender<Option<i64>>,
     stop: CancellationToken,
 ) {
-    let mut failing = false;
+    let mut is_failing = false;
     loop {
         let polled = tokio::select! {
             () = stop.cancelled() => break,
-            polled = consumer.poll(POLL) => polled,
+            polled = consumer.poll(POLL_TIMEOUT) => polled,
         };
         let records = match polled {
             Ok(records) => records,
             Err(error) => {
-                if !std::mem::replace(&mut failing, true) {
+                if !std::mem::replace(&mut is_failing, true) {
                     tracing::warn!(%topic, %error, "cannot read an internal topic; trying again");
                 }
                 tokio::time::sleep(BACKOFF).await;
                 continue;
             }
         };
-        failing = false;
+        is_failing = false;
         for record in records {
             last_offset.send_replace(Some(record.offset));
             reader(LogRecord { key: record.key, value: record.value }).await;

@@ -70,9 +70,9 @@ impl ConfigProvider for Files {
 
 impl Files {
     fn read(&self, path: &Path) -> Result<Vec<u8>, DataError> {
-        let failed =
+        let read_error =
             |error: std::io::Error| DataError::new(format!("cannot read the file: {error}"));
-        let real = self.real_path(path).map_err(failed)?;
+        let real = self.real_path(path).map_err(read_error)?;
         let real = real.ok_or_else(|| {
             DataError::new(format!("the file is outside the worker's {ALLOWED_PATHS}"))
         })?;
@@ -81,8 +81,8 @@ impl Files {
             return Err(DataError::new("it is not a regular file"));
         }
         let mut content = Vec::new();
-        let file = std::fs::File::open(real).map_err(failed)?;
-        if file.take(MAX_FILE_BYTES + 1).read_to_end(&mut content).map_err(failed)? as u64
+        let file = std::fs::File::open(real).map_err(read_error)?;
+        if file.take(MAX_FILE_BYTES + 1).read_to_end(&mut content).map_err(read_error)? as u64
             > MAX_FILE_BYTES
         {
             return Err(DataError::new(format!("the file has more than {MAX_FILE_BYTES} bytes")));
@@ -95,8 +95,8 @@ impl Files {
         if self.allowed.is_empty() {
             return path.canonicalize().map(Some);
         }
-        let leaves = path.components().any(|part| part == Component::ParentDir);
-        if leaves || !self.allowed.iter().any(|allowed| path.starts_with(allowed)) {
+        let has_parent_component = path.components().any(|part| part == Component::ParentDir);
+        if has_parent_component || !self.allowed.iter().any(|allowed| path.starts_with(allowed)) {
             return Ok(None);
         }
         let real = path.canonicalize()?;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{Mode, OFlags};
 use rustix::io::Errno;
 
-use super::{OffsetFileError, failed};
+use super::{OffsetFileError, io_error};
 
 /// Linux's symlink limit.
 const MAX_LINKS: usize = 40;
@@ -29,16 +29,16 @@ pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
 pub(super) fn lock(path: &Path) -> Result<File, OffsetFileError> {
     let name = path.with_added_extension("lock");
     // Kafka's example uses /tmp, where any user could plant a symlink or pipe.
-    let always = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-    let open = |flags| rustix::fs::open(&name, always | flags, Mode::from_raw_mode(0o666));
+    let common_flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    let open = |flags| rustix::fs::open(&name, common_flags | flags, Mode::from_raw_mode(0o666));
     // NFS locks require write access. Elsewhere, another user's read-only file suffices.
     let opened = open(OFlags::CREATE | OFlags::RDWR)
         .or_else(|error| open(OFlags::RDONLY).map_err(|_| io::Error::from(error)));
-    let file = File::from(opened.map_err(failed("open", &name))?);
+    let file = File::from(opened.map_err(io_error("open", &name))?);
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(OffsetFileError::Locked(path.to_owned())),
-        Err(TryLockError::Error(error)) => Err(failed("lock", &name)(error)),
+        Err(TryLockError::Error(error)) => Err(io_error("lock", &name)(error)),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::api::ConnectError;
 use crate::tasks::pending_offsets::Pending;
 use crate::tasks::sent_run::{Origin, SentRun};
 
-pub(super) enum End {
+pub(super) enum StopReason {
     /// A write failed, and the error is not tolerated or was not caused by the record.
     Failed(ConnectError),
     /// The task closed before a record was acknowledged. The record remains in the source.
@@ -24,7 +24,7 @@ impl Committer {
         run: SentRun,
         pending: &mut Pending,
         abandoned: &CancellationToken,
-    ) -> Result<(), End> {
+    ) -> Result<(), StopReason> {
         let failures = tokio::select! {
             biased;
             // Accept a fully acknowledged run even if tokio's cooperative budget is exhausted.
@@ -65,14 +65,14 @@ impl Committer {
 
     /// An unwritten record's offset is committable only if the record itself was rejected and
     /// errors are tolerated.
-    fn tolerate(&self, topic: &str, error: &ProduceError) -> Result<(), End> {
+    fn tolerate(&self, topic: &str, error: &ProduceError) -> Result<(), StopReason> {
         if matches!(error, ProduceError::Closed) {
             tracing::info!(
                 connector = self.connector,
                 "the task was closed before everything was acknowledged; the rest will be read again"
             );
-            return Err(End::Abandoned);
+            return Err(StopReason::Abandoned);
         }
-        self.errors.handle_produce_error(topic, error).map_err(End::Failed)
+        self.errors.handle_produce_error(topic, error).map_err(StopReason::Failed)
     }
 }

@@ -50,7 +50,7 @@ impl Stages<'_> {
             Ok(converted) => Ok(Some(converted)),
             Err(error) => {
                 let concerned = Concerned { stage, class: classes.of(stage), topic, consumed };
-                errors.give_up(concerned.written_at(timestamp_ms), error).await.map(|()| None)
+                errors.give_up(concerned.with_timestamp(timestamp_ms), error).await.map(|()| None)
             }
         }
     }

@@ -13,10 +13,10 @@ use crate::definitions::connector::{
 #[derive(Debug)]
 pub(in crate::tasks) enum Boundary {
     Poll,
-    /// `began` is the end of the open transaction's first non-empty poll.
+    /// `started_at` is the end of the open transaction's first non-empty poll.
     Interval {
         interval: Duration,
-        began: Option<Instant>,
+        started_at: Option<Instant>,
     },
     /// `requests` refers to the last poll.
     Connector {
@@ -29,10 +29,10 @@ impl Boundary {
     /// `flush_interval` is the worker's.
     pub(in crate::tasks) fn new(connector: &Parsed, flush_interval: Duration) -> Boundary {
         if equals_ignore_case(connector, TRANSACTION_BOUNDARY, "interval") {
-            let own = connector
+            let configured = connector
                 .int(TRANSACTION_INTERVAL_MS)
                 .map(|ms| Duration::from_millis(ms.unsigned_abs()));
-            Boundary::Interval { interval: own.unwrap_or(flush_interval), began: None }
+            Boundary::Interval { interval: configured.unwrap_or(flush_interval), started_at: None }
         } else if equals_ignore_case(connector, TRANSACTION_BOUNDARY, "connector") {
             Boundary::Connector {
                 context: TransactionContext::default(),
@@ -63,7 +63,7 @@ impl Boundary {
         }
     }
 
-    pub(super) fn polled(&mut self) {
+    pub(super) fn on_poll(&mut self) {
         if let Boundary::Connector { context, requests } = self {
             *requests = context.take_requests();
         }
@@ -79,10 +79,10 @@ impl Boundary {
     pub(super) fn after_poll(&mut self, has_records: bool, now: Instant) -> Option<TransactionEnd> {
         match self {
             Boundary::Poll => Some(TransactionEnd::Commit),
-            Boundary::Interval { interval, began: started } => {
-                *started = has_records.then(|| started.unwrap_or(now));
-                started
-                    .take_if(|started| now - *started >= *interval)
+            Boundary::Interval { interval, started_at } => {
+                *started_at = has_records.then(|| started_at.unwrap_or(now));
+                started_at
+                    .take_if(|started_at| now - *started_at >= *interval)
                     .map(|_| TransactionEnd::Commit)
             }
             Boundary::Connector { requests, .. } => requests.after_poll.take(),

@@ -3,9 +3,9 @@
 use client::{ProducerRecord, TransactionalProducer};
 use tokio::time::Instant;
 
-use super::dead_letters::fit;
+use super::dead_letters::into_record_within_limit;
 use super::uncommitted::Uncommitted;
-use super::{Boundary, failed};
+use super::{Boundary, transaction_error};
 use crate::api::{ConnectError, TransactionEnd};
 use crate::kafka::OffsetStore;
 use crate::tasks::pending_offsets::Pending;
@@ -73,7 +73,7 @@ impl TransactionWriter {
 
     async fn begin(&mut self) -> Result<(), ConnectError> {
         if !self.is_open {
-            Box::pin(self.producer.begin_transaction()).await.map_err(failed)?;
+            Box::pin(self.producer.begin_transaction()).await.map_err(transaction_error)?;
             self.is_open = true;
         }
         Ok(())
@@ -89,7 +89,7 @@ impl TransactionWriter {
     async fn send(&mut self, record: ProducerRecord) -> Result<(), ConnectError> {
         self.begin().await?;
         let bytes = record_cost(&record);
-        if !self.in_flight.fits(bytes) {
+        if !self.in_flight.has_capacity_for(bytes) {
             Box::pin(self.send_pending()).await?;
             Box::pin(self.in_flight.wait_for_space(bytes)).await;
         }
@@ -103,7 +103,7 @@ impl TransactionWriter {
         }
         if end == TransactionEnd::Abort && self.is_open {
             self.send_pending().await?;
-            self.producer.abort_transaction().await.map_err(failed)?;
+            self.producer.abort_transaction().await.map_err(transaction_error)?;
             self.is_open = false;
             if let Some(uncommitted) = &mut self.uncommitted {
                 uncommitted.discard();
@@ -116,7 +116,7 @@ impl TransactionWriter {
         }
         self.send_pending().await?;
         self.supervision.check_ownership().await;
-        self.producer.commit_transaction().await.map_err(failed)?;
+        self.producer.commit_transaction().await.map_err(transaction_error)?;
         (self.is_open, self.has_committed) = (false, true);
         self.offsets.mirror(changes);
         self.supervision.progress.committed(self.pending.clear());
@@ -130,22 +130,23 @@ impl TransactionWriter {
 impl Writer for TransactionWriter {
     fn begin_batch(&mut self) {
         self.is_unfinished = true;
-        self.boundary.polled();
+        self.boundary.on_poll();
     }
 
-    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError> {
+    async fn write(&mut self, output: Output, position: Position<'_>) -> Result<(), ConnectError> {
         if let Some(uncommitted) = &mut self.uncommitted {
             uncommitted.add(&output);
         }
         match output {
             Output::Record(record) => self.send(record).await?,
             Output::DeadLetter(letter) => {
-                Box::pin(self.send(fit(*letter, self.max_record_bytes))).await?;
+                Box::pin(self.send(into_record_within_limit(*letter, self.max_record_bytes)))
+                    .await?;
             }
             Output::Nothing => {}
         }
-        self.pending.add(at.batch, at.in_batch..at.in_batch + 1);
-        match self.boundary.after_record(at.in_poll) {
+        self.pending.add(position.batch, position.in_batch..position.in_batch + 1);
+        match self.boundary.after_record(position.in_poll) {
             Some(end) => Box::pin(self.end_transaction(end)).await,
             None => Ok(()),
         }
@@ -160,7 +161,10 @@ impl Writer for TransactionWriter {
         self.begin().await?;
         let taken = self.in_flight.begin_forwarding(batch.cost).await;
         self.supervision.check_ownership().await;
-        self.producer.forward(batch.target, batch.records, taken).await.map_err(failed)?;
+        self.producer
+            .forward(batch.target, batch.records, taken)
+            .await
+            .map_err(transaction_error)?;
         self.close_run();
         if let Some(uncommitted) = &mut self.uncommitted {
             uncommitted.add_forwarded(batch.count);
@@ -172,7 +176,7 @@ impl Writer for TransactionWriter {
     async fn send_pending(&mut self) -> Result<(), ConnectError> {
         if let Some((records, taken)) = self.in_flight.unsent() {
             self.supervision.check_ownership().await;
-            self.producer.send_all(records, taken).await.map_err(failed)?;
+            self.producer.send_all(records, taken).await.map_err(transaction_error)?;
             self.close_run();
         }
         Ok(())
@@ -180,9 +184,10 @@ impl Writer for TransactionWriter {
 
     async fn end_batch(&mut self) -> Result<(), ConnectError> {
         let is_full = self.uncommitted.as_ref().is_some_and(Uncommitted::is_full);
-        let early = (is_full && self.boundary.commits_early()).then_some(TransactionEnd::Commit);
+        let early_commit =
+            (is_full && self.boundary.commits_early()).then_some(TransactionEnd::Commit);
         if let Some(end) =
-            self.boundary.after_poll(self.pending.records > 0, Instant::now()).or(early)
+            self.boundary.after_poll(self.pending.records > 0, Instant::now()).or(early_commit)
         {
             self.end_transaction(end).await?;
         }

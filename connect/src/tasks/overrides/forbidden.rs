@@ -17,11 +17,13 @@ pub(super) fn find_forbidden<'a>(
         return Some((TOKEN_URL, "a connector can name only an http: or https: URL"));
     }
     let entry = overrides.get(JAAS).and_then(|text| jaas::parse(text.trim()).ok());
-    let names = |is: fn(&String) -> bool| entry.iter().flat_map(|of| of.options.keys()).any(is);
-    if names(|name| name.ends_with(".location")) {
+    let has_option = |predicate: fn(&String) -> bool| {
+        entry.iter().flat_map(|module| module.options.keys()).any(predicate)
+    };
+    if has_option(|name| name.ends_with(".location")) {
         return Some((JAAS, "a connector's options can name no file; give the PEM in the value"));
     }
-    if names(|name| name == "keyTab") {
+    if has_option(|name| name == "keyTab") {
         return Some((JAAS, "a connector's options can name no keytab"));
     }
     let protocol = overrides.get(PROTOCOL).or(inherited.get(PROTOCOL))?;

@@ -28,8 +28,8 @@ fn number<T: std::str::FromStr>(key: &str, value: &str, into: &mut T) -> Result<
     }
 }
 
-fn invalid_choice(key: &str, value: &str, known: &str) -> SettingError {
-    invalid(key, value, format!("String must be one of: {known}"))
+fn invalid_choice(key: &str, value: &str, choices: &str) -> SettingError {
+    invalid(key, value, format!("String must be one of: {choices}"))
 }
 
 fn invalid(key: &str, value: &str, reason: String) -> SettingError {

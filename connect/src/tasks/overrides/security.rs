@@ -9,7 +9,7 @@ use super::keys::BOOTSTRAP;
 use crate::api::config::{Config, ConfigProblem, with_prefix};
 
 /// Prefixes of the `ssl.*` keys that control server verification.
-const TRUST: [&str; 3] = ["ssl.truststore.", "ssl.ca.", "ssl.endpoint."];
+const TRUST_PREFIXES: [&str; 3] = ["ssl.truststore.", "ssl.ca.", "ssl.endpoint."];
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Role {
@@ -39,12 +39,14 @@ impl Role {
     /// Returns the worker's client, or a separate one if the brokers or security settings differ.
     pub(crate) fn client(
         self,
-        own: &Client,
+        worker_client: &Client,
         worker: &Config,
         connector: &Config,
     ) -> Result<Client, ConfigProblem> {
-        let Some(security) = self.security(worker, connector)? else { return Ok(own.clone()) };
-        let mut config = own.config().clone();
+        let Some(security) = self.security(worker, connector)? else {
+            return Ok(worker_client.clone());
+        };
+        let mut config = worker_client.config().clone();
         config.bootstrap = self.brokers(connector)?.unwrap_or(config.bootstrap);
         Ok(Client::with_security(config, security))
     }
@@ -73,11 +75,11 @@ impl Role {
             (self.override_prefix(), keys(connector, &self.override_prefix()));
         let is_remote = self.brokers(connector)?.is_some();
         let is_overridden = is_remote || !overrides.is_empty();
-        let all = self.layers(worker, overrides, is_remote)?;
-        if !is_remote && all == keys(worker, "") {
+        let merged = self.layers(worker, overrides, is_remote)?;
+        if !is_remote && merged == keys(worker, "") {
             return Ok(None);
         }
-        read(&all, if is_overridden { &prefix } else { self.prefix() }).map(Some)
+        read(&merged, if is_overridden { &prefix } else { self.prefix() }).map(Some)
     }
 
     fn layers(
@@ -91,10 +93,12 @@ impl Role {
             return Err(ConfigProblem::invalid(&(self.override_prefix() + key), reason));
         }
         // Otherwise a connector could send the worker's password in plaintext or to any server.
-        let exposes =
-            |key: &str| !key.starts_with("ssl.") || TRUST.iter().any(|of| key.starts_with(of));
-        let changes = |(key, value): (&String, &String)| inherited.get(key) != Some(value);
-        if is_remote || overrides.iter().filter(|(key, _)| exposes(key)).any(changes) {
+        let exposes_credentials = |key: &str| {
+            !key.starts_with("ssl.") || TRUST_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+        };
+        let is_changed = |(key, value): (&String, &String)| inherited.get(key) != Some(value);
+        if is_remote || overrides.iter().filter(|(key, _)| exposes_credentials(key)).any(is_changed)
+        {
             inherited.retain(|key, value| {
                 let is_token_file = key == TOKEN_URL && !value.trim().starts_with("http");
                 !(is_token_file || (key.starts_with("sasl.") && is_secret_key(key)))
@@ -106,11 +110,11 @@ impl Role {
 
 /// Returns the worker's client security, after also validating its task clients' keys.
 pub(crate) fn worker_security(worker: &Config) -> Result<ClientSecurity, ConfigProblem> {
-    let own = read(worker, "")?;
+    let security = read(worker, "")?;
     for role in Role::ALL {
         role.security(worker, &Config::new())?;
     }
-    Ok(own)
+    Ok(security)
 }
 
 fn read(keys: &Config, prefix: &str) -> Result<ClientSecurity, ConfigProblem> {

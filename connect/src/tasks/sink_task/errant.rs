@@ -28,13 +28,13 @@ impl ErrantRecordReporter for ErrantReporter {
             topic: &record.record.topic,
             consumed: Some((&record.original, record.offset, &record.raw)),
         };
-        let concerned = concerned.written_at(record.record.timestamp_ms);
-        Box::pin(self.redactor.clone().around(self.errors.give_up(concerned, error)))
+        let concerned = concerned.with_timestamp(record.record.timestamp_ms);
+        Box::pin(self.redactor.clone().scope(self.errors.give_up(concerned, error)))
     }
 
     fn flush(&self) -> BoxFuture<'_, Result<(), ConnectError>> {
         match &self.errors.dead_letters {
-            Some(letters) => Box::pin(self.redactor.clone().around(letters.flush())),
+            Some(letters) => Box::pin(self.redactor.clone().scope(letters.flush())),
             None => Box::pin(std::future::ready(Ok(()))),
         }
     }

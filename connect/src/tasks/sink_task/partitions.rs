@@ -20,73 +20,73 @@ impl SinkLoop {
     /// Handles a rebalance. Returns the partitions that do not start at the committed offset.
     pub(super) async fn rebalance(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         event: RebalanceEvent,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
         match event {
             RebalanceEvent::Revoked(_) => {
-                self.revoke_partitions(at, true).await?;
+                self.revoke_partitions(state, true).await?;
                 Ok(Vec::new())
             }
             RebalanceEvent::Lost(_) => {
-                self.revoke_partitions(at, false).await?;
+                self.revoke_partitions(state, false).await?;
                 Ok(Vec::new())
             }
             RebalanceEvent::Assigned(partitions) => {
-                self.revoke_partitions(at, false).await?;
-                self.open(at, partitions).await
+                self.revoke_partitions(state, false).await?;
+                self.open(state, partitions).await
             }
         }
     }
 
     async fn open(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         partitions: Vec<TopicPartition>,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
-        at.supervision.progress.begin(Step::Start);
+        state.supervision.progress.begin(Step::Start);
         if partitions.is_empty() {
             return Ok(Vec::new());
         }
-        let Some(mut committed) = self.read_committed(at, &partitions).await? else {
+        let Some(mut committed) = self.read_committed(state, &partitions).await? else {
             return Ok(partitions);
         };
         loop {
-            if !self.fetch_topic_ids(at, &partitions).await? {
+            if !self.fetch_topic_ids(state, &partitions).await? {
                 return Ok(partitions);
             }
-            at.committed = committed;
-            at.put.clear();
-            at.open = partitions.clone();
-            if at.held {
-                at.consumer.pause(&partitions);
+            state.committed = committed;
+            state.put.clear();
+            state.open = partitions.clone();
+            if state.is_paused {
+                state.consumer.pause(&partitions);
             }
             // A task that times out here is restarted before it counts as stalled.
             self.reporter.note(Some("starting: opening partitions in the sink".to_owned())).await;
-            let moved = self.begin(at, partitions.clone()).await?;
+            let repositioned = self.begin(state, partitions.clone()).await?;
             self.reporter.note(None).await;
             // A task may compare offsets with its external system. If this process paused in
             // between, another task may have advanced, and the stale offsets would look like a
             // reset.
-            let now = self.read_committed(at, &partitions).await?;
-            if now.as_ref() == Some(&at.committed) {
-                return Ok(moved);
+            let latest = self.read_committed(state, &partitions).await?;
+            if latest.as_ref() == Some(&state.committed) {
+                return Ok(repositioned);
             }
             // Do this even when stopping, or the commit would include records that were never put.
-            self.revoke_partitions(at, false).await?;
-            let Some(now) = now else { return Ok(partitions) };
-            committed = now;
+            self.revoke_partitions(state, false).await?;
+            let Some(latest) = latest else { return Ok(partitions) };
+            committed = latest;
         }
     }
 
     /// `None` if the task is stopped meanwhile.
     async fn read_committed(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         partitions: &[TopicPartition],
     ) -> Result<Option<SinkOffsets>, ConnectError> {
         loop {
-            match at.consumer.committed(partitions).await {
+            match state.consumer.committed(partitions).await {
                 Ok(committed) => return Ok(Some(committed.into_iter().collect())),
                 Err(CommitError::Client(error)) if error.is_retriable() => {
                     tracing::warn!(task = %self.errors.id, %error, "no committed offsets; trying again");
@@ -105,54 +105,55 @@ impl SinkLoop {
     /// Opens partitions in the task. Returns those for which it overrides the committed offset.
     pub(super) async fn begin(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         partitions: Vec<TopicPartition>,
     ) -> Result<Vec<TopicPartition>, ConnectError> {
         for partition in &partitions {
-            if let Some(id) = at.consumer.topic_id(partition) {
-                at.topic_ids.insert(partition.clone(), id);
+            if let Some(id) = state.consumer.topic_id(partition) {
+                state.topic_ids.insert(partition.clone(), id);
             }
-            if let Some(id) = at.topic_ids.get(partition) {
+            if let Some(id) = state.topic_ids.get(partition) {
                 self.task.set_topic_id(partition, &id.to_string());
             }
         }
         let opened = partitions.into_iter().map(|partition| OpenedPartition {
-            committed: at.committed.get(&partition).copied(),
+            committed: state.committed.get(&partition).copied(),
             partition,
         });
         let opened: Vec<OpenedPartition> = opened.collect();
-        at.supervision.check_ownership().await;
-        let mut starts = self.task.open(&opened).await?;
-        starts.retain(|partition, _| !at.is_recreated(partition));
-        for (partition, offset) in &starts {
-            at.consumer
+        state.supervision.check_ownership().await;
+        let mut start_offsets = self.task.open(&opened).await?;
+        start_offsets.retain(|partition, _| !state.is_recreated(partition));
+        for (partition, offset) in &start_offsets {
+            state
+                .consumer
                 .seek(partition, *offset)
                 .map_err(|e| ConnectError::fatal(format!("cannot seek to the offset: {e}")))?;
         }
-        let moved = starts.keys().cloned().collect();
+        let repositioned = start_offsets.keys().cloned().collect();
         // A start ahead of the committed offset is already flushed and must be committed.
-        at.put.extend(starts);
-        Ok(moved)
+        state.put.extend(start_offsets);
+        Ok(repositioned)
     }
 
     pub(super) async fn revoke_partitions(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         commit: bool,
     ) -> Result<(), ConnectError> {
-        if at.open.is_empty() {
+        if state.open.is_empty() {
             return Ok(());
         }
-        at.retry_batch = None;
+        state.retry_batch = None;
         if commit {
-            self.commit(at).await?;
+            self.commit(state).await?;
         }
         self.write_dead_letters().await?;
-        let open = std::mem::take(&mut at.open);
-        at.topic_ids.clear();
-        at.put.clear();
-        at.committed.clear();
-        at.supervision.check_ownership().await;
+        let open = std::mem::take(&mut state.open);
+        state.topic_ids.clear();
+        state.put.clear();
+        state.committed.clear();
+        state.supervision.check_ownership().await;
         self.task.close(&open).await
     }
 
@@ -163,10 +164,11 @@ impl SinkLoop {
     /// output, so it restarts.
     pub(super) async fn fetch_topic_ids(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         partitions: &[TopicPartition],
     ) -> Result<bool, ConnectError> {
-        let names: BTreeSet<_> = partitions.iter().map(|one| one.topic.clone()).collect();
+        let names: BTreeSet<_> =
+            partitions.iter().map(|partition| partition.topic.clone()).collect();
         let (names, admin) = (Vec::from_iter(names), self.client.admin());
         self.stop.run_until_cancelled(self.client.refresh_topics(&names)).await;
         let names: Vec<String> = names.iter().map(ToString::to_string).collect();
@@ -182,13 +184,16 @@ impl SinkLoop {
             }
         };
         for topic in topics.iter().filter(|topic| !topic.topic_id.is_zero()) {
-            let topic_partitions = partitions.iter().filter(|one| *one.topic == *topic.name);
-            at.topic_ids.extend(topic_partitions.map(|one| (one.clone(), topic.topic_id)));
+            let topic_partitions =
+                partitions.iter().filter(|partition| *partition.topic == *topic.name);
+            state
+                .topic_ids
+                .extend(topic_partitions.map(|partition| (partition.clone(), topic.topic_id)));
         }
-        match partitions.iter().find(|one| at.is_recreated(one)) {
-            Some(one) => Err(ConnectError::Retriable(format!(
+        match partitions.iter().find(|partition| state.is_recreated(partition)) {
+            Some(partition) => Err(ConnectError::Retriable(format!(
                 "the topic {} was deleted and created again",
-                one.topic
+                partition.topic
             ))),
             None => Ok(true),
         }
@@ -199,30 +204,30 @@ impl SinkLoop {
     /// task overrides.
     pub(super) async fn handle_recreated_topics(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         records: &[ConsumerRecord],
     ) -> Result<Vec<TopicPartition>, ConnectError> {
-        let replaced = at.take_recreated(records);
+        let replaced = state.take_recreated(records);
         if replaced.is_empty() {
             return Ok(Vec::new());
         }
         tracing::warn!(task = %self.errors.id, ?replaced,
             "the topic was deleted and created again: it is read from its beginning");
-        let mut ended = self.flush(at).await?;
-        ended.retain(|partition, _| replaced.contains(partition));
+        let mut flushed = self.flush(state).await?;
+        flushed.retain(|partition, _| replaced.contains(partition));
         for partition in &replaced {
-            let (put, written) = (at.put.get(partition), ended.get(partition));
-            let written = written.or_else(|| at.committed.get(partition));
+            let (put, written) = (state.put.get(partition), flushed.get(partition));
+            let written = written.or_else(|| state.committed.get(partition));
             if put > written {
                 tracing::warn!(task = %self.errors.id, ?partition, ?written, ?put,
                     "records of the deleted topic are lost: the task had not written them yet");
             }
         }
         // These offsets can no longer be committed, and the task must not treat them as pending.
-        self.task.committed(&ended);
-        at.put.retain(|partition, _| !replaced.contains(partition));
-        at.committed.retain(|partition, _| !replaced.contains(partition));
+        self.task.committed(&flushed);
+        state.put.retain(|partition, _| !replaced.contains(partition));
+        state.committed.retain(|partition, _| !replaced.contains(partition));
         self.task.close(&replaced).await?;
-        self.begin(at, replaced).await
+        self.begin(state, replaced).await
     }
 }

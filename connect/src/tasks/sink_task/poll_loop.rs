@@ -18,7 +18,7 @@ use crate::tasks::failure::{BACKOFF, wait};
 use crate::tasks::stall::Step;
 
 /// Poll timeout, after which the task checks for a due commit or subscription change.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 /// A partition without a leader must not hold up the commit of the others.
 const END_OFFSETS_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -40,27 +40,28 @@ fn is_fatal(error: &ConsumeError) -> bool {
 
 impl SinkLoop {
     /// Resubscribes when the set of matching topics changes.
-    async fn refresh_subscription(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
-        let Some(pattern) = &mut at.pattern else { return Ok(()) };
+    async fn refresh_subscription(&mut self, state: &mut SinkState) -> Result<(), ConnectError> {
+        let Some(pattern) = &mut state.pattern else { return Ok(()) };
         let topics = self.stop.run_until_cancelled(pattern.refresh_if_due(&self.client)).await;
         match topics.flatten() {
             Some(topics) if topics != self.topics => {
                 self.topics = topics;
-                self.subscribe(&at.consumer)
+                self.subscribe(&state.consumer)
             }
             _ => Ok(()),
         }
     }
 
-    pub(super) async fn work(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
+    pub(super) async fn run_loop(&mut self, state: &mut SinkState) -> Result<(), ConnectError> {
         let stop = self.stop.clone();
         loop {
-            self.refresh_subscription(at).await?;
-            self.hold(at);
+            self.refresh_subscription(state).await?;
+            self.update_pause(state);
             // Records that the task could not accept are retried after a separate backoff.
-            let due = self.wakes_at().map_or(at.due, |wake| wake.min(at.due));
+            let due = self.wakes_at().map_or(state.due, |wake| wake.min(state.due));
             let due = due.saturating_duration_since(Instant::now());
-            let longest = if at.retry_batch.is_some() { Duration::ZERO } else { due.min(POLL) };
+            let timeout =
+                if state.retry_batch.is_some() { Duration::ZERO } else { due.min(POLL_TIMEOUT) };
             let polled = tokio::select! {
                 biased;
                 () = stop.cancelled() => return Ok(()),
@@ -68,15 +69,15 @@ impl SinkLoop {
                     Ok(()) => continue,
                     Err(_) => return Ok(()),
                 },
-                polled = at.consumer.poll(longest) => polled,
+                polled = state.consumer.poll(timeout) => polled,
             };
             match polled {
-                Ok(records) => self.handle(at, records).await?,
+                Ok(records) => self.handle(state, records).await?,
                 Err(error) if is_fatal(&error) => {
                     return Err(ConnectError::fatal(format!("cannot consume: {error}")));
                 }
                 Err(error) => {
-                    at.supervision.progress.begin(Step::Consume);
+                    state.supervision.progress.begin(Step::Consume);
                     self.reporter
                         .note(Some(format!("cannot consume: {error}; trying again")))
                         .await;
@@ -89,79 +90,80 @@ impl SinkLoop {
     /// Handles a poll result, which may be empty.
     async fn handle(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         mut records: Vec<ConsumerRecord>,
     ) -> Result<(), ConnectError> {
         if !records.is_empty() {
-            at.buffer.reserve();
-        } else if !at.held {
-            at.buffer.release();
+            state.buffer.reserve();
+        } else if !state.is_paused {
+            state.buffer.release();
         }
-        for event in at.consumer.take_rebalance_events() {
-            let moved = self.rebalance(at, event).await?;
+        for event in state.consumer.take_rebalance_events() {
+            let repositioned = self.rebalance(state, event).await?;
             // Drop records fetched before the task chose its start offsets. They are refetched from
             // there.
-            records.retain(|record| !moved.contains(&record.topic_partition()));
+            records.retain(|record| !repositioned.contains(&record.topic_partition()));
         }
-        match at.retry_batch.take() {
-            None if records.is_empty() => at.skip_control_offsets(),
-            None => self.deliver(at, records).await?,
+        match state.retry_batch.take() {
+            None if records.is_empty() => state.skip_control_offsets(),
+            None => self.deliver(state, records).await?,
             Some((records, next)) => {
                 if !wait(&self.stop, BACKOFF).await {
                     return Ok(());
                 }
-                self.put(at, records, next).await?;
+                self.put(state, records, next).await?;
             }
         }
-        if at.retry_batch.is_none() && self.wakes_at().is_some_and(|wake| wake <= Instant::now()) {
-            self.put(at, Vec::new(), SinkOffsets::new()).await?;
+        if state.retry_batch.is_none() && self.wakes_at().is_some_and(|wake| wake <= Instant::now())
+        {
+            self.put(state, Vec::new(), SinkOffsets::new()).await?;
         }
-        self.reporter.note(self.note(at)).await;
-        if std::mem::take(&mut at.commit_requested) || Instant::now() >= at.due {
-            self.commit(at).await?;
-            at.due = Instant::now() + self.flush_interval;
+        self.reporter.note(self.note(state)).await;
+        if std::mem::take(&mut state.commit_requested) || Instant::now() >= state.due {
+            self.commit(state).await?;
+            state.due = Instant::now() + self.flush_interval;
         }
-        match at.retry_batch {
-            Some(_) if !*self.paused.borrow() => at.supervision.progress.begin(Step::Put),
-            _ => at.supervision.progress.idle(),
+        match state.retry_batch {
+            Some(_) if !*self.paused.borrow() => state.supervision.progress.begin(Step::Put),
+            _ => state.supervision.progress.idle(),
         }
         Ok(())
     }
 
     /// Pauses the consumer while the task is paused or backed up. It stays in its group.
-    fn hold(&mut self, at: &mut SinkState) {
-        let hold = *self.paused.borrow_and_update() || at.retry_batch.is_some();
-        if hold != at.held {
-            at.held = hold;
-            if hold {
-                at.consumer.pause(&at.open);
+    fn update_pause(&mut self, state: &mut SinkState) {
+        let should_pause = *self.paused.borrow_and_update() || state.retry_batch.is_some();
+        if should_pause != state.is_paused {
+            state.is_paused = should_pause;
+            if should_pause {
+                state.consumer.pause(&state.open);
             } else {
-                at.consumer.resume(&at.open);
+                state.consumer.resume(&state.open);
             }
         }
     }
 
     pub(super) async fn deliver(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         mut records: Vec<ConsumerRecord>,
     ) -> Result<(), ConnectError> {
-        let moved = self.handle_recreated_topics(at, &records).await?;
-        if !moved.is_empty() {
-            records.retain(|record| !moved.contains(&record.topic_partition()));
+        let repositioned = self.handle_recreated_topics(state, &records).await?;
+        if !repositioned.is_empty() {
+            records.retain(|record| !repositioned.contains(&record.topic_partition()));
             if records.is_empty() {
                 return Ok(());
             }
         }
-        at.supervision.progress.begin(Step::Put);
+        state.supervision.progress.begin(Step::Put);
         let mut next = SinkOffsets::new();
         for last in records.chunk_by(same_partition).filter_map(<[_]>::last) {
             next.insert(last.topic_partition(), last.offset + 1);
         }
         for TopicPartition { topic, .. } in next.keys() {
-            if !at.topics.contains(topic) {
+            if !state.topics.contains(topic) {
                 self.reporter.topic_used_now(topic).await;
-                at.topics.insert(topic.clone());
+                state.topics.insert(topic.clone());
             }
         }
         let mut converted = Vec::with_capacity(records.len());
@@ -170,13 +172,13 @@ impl SinkLoop {
             converted.push(unconverted(record.topic_partition(), record));
             if !self.conversion.convert_in_place(&mut converted[index]).await? {
                 converted.pop();
-            } else if !at.chain.is_empty()
+            } else if !state.chain.is_empty()
                 && let Some(record) = converted.pop()
             {
-                converted.extend(at.chain.apply_to_sink(&self.errors, record).await?);
+                converted.extend(state.chain.apply_to_sink(&self.errors, record).await?);
             }
         }
-        self.put(at, converted, next).await
+        self.put(state, converted, next).await
     }
 
     /// Returns when the task wants an empty `put`.
@@ -185,11 +187,11 @@ impl SinkLoop {
     }
 
     /// Returns the status message of a running task that is not writing.
-    pub(super) fn note(&self, at: &SinkState) -> Option<String> {
-        if at.retry_batch.is_some() {
-            return Some(format!("{}; trying again", at.retry_error));
+    pub(super) fn note(&self, state: &SinkState) -> Option<String> {
+        if state.retry_batch.is_some() {
+            return Some(format!("{}; trying again", state.retry_error));
         }
-        at.open.is_empty().then(|| match self.topics.as_slice() {
+        state.open.is_empty().then(|| match self.topics.as_slice() {
             [] => "waits for a topic that matches topics.regex".to_owned(),
             topics => format!("waits for partitions of {}", topics.join(", ")),
         })
@@ -197,26 +199,26 @@ impl SinkLoop {
 
     pub(super) async fn put(
         &mut self,
-        at: &mut SinkState,
+        state: &mut SinkState,
         records: Vec<SinkRecord>,
         next: SinkOffsets,
     ) -> Result<(), ConnectError> {
-        at.supervision.check_ownership().await;
-        at.supervision.progress.begin(Step::Put);
+        state.supervision.check_ownership().await;
+        state.supervision.progress.begin(Step::Put);
         // No records and no offsets means that the task requested this wakeup.
-        let is_called = !records.is_empty() || next.is_empty();
-        let result = if is_called { self.task.put(&records).await } else { Ok(()) };
-        at.commit_requested |= is_called && self.task.wants_commit();
+        let should_put = !records.is_empty() || next.is_empty();
+        let result = if should_put { self.task.put(&records).await } else { Ok(()) };
+        state.commit_requested |= should_put && self.task.wants_commit();
         match result {
             Ok(()) => {
-                at.supervision.progress.advance();
-                at.put.extend(next);
+                state.supervision.progress.advance();
+                state.put.extend(next);
                 Ok(())
             }
             Err(error) if error.is_retriable() => {
                 let error = Redactor::current().redact_error(error);
                 tracing::warn!(task = %self.errors.id, %error, "the sink did not accept records; retrying");
-                (at.retry_batch, at.retry_error) = (Some((records, next)), error.to_string());
+                (state.retry_batch, state.retry_error) = (Some((records, next)), error.to_string());
                 Ok(())
             }
             Err(error) => Err(error),
@@ -224,15 +226,18 @@ impl SinkLoop {
     }
 
     /// Flushes the task and returns the committable offsets.
-    pub(super) async fn flush(&mut self, at: &mut SinkState) -> Result<SinkOffsets, ConnectError> {
-        at.supervision.progress.begin(Step::Flush);
+    pub(super) async fn flush(
+        &mut self,
+        state: &mut SinkState,
+    ) -> Result<SinkOffsets, ConnectError> {
+        state.supervision.progress.begin(Step::Flush);
         self.write_dead_letters().await?;
         self.provide_end_offsets().await;
-        at.supervision.check_ownership().await;
-        let ready = self.task.pre_commit(&at.put).await?;
+        state.supervision.check_ownership().await;
+        let flushed = self.task.pre_commit(&state.put).await?;
         // Flushing may have reported more failed records.
         self.write_dead_letters().await?;
-        Ok(ready)
+        Ok(flushed)
     }
 
     /// The task requests missing end offsets again.
@@ -259,20 +264,21 @@ impl SinkLoop {
     }
 
     /// Flushes, and commits what is new since the last commit.
-    pub(super) async fn commit(&mut self, at: &mut SinkState) -> Result<(), ConnectError> {
-        if at.uncommitted(&at.put).is_empty() {
+    pub(super) async fn commit(&mut self, state: &mut SinkState) -> Result<(), ConnectError> {
+        if state.uncommitted(&state.put).is_empty() {
             return Ok(());
         }
-        let ready = self.flush(at).await?;
-        let offsets = at.uncommitted(&ready);
-        at.supervision.check_ownership().await;
-        at.supervision.progress.begin(Step::Commit);
+        let flushed = self.flush(state).await?;
+        let offsets = state.uncommitted(&flushed);
+        state.supervision.check_ownership().await;
+        state.supervision.progress.begin(Step::Commit);
         // Tasks that commit only closed files often have no new offsets.
-        let result = if offsets.is_empty() { Ok(()) } else { at.consumer.commit(&offsets).await };
+        let result =
+            if offsets.is_empty() { Ok(()) } else { state.consumer.commit(&offsets).await };
         match result {
             Ok(()) => {
-                self.task.committed(&ready);
-                at.committed.extend(ready);
+                self.task.committed(&flushed);
+                state.committed.extend(flushed);
             }
             // The next commit covers these offsets. After a rebalance, the new owner resumes from
             // the last commit.

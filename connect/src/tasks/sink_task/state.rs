@@ -23,7 +23,7 @@ pub(super) struct SinkState {
     /// Records to retry and their next offsets. Consumption pauses until the task accepts them.
     pub(super) retry_batch: Option<(Vec<SinkRecord>, SinkOffsets)>,
     /// Whether the consumer is paused, by request or because of `retry_batch`.
-    pub(super) held: bool,
+    pub(super) is_paused: bool,
     /// The error that the task returned for `retry_batch`.
     pub(super) retry_error: String,
     /// Time of the next commit.
@@ -42,9 +42,10 @@ impl SinkState {
     /// the committed offset shows the connector as caught up.
     pub(super) fn skip_control_offsets(&mut self) {
         for partition in &self.open {
-            let known = self.put.get(partition).or_else(|| self.committed.get(partition));
+            let last_offset = self.put.get(partition).or_else(|| self.committed.get(partition));
             let position = self.consumer.position(partition);
-            if let Some(position) = position.filter(|position| position > known.unwrap_or(&0)) {
+            if let Some(position) = position.filter(|position| position > last_offset.unwrap_or(&0))
+            {
                 self.put.insert(partition.clone(), position);
             }
         }

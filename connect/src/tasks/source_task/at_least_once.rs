@@ -13,7 +13,7 @@ use super::submitter::{MAX_UNACKNOWLEDGED, Submitter};
 use crate::api::ConnectError;
 use crate::providers::Redactor;
 use crate::tasks::committer::Committer;
-use crate::tasks::failure::overdue;
+use crate::tasks::failure::grace_period_elapsed;
 use crate::tasks::sent_run::SentRun;
 
 impl SourceLoop {
@@ -51,15 +51,15 @@ impl SourceLoop {
         };
         // Abandon unacknowledged records even if this future is dropped.
         let abandon = abandoned.clone().drop_guard();
-        let (supervision, ends_loop) = (self.supervision.clone(), end.clone().drop_guard());
-        let mut committing = tokio::spawn(Redactor::current().around(async move {
-            let _ends_loop = ends_loop;
+        let (supervision, loop_guard) = (self.supervision.clone(), end.clone().drop_guard());
+        let mut committing = tokio::spawn(Redactor::current().scope(async move {
+            let _loop_guard = loop_guard;
             let committing = committer.run_until(&abandoned, submitted, commits);
             supervision.while_owned(committing).await.unwrap_or(Ok(()))
         }));
         let mut writer = Submitter::new(self, producer, submit, committed);
         let stop = self.stop.clone();
-        let overdue = overdue(&stop, max_wait).shared();
+        let grace_period_elapsed = grace_period_elapsed(&stop, max_wait).shared();
         let writing = async {
             let polled = self.run(&mut writer, &end).await;
             writer.discard_unsent().await;
@@ -70,20 +70,20 @@ impl SourceLoop {
         let polled = tokio::select! {
             biased;
             polled = writing => polled,
-            () = overdue.clone() => Ok(()),
+            () = grace_period_elapsed.clone() => Ok(()),
         };
         // Keep the producer alive until the committer has drained.
         let _sending = writer.close();
-        let ended = tokio::select! {
-            ended = &mut committing => ended,
-            () = overdue => {
+        let committer_result = tokio::select! {
+            committer_result = &mut committing => committer_result,
+            () = grace_period_elapsed => {
                 drop(abandon);
                 committing.await
             }
         };
         // Report the committer's error if that is what ended the loop.
         polled.and(
-            ended
+            committer_result
                 .unwrap_or_else(|e| Err(ConnectError::fatal(format!("the committer failed: {e}")))),
         )
     }

@@ -58,7 +58,7 @@ impl InFlight {
 
     /// Returns whether a record fits the open run and the share. If not, send and close the run
     /// first.
-    pub(in crate::tasks) fn fits(&self, bytes: usize) -> bool {
+    pub(in crate::tasks) fn has_capacity_for(&self, bytes: usize) -> bool {
         self.buffered_bytes + bytes <= self.max_buffered_bytes
     }
 

@@ -83,7 +83,7 @@ impl Pipeline {
 
     /// Returns `None` unless the batch is encoded and [`Pipeline::prepare`] would neither change
     /// nor reject any of its records.
-    pub(super) fn forwarded<'a>(&self, batch: &'a SourceBatch) -> Option<Forwarded<'a>> {
+    pub(super) fn as_forwarded<'a>(&self, batch: &'a SourceBatch) -> Option<Forwarded<'a>> {
         let ((target, records), max_bytes) = (batch.as_encoded()?, self.max_record_bytes?);
         if !self.preserves_bytes || self.reserved.check_write(&target.topic).is_err() {
             return None;
@@ -99,7 +99,7 @@ impl Pipeline {
     pub(super) async fn prepare(
         &mut self,
         record: &mut ConnectRecord,
-        at: Position<'_>,
+        position: Position<'_>,
         reporter: &Reporter,
     ) -> Result<Output, ConnectError> {
         if has_only_offset(record) {
@@ -111,7 +111,7 @@ impl Pipeline {
         let original = letters.map(|letters| (letters, Box::new(record.clone())));
         let Some(record) = self.convert(record).await? else {
             let Some((letters, original)) = original else { return Ok(Output::Nothing) };
-            let original = Box::new(at.batch.attach(at.in_batch, *original));
+            let original = Box::new(position.batch.attach(position.in_batch, *original));
             return Ok(Box::pin(build_dead_letter(&original, letters, reporter)).await);
         };
         if self.last_topic.as_ref() != Some(&record.topic) {

@@ -28,7 +28,7 @@ pub(in crate::tasks) trait Writer {
     fn begin_batch(&mut self) {}
 
     /// Writes a record. May be cancelled when the loop ends.
-    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError>;
+    async fn write(&mut self, output: Output, position: Position<'_>) -> Result<(), ConnectError>;
 
     /// Returns whether [`Writer::forward`] may be called.
     fn can_forward(&self) -> bool {
@@ -176,7 +176,7 @@ impl SourceLoop {
         let mut in_poll = 0_usize;
         for batch in batches.into_iter().filter(|batch| !batch.is_empty()) {
             if writer.can_forward()
-                && let Some(forwarded) = pipeline.forwarded(&batch)
+                && let Some(forwarded) = pipeline.as_forwarded(&batch)
             {
                 in_poll += forwarded.count;
                 Box::pin(writer.send_pending()).await?;
@@ -196,8 +196,8 @@ impl SourceLoop {
                     // Yield, so that a large poll does not starve other tasks.
                     tokio::task::coop::consume_budget().await;
                 }
-                let at = Position { batch: &offsets, in_batch, in_poll };
-                let mut preparing = pin!(pipeline.prepare(&mut record, at, reporter));
+                let position = Position { batch: &offsets, in_batch, in_poll };
+                let mut preparing = pin!(pipeline.prepare(&mut record, position, reporter));
                 let output = match poll_immediate(&mut preparing).await {
                     Some(Ok(output)) => output,
                     // Earlier records are written without waiting for this one, even if it fails.
@@ -209,7 +209,7 @@ impl SourceLoop {
                         tokio::try_join!(Box::pin(writer.send_pending()), preparing)?.1?
                     }
                 };
-                writer.write(output, at).await?;
+                writer.write(output, position).await?;
                 progress.advance();
                 in_poll += 1;
             }

@@ -115,16 +115,16 @@ impl Submitter {
 }
 
 impl Writer for Submitter {
-    async fn write(&mut self, output: Output, at: Position<'_>) -> Result<(), ConnectError> {
-        let records = at.in_batch..at.in_batch + 1;
+    async fn write(&mut self, output: Output, position: Position<'_>) -> Result<(), ConnectError> {
+        let records = position.in_batch..position.in_batch + 1;
         match output {
             Output::Record(record) => {
                 let bytes = record_cost(&record);
-                if !self.in_flight.fits(bytes) {
+                if !self.in_flight.has_capacity_for(bytes) {
                     Box::pin(self.send_pending()).await?;
                     Box::pin(self.in_flight.wait_for_space(bytes)).await;
                 }
-                self.origins.push(at.batch, records, Some(&record.topic));
+                self.origins.push(position.batch, records, Some(&record.topic));
                 self.in_flight.buffer_record(record, bytes);
             }
             Output::DeadLetter(letter) => {
@@ -133,9 +133,9 @@ impl Writer for Submitter {
                 if let Some(letters) = &self.errors.dead_letters {
                     Box::pin(letters.send_dead_letter(*letter)).await?;
                 }
-                self.origins.push(at.batch, records, None);
+                self.origins.push(position.batch, records, None);
             }
-            Output::Nothing => self.origins.push(at.batch, records, None),
+            Output::Nothing => self.origins.push(position.batch, records, None),
         }
         if self.origins.records() >= MAX_RUN_RECORDS {
             Box::pin(self.send_pending()).await?;

@@ -117,7 +117,7 @@ impl Setup<'_> {
         };
         let producer = Producer::new(&self.client(Role::Producer)?, config);
         let letters = DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS));
-        Ok(Some(letters.creating(&self.client(Role::Admin)?, spec)))
+        Ok(Some(letters.with_topic_creation(&self.client(Role::Admin)?, spec)))
     }
 
     pub(super) async fn run_sink(self, sink: &dyn SinkConnector) -> Result<(), ConnectError> {
@@ -171,7 +171,8 @@ impl Setup<'_> {
         }
         let producer = self.producer_config()?;
         let transactions = settings.tasks.exactly_once.then(|| self.transactions());
-        let Some(task) = self.polling(source, overrides::max_record_bytes(&producer)).await? else {
+        let Some(task) = self.source_loop(source, overrides::max_record_bytes(&producer)).await?
+        else {
             return Ok(());
         };
         match transactions {
@@ -203,7 +204,7 @@ impl Setup<'_> {
     }
 
     /// Returns `None` if stopped during setup.
-    async fn polling(
+    async fn source_loop(
         self,
         source: &dyn SourceConnector,
         max_record_bytes: usize,
@@ -271,9 +272,13 @@ impl Setup<'_> {
             source_offsets::store(self.shared, &self.start.id.connector, self.connector_config());
         store.await.map_err(|error| {
             let message = format!("cannot use the connector's offset topic: {error}");
-            let may_pass = error.is_retriable()
+            let is_transient = error.is_retriable()
                 || matches!(error, StoreError::Timeout(_) | StoreError::NoTopic(_));
-            if may_pass { ConnectError::Retriable(message) } else { ConnectError::Fatal(message) }
+            if is_transient {
+                ConnectError::Retriable(message)
+            } else {
+                ConnectError::Fatal(message)
+            }
         })
     }
 }

@@ -38,7 +38,7 @@ pub struct Concerned<'a> {
 
 impl<'a> Concerned<'a> {
     /// Adds the record's Kafka timestamp, in epoch milliseconds.
-    pub(crate) fn written_at(self, timestamp_ms: Option<i64>) -> Incident<'a> {
+    pub(crate) fn with_timestamp(self, timestamp_ms: Option<i64>) -> Incident<'a> {
         Incident { timestamp_ms, ..self.into() }
     }
 }

@@ -39,7 +39,7 @@ impl ErrorPolicy {
     pub fn delay(&self, failed: u32, elapsed: Duration) -> Option<Duration> {
         let backoff = Backoff::new(FIRST_RETRY_DELAY, self.retry_delay_max);
         let delay = backoff.delay(failed.saturating_sub(1));
-        let over = self.retry_timeout.is_some_and(|timeout| elapsed + delay > timeout);
-        (!over).then_some(delay)
+        let is_timed_out = self.retry_timeout.is_some_and(|timeout| elapsed + delay > timeout);
+        (!is_timed_out).then_some(delay)
     }
 }

@@ -19,11 +19,11 @@ pub(super) async fn check(test: &dyn SinkUnderTest, committed: i64) -> i64 {
 
 /// A pause may begin with records that are not flushed, and a commit may be due before it ends.
 async fn check_resumes_after_pauses(test: &dyn SinkUnderTest, running: &mut Running) {
-    for commits in [false, true] {
+    for should_commit in [false, true] {
         let from = running.next;
         put_up_to(test, running, from + BATCH).await;
         tokio::time::sleep(PAUSE).await;
-        if commits {
+        if should_commit {
             assert_all_stored(test, running, "in a pause").await;
         }
         put_up_to(test, running, from + 2 * BATCH).await;
@@ -55,8 +55,8 @@ async fn check_backpressure(test: &dyn SinkUnderTest, running: &mut Running) {
             put_up_to(test, running, next).await;
         }
     };
-    let took_all = while_stalled(stall, writing).await.is_some();
-    assert!(!took_all, "the task takes more than {max} records while its system takes none");
+    let accepted_all = while_stalled(stall, writing).await.is_some();
+    assert!(!accepted_all, "the task takes more than {max} records while its system takes none");
     assert_all_stored(test, running, "after the system was slow").await;
 }
 
@@ -82,8 +82,8 @@ async fn assert_all_stored(test: &dyn SinkUnderTest, running: &mut Running, when
     );
     assert_stored(test, 0..end).await;
     let stored = with_timeout("looking into the system", test.stored()).await;
-    let is_once = stored.len() as i64 == end;
-    assert!(is_once || !test.writes_once(), "{when} records are there twice");
+    let has_no_duplicates = stored.len() as i64 == end;
+    assert!(has_no_duplicates || !test.writes_once(), "{when} records are there twice");
     let mut seen = std::collections::BTreeSet::new();
     let is_in_order = stored.iter().filter(|offset| seen.insert(**offset)).is_sorted();
     assert!(is_in_order || !test.keeps_order(), "{when} records are in another order: {stored:?}");

@@ -2,7 +2,7 @@
 
 use connect_api::{SourceRecord, SourceTask};
 
-use super::{Committed, MORE, SourceUnderTest, content, poll, read, start};
+use super::{ADDED_ITEMS, Committed, SourceUnderTest, content, poll, read, start};
 use crate::{PAUSE, with_timeout};
 
 /// `offsets` refers to the last item in the system.
@@ -38,30 +38,36 @@ async fn check_resumes_after_pause(
     mut offsets: Committed,
     backlog: &[SourceRecord],
 ) {
-    const DIFFERENT: &str = "records are missing, or come in another order, after a pause";
+    const MISMATCH_MESSAGE: &str = "records are missing, or come in another order, after a pause";
     let before = test.handed_out();
     let mut task = start(test, offsets.clone()).await;
     let mut found = next_records(&mut *task).await;
-    test.add(MORE).await;
+    test.add(ADDED_ITEMS).await;
     tokio::time::sleep(PAUSE).await;
     if let Some((before, now)) = before.zip(test.handed_out()) {
-        let (held, max) = (now.saturating_sub(before + found.len()), test.max_buffered());
-        assert!(held <= max, "a task that is not polled reads {held} ahead, and may hold {max}");
+        let (read_ahead, max) = (now.saturating_sub(before + found.len()), test.max_buffered());
+        assert!(
+            read_ahead <= max,
+            "a task that is not polled reads {read_ahead} ahead, and may hold {max}"
+        );
     }
-    while found.len() < backlog.len() + MORE {
+    while found.len() < backlog.len() + ADDED_ITEMS {
         found.extend(next_records(&mut *task).await);
         // Check after each poll, to avoid waiting for lost records.
-        let same = found.iter().zip(backlog).all(|(one, other)| content(one) == content(other));
-        assert!(same, "{DIFFERENT}");
+        let is_same = found
+            .iter()
+            .zip(backlog)
+            .all(|(actual, expected)| content(actual) == content(expected));
+        assert!(is_same, "{MISMATCH_MESSAGE}");
     }
     with_timeout("stopping", task.stop()).await;
 
     backlog.iter().for_each(|record| offsets.take(record));
     let mut unpaused = start(test, offsets).await;
-    let added = read(&mut *unpaused, MORE).await;
+    let added = read(&mut *unpaused, ADDED_ITEMS).await;
     assert!(
         found[backlog.len()..].iter().map(content).eq(added.iter().map(content)),
-        "{DIFFERENT}"
+        "{MISMATCH_MESSAGE}"
     );
     with_timeout("stopping", unpaused.stop()).await;
 }

@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use connect_api::{SourceRecord, SourceTask};
 
-use super::{Committed, FIRST, MORE, SourceUnderTest, acknowledge, poll_only, start};
+use super::{
+    ADDED_ITEMS, Committed, INITIAL_ITEMS, SourceUnderTest, acknowledge, poll_only, start,
+};
 use crate::{PAUSE, with_timeout};
 
 struct Run<'a> {
@@ -17,13 +19,13 @@ struct Run<'a> {
     item_number: fn(&SourceRecord) -> usize,
     offsets: Committed,
     /// Items added but not yet acknowledged.
-    open: Range<usize>,
+    unacknowledged: Range<usize>,
 }
 
 pub(super) async fn check(test: &mut dyn SourceUnderTest, item_number: fn(&SourceRecord) -> usize) {
-    let mut run = Run { test, item_number, offsets: Committed::default(), open: 0..0 };
-    run.add(FIRST).await;
-    for count in [0, 1, MORE] {
+    let mut run = Run { test, item_number, offsets: Committed::default(), unacknowledged: 0..0 };
+    run.add(INITIAL_ITEMS).await;
+    for count in [0, 1, ADDED_ITEMS] {
         run.check_redelivers_unacknowledged(count).await;
     }
     run.check_no_loss_after_kill().await;
@@ -34,28 +36,32 @@ pub(super) async fn check(test: &mut dyn SourceUnderTest, item_number: fn(&Sourc
 impl Run<'_> {
     async fn add(&mut self, count: usize) {
         self.test.add(count).await;
-        self.open.end += count;
+        self.unacknowledged.end += count;
     }
 
     async fn commit(&mut self, task: &mut dyn SourceTask, records: &[SourceRecord]) {
         acknowledge(task, records.len());
         records.iter().for_each(|record| self.offsets.take(record));
-        self.open.start += records.len();
+        self.unacknowledged.start += records.len();
         let committed = with_timeout("noting a commit", task.committed()).await;
         committed.unwrap_or_else(|error| panic!("noting a commit fails: {error}"));
     }
 
     fn assert_next(&self, records: &[SourceRecord], when: &str) {
         let found: Vec<usize> = records.iter().map(self.item_number).collect();
-        let is_valid = found.iter().copied().eq(self.open.clone().take(found.len()));
-        assert!(is_valid, "{when} things {found:?} come, and Kafka lacks {:?}", self.open);
+        let is_valid = found.iter().copied().eq(self.unacknowledged.clone().take(found.len()));
+        assert!(
+            is_valid,
+            "{when} things {found:?} come, and Kafka lacks {:?}",
+            self.unacknowledged
+        );
     }
 
     /// A task reads everything, Kafka takes only `count` records, and the task stops.
     async fn check_redelivers_unacknowledged(&mut self, count: usize) {
         let (mut task, mut found) = (start(self.test, self.offsets.clone()).await, Vec::new());
         let reading = async {
-            while found.len() < self.open.len() {
+            while found.len() < self.unacknowledged.len() {
                 found.extend(poll_only(&mut *task).await);
                 self.assert_next(&found, "after a stop");
             }
@@ -70,7 +76,7 @@ impl Run<'_> {
         for is_killed in [true, false] {
             let (mut task, mut found) = (start(self.test, self.offsets.clone()).await, Vec::new());
             let reading = async {
-                while found.len() < self.open.len() {
+                while found.len() < self.unacknowledged.len() {
                     found.extend(poll_only(&mut *task).await);
                 }
             };
@@ -87,10 +93,10 @@ impl Run<'_> {
     /// Items arrive while the task runs.
     async fn check_poll_is_cancel_safe(&mut self) {
         let mut task = start(self.test, self.offsets.clone()).await;
-        self.add(FIRST).await;
+        self.add(INITIAL_ITEMS).await;
         let mut random = fastrand::Rng::with_seed(1);
         let reading = async {
-            while !self.open.is_empty() {
+            while !self.unacknowledged.is_empty() {
                 let wait = Duration::from_micros(random.u64(0..2_000));
                 if let Ok(polled) = tokio::time::timeout(wait, task.poll()).await {
                     let polled = polled.unwrap_or_else(|error| panic!("a poll fails: {error}"));
@@ -110,14 +116,17 @@ impl Run<'_> {
         self.add(3 * max).await;
         let before = self.test.handed_out();
         let mut task = start(self.test, self.offsets.clone()).await;
-        let provided = self.commit_next_poll(&mut *task).await;
-        self.add(MORE).await;
+        let polled_count = self.commit_next_poll(&mut *task).await;
+        self.add(ADDED_ITEMS).await;
         tokio::time::sleep(PAUSE).await;
         if let Some((before, now)) = before.zip(self.test.handed_out()) {
-            let held = now.saturating_sub(before + provided);
-            assert!(held <= max, "a task that is not polled reads {held} ahead, not {max}");
+            let read_ahead = now.saturating_sub(before + polled_count);
+            assert!(
+                read_ahead <= max,
+                "a task that is not polled reads {read_ahead} ahead, not {max}"
+            );
         }
-        while !self.open.is_empty() {
+        while !self.unacknowledged.is_empty() {
             self.commit_next_poll(&mut *task).await;
         }
         with_timeout("stopping", task.stop()).await;

@@ -55,7 +55,7 @@ impl Expansion {
         let (schema, items) = self.column(name, &items)?;
         let mut items = items.into_iter();
         let values = nodes.iter().map(|node| match node {
-            Json::Array(own) => Value::Array(items.by_ref().take(own.len()).collect()),
+            Json::Array(elements) => Value::Array(items.by_ref().take(elements.len()).collect()),
             _ => Value::Null,
         });
         Ok((SchemaBuilder::array(schema).optional().build(), values.collect()))
@@ -109,11 +109,11 @@ fn common_type(nodes: &[&Json]) -> Result<Type, DataError> {
         Json::Object(_) => Some(Type::Struct),
     });
     let first = types.next().unwrap_or(if nodes.is_empty() { Type::String } else { Type::Bytes });
-    types.try_fold(first, |one, other| match (one, other) {
-        _ if one == other => Ok(one),
+    types.try_fold(first, |common, other| match (common, other) {
+        _ if common == other => Ok(common),
         (Type::Int32, wide @ (Type::Int64 | Type::Float64))
         | (wide @ (Type::Int64 | Type::Float64), Type::Int32) => Ok(wide),
-        _ => Err(DataError::new(format!("an array mixes {one} and {other}"))),
+        _ => Err(DataError::new(format!("an array mixes {common} and {other}"))),
     })
 }
 

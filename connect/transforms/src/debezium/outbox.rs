@@ -95,8 +95,8 @@ impl EventRouter {
     }
 
     fn additional(&self, row: &Struct, placement: Placement) -> impl Iterator<Item = &Additional> {
-        let placed = self.0.additional.iter().filter(move |item| item.placement == placement);
-        placed.filter(|item| !self.0.ignores_missing || row.get(&item.column.name).is_some())
+        let columns = self.0.additional.iter().filter(move |item| item.placement == placement);
+        columns.filter(|item| !self.0.ignores_missing || row.get(&item.column.name).is_some())
     }
 
     fn value(&self, row: &Struct, route: &str) -> Result<SchemaAndValue, DataError> {

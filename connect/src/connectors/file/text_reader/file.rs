@@ -33,14 +33,14 @@ impl TextReader {
             Some(open) => Some(open.metadata().map_err(|e| self.io(e))?),
             None => None,
         };
-        let same = match (&at_path, &open) {
+        let is_same_file = match (&at_path, &open) {
             (Some(at_path), Some(open)) => {
                 (open.dev(), open.ino()) == (at_path.dev(), at_path.ino())
             }
             (None, None) => return Ok(Opened::Missing),
             _ => false,
         };
-        if same {
+        if is_same_file {
             return Ok(Opened::Named);
         }
         // A file that was renamed or removed is read to its end first.

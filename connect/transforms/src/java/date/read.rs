@@ -62,10 +62,11 @@ impl DateFormat {
                 Part::Text(c) => text.strip_prefix(c)?,
                 // Adjacent numeric fields are delimited only by their width.
                 Part::Field(letter, count) if is_number(letter, count) => {
-                    let is_tight = matches!(self.parts.get(index + 1), Some(Part::Field(next, count)) if is_number(*next, *count));
-                    let own = if is_tight { text.get(..count)? } else { text };
-                    let left = fields.number(letter, count, own.trim_start_matches([' ', '\t']))?;
-                    &text[own.len() - left.len()..]
+                    let is_fixed_width = matches!(self.parts.get(index + 1), Some(Part::Field(next, count)) if is_number(*next, *count));
+                    let field_text = if is_fixed_width { text.get(..count)? } else { text };
+                    let rest =
+                        fields.number(letter, count, field_text.trim_start_matches([' ', '\t']))?;
+                    &text[field_text.len() - rest.len()..]
                 }
                 Part::Field(letter, count) => {
                     fields.name(letter, count, text.trim_start_matches([' ', '\t']))?

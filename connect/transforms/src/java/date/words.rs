@@ -35,16 +35,16 @@ pub(super) fn zone(text: &str) -> Option<(i64, &str)> {
     }
 }
 
-/// Parses a UTC offset in minutes: a sign, hours and, if `between` is set, minutes.
-fn offset<'a>(text: &'a str, between: Option<&str>) -> Option<(i64, &'a str)> {
+/// Parses a UTC offset in minutes: a sign, hours and, if `separator` is set, minutes.
+fn offset<'a>(text: &'a str, separator: Option<&str>) -> Option<(i64, &'a str)> {
     let two_digits = |text: &'a str, limit: i64| {
         let (digits, rest) = text.split_at_checked(2)?;
         let number = digits.parse().ok().filter(|number| *number < limit)?;
         digits.bytes().all(|byte| byte.is_ascii_digit()).then_some((number, rest))
     };
     let (hours, rest) = two_digits(text.strip_prefix(['+', '-'])?, 24)?;
-    let (minutes, rest) = match between {
-        Some(between) => two_digits(rest.strip_prefix(between)?, 60)?,
+    let (minutes, rest) = match separator {
+        Some(separator) => two_digits(rest.strip_prefix(separator)?, 60)?,
         None => (0, rest),
     };
     Some(((hours * 60 + minutes) * if text.starts_with('-') { -1 } else { 1 }, rest))

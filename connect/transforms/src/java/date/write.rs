@@ -17,16 +17,16 @@ impl DateFormat {
     /// Formats milliseconds since the Unix epoch.
     pub fn write(&self, ms: i64) -> String {
         let days = ms.div_euclid(MS_PER_DAY);
-        let fields_at =
+        let fields =
             DateTimeFields { days, date: Date::from_days(days), ms: ms.rem_euclid(MS_PER_DAY) };
         let mut out = String::with_capacity(self.pattern.len());
         for part in &self.parts {
             match *part {
                 Part::Text(c) => out.push(c),
-                Part::Field(letter, count) => match fields_at.name(letter, count) {
+                Part::Field(letter, count) => match fields.name(letter, count) {
                     Some(name) => out.push_str(name),
                     // Writing to a String cannot fail.
-                    None => _ = write!(out, "{:0count$}", fields_at.number(letter, count)),
+                    None => _ = write!(out, "{:0count$}", fields.number(letter, count)),
                 },
             }
         }
@@ -37,12 +37,12 @@ impl DateFormat {
 impl DateTimeFields {
     /// Formats a non-numeric field.
     fn name(&self, letter: char, count: usize) -> Option<&'static str> {
-        let sized = |name: &'static str| if count < 4 { &name[..3] } else { name };
+        let abbreviate = |name: &'static str| if count < 4 { &name[..3] } else { name };
         Some(match letter {
             'G' if self.date.year > 0 => "AD",
             'G' => "BC",
-            'M' | 'L' if count >= 3 => sized(MONTHS[self.date.month as usize - 1]),
-            'E' => sized(WEEKDAYS[weekday(self.days) as usize]),
+            'M' | 'L' if count >= 3 => abbreviate(MONTHS[self.date.month as usize - 1]),
+            'E' => abbreviate(WEEKDAYS[weekday(self.days) as usize]),
             'a' if self.ms < MS_PER_DAY / 2 => "AM",
             'a' => "PM",
             'z' if count < 4 => "UTC",
@@ -56,12 +56,12 @@ impl DateTimeFields {
     fn number(&self, letter: char, count: usize) -> i64 {
         let DateTimeFields { days, date, ms } = *self;
         let hour = ms / 3_600_000;
-        let cut = |year: i64| if count == 2 { year % 100 } else { year };
+        let truncate_year = |year: i64| if count == 2 { year % 100 } else { year };
         // A week begins on Sunday, and belongs to the year in which it ends.
         let saturday = days + 6 - weekday(days);
         match letter {
-            'y' => cut(if date.year > 0 { date.year } else { 1 - date.year }),
-            'Y' => cut(Date::from_days(saturday).year),
+            'y' => truncate_year(if date.year > 0 { date.year } else { 1 - date.year }),
+            'Y' => truncate_year(Date::from_days(saturday).year),
             'M' | 'L' => date.month,
             'w' => (saturday - Date::from_days(saturday).new_year().days()) / 7 + 1,
             'W' => (saturday - Date { day: 1, ..date }.days()) / 7 + 1,

@@ -42,15 +42,15 @@ impl Parser {
             'B' => Node::Anchor(Anchor::Boundary(false)),
             'k' if self.eat("<") => {
                 let name = Some(self.until('>')?);
-                let group = self.groups.iter().position(|known| *known == name);
+                let group = self.groups.iter().position(|group_name| *group_name == name);
                 let group =
                     group.ok_or_else(|| self.syntax_error("no group before has this name"))?;
                 Node::Backreference { group, ignores_case }
             }
             digit @ '1'..='9' => {
                 let mut group = digit as usize - '0' as usize;
-                while let Some(longer) = self.extend_backreference(group) {
-                    (group, self.at) = (longer, self.at + 1);
+                while let Some(extended) = self.extend_backreference(group) {
+                    (group, self.at) = (extended, self.at + 1);
                 }
                 Node::Backreference { group, ignores_case }
             }
@@ -63,8 +63,8 @@ impl Parser {
 
     /// Extends a backreference by another digit only if that group exists.
     fn extend_backreference(&self, group: usize) -> Option<usize> {
-        let longer = group * 10 + self.peek(0)?.to_digit(10)? as usize;
-        (longer < self.groups.len()).then_some(longer)
+        let extended = group * 10 + self.peek(0)?.to_digit(10)? as usize;
+        (extended < self.groups.len()).then_some(extended)
     }
 
     fn escaped(&mut self, c: char) -> Parsed<Item> {

@@ -40,8 +40,8 @@ impl<'a> Matcher<'a> {
         end: Option<usize>,
     ) -> Result<Option<usize>, TooManySteps> {
         let before = self.changes.len();
-        let mut untried = vec![((step, at), before)];
-        while let Some((start, changes)) = untried.pop() {
+        let mut backtrack_stack = vec![((step, at), before)];
+        while let Some((start, changes)) = backtrack_stack.pop() {
             self.undo(changes);
             let mut next = Some(start);
             while let Some((step, at)) = next {
@@ -52,13 +52,13 @@ impl<'a> Matcher<'a> {
                 next = match self.program.steps[step] {
                     Instruction::Match if end.is_none_or(|end| end == at) => return Ok(Some(at)),
                     Instruction::Split { first, second } => {
-                        untried.push(((second, at), self.changes.len()));
+                        backtrack_stack.push(((second, at), self.changes.len()));
                         Some((first, at))
                     }
                     Instruction::Inner { inner, after } => {
                         self.inner(inner, step + 1, at)?.map(|at| (after, at))
                     }
-                    _ => self.simple(step, at),
+                    _ => self.execute_simple(step, at),
                 };
             }
         }
@@ -67,16 +67,16 @@ impl<'a> Matcher<'a> {
     }
 
     /// Executes a non-branching step.
-    fn simple(&mut self, step: usize, at: usize) -> Option<Next> {
+    fn execute_simple(&mut self, step: usize, at: usize) -> Option<Next> {
         let length = match self.program.steps[step] {
             Instruction::Class(ref class) => class.contains(*self.text.get(at)?).then_some(1)?,
             Instruction::Anchor(anchor) => self.is_at(anchor, at).then_some(0)?,
             Instruction::Backreference { group, ignores_case } => {
                 let group = self.group(group)?;
-                let same =
+                let is_equal =
                     |(a, b): (&char, &char)| a == b || ignores_case && a.eq_ignore_ascii_case(b);
-                let here = self.text.get(at..at + group.len())?;
-                group.iter().zip(here).all(same).then_some(group.len())?
+                let candidate = self.text.get(at..at + group.len())?;
+                group.iter().zip(candidate).all(is_equal).then_some(group.len())?
             }
             Instruction::Jump(to) => return Some((to, at)),
             Instruction::Loop { slot, to } if self.slots[slot] != Some(at) => {
@@ -106,15 +106,15 @@ impl<'a> Matcher<'a> {
         step: usize,
         at: usize,
     ) -> Result<Option<usize>, TooManySteps> {
-        let (found, desired) = match inner {
+        let (found, expected) = match inner {
             Inner::Atomic => return self.match_at(step, at, None),
-            Inner::Ahead(desired) => (self.match_at(step, at, None)?, desired),
-            Inner::Behind(desired) => {
-                let mut tries = (0..=at).rev().map(|start| self.match_at(step, start, Some(at)));
-                (tries.find_map(Result::transpose).transpose()?, desired)
+            Inner::Ahead(expected) => (self.match_at(step, at, None)?, expected),
+            Inner::Behind(expected) => {
+                let mut attempts = (0..=at).rev().map(|start| self.match_at(step, start, Some(at)));
+                (attempts.find_map(Result::transpose).transpose()?, expected)
             }
         };
-        Ok((found.is_some() == desired).then_some(at))
+        Ok((found.is_some() == expected).then_some(at))
     }
 
     fn is_at(&self, anchor: Anchor, at: usize) -> bool {
@@ -125,20 +125,20 @@ impl<'a> Matcher<'a> {
             (Anchor::LastLineEnd, ['\n']) => before.last() != Some(&'\r'),
             (Anchor::LastLineEnd, [last]) => is_line_terminator(*last),
             (Anchor::End | Anchor::LastLineEnd, _) => false,
-            (Anchor::Boundary(desired), _) => {
+            (Anchor::Boundary(expected), _) => {
                 let in_word = |c: Option<&char>| c.is_some_and(|c| is_word(*c));
-                (in_word(before.last()) != in_word(after.first())) == desired
+                (in_word(before.last()) != in_word(after.first())) == expected
             }
         }
     }
 
-    fn set(&mut self, slot: usize, place: Option<usize>) {
-        self.changes.push((slot, std::mem::replace(&mut self.slots[slot], place)));
+    fn set(&mut self, slot: usize, position: Option<usize>) {
+        self.changes.push((slot, std::mem::replace(&mut self.slots[slot], position)));
     }
 
     fn undo(&mut self, keep: usize) {
-        for (slot, place) in self.changes.drain(keep..).rev() {
-            self.slots[slot] = place;
+        for (slot, position) in self.changes.drain(keep..).rev() {
+            self.slots[slot] = position;
         }
     }
 }

@@ -76,14 +76,14 @@ impl Regex {
     pub(crate) fn replace_first(
         &self,
         text: &str,
-        by: &Replacement,
+        replacement: &Replacement,
     ) -> Result<String, TooManySteps> {
         let text: Vec<char> = text.chars().collect();
-        let mut run = Matcher::new(&self.program, &text);
+        let mut matcher = Matcher::new(&self.program, &text);
         for start in 0..=text.len() {
-            if let Some(end) = run.match_at(0, start, None)? {
+            if let Some(end) = matcher.match_at(0, start, None)? {
                 let mut out = String::from_iter(&text[..start]);
-                by.append(&mut out, |group| run.group(group).unwrap_or_default());
+                replacement.append(&mut out, |group| matcher.group(group).unwrap_or_default());
                 out.extend(&text[end..]);
                 return Ok(out);
             }

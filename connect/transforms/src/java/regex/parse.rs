@@ -150,7 +150,7 @@ impl Parser {
         let name = self.until('>')?;
         let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric());
-        if !is_name || self.groups.iter().flatten().any(|known| *known == name) {
+        if !is_name || self.groups.iter().flatten().any(|existing| *existing == name) {
             return Err(self.syntax_error("a group needs a unique name of letters and digits"));
         }
         Ok(name)
@@ -158,12 +158,12 @@ impl Parser {
 
     /// Reads `?i-s`; returns the character that ends it.
     fn read_flags(&mut self) -> Parsed<char> {
-        let mut on = self.eat("?");
+        let mut is_enabled = self.eat("?");
         loop {
             match self.next()? {
-                'i' => self.flags.ignores_case = on,
-                's' => self.flags.dot_all = on,
-                '-' if on => on = false,
+                'i' => self.flags.ignores_case = is_enabled,
+                's' => self.flags.dot_all = is_enabled,
+                '-' if is_enabled => is_enabled = false,
                 end @ (':' | ')') => return Ok(end),
                 'c' | 'd' | 'm' | 'u' | 'x' | 'U' => {
                     return Err(self.unsupported("other flags than i and s"));

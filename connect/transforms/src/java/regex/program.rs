@@ -168,8 +168,8 @@ impl Program {
             }
         }
         for fork in forks {
-            let (more, enough) = (fork + 1, self.steps.len());
-            let (first, second) = if is_lazy { (enough, more) } else { (more, enough) };
+            let (repeat, exit) = (fork + 1, self.steps.len());
+            let (first, second) = if is_lazy { (exit, repeat) } else { (repeat, exit) };
             self.steps[fork] = Instruction::Split { first, second };
         }
         Ok(())

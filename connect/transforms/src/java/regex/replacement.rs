@@ -46,13 +46,13 @@ fn group(chars: &mut Peekable<Chars>, regex: &Regex) -> Option<usize> {
     if chars.next_if_eq(&'{').is_some() {
         let name: String = std::iter::from_fn(|| chars.next_if(|c| *c != '}')).collect();
         chars.next()?;
-        return regex.groups.iter().position(|known| known.as_ref() == Some(&name));
+        return regex.groups.iter().position(|group_name| group_name.as_ref() == Some(&name));
     }
-    let longer = |group: usize, digit: &char| {
+    let append_digit = |group: usize, digit: &char| {
         Some(group * 10 + digit.to_digit(10)? as usize).filter(|group| *group < regex.groups.len())
     };
-    let mut group = longer(0, &chars.next()?)?;
-    while let Some(number) = chars.peek().and_then(|digit| longer(group, digit)) {
+    let mut group = append_digit(0, &chars.next()?)?;
+    while let Some(number) = chars.peek().and_then(|digit| append_digit(group, digit)) {
         group = number;
         chars.next();
     }
