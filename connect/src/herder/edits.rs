@@ -1,6 +1,5 @@
-//! Requests that change connector configurations, target states and tracked topics.
-//!
-//! Requests to restart connectors and tasks.
+//! Requests that change connector configurations, target states and tracked topics, or that restart
+//! connectors and tasks.
 
 use axum::http::Method;
 use serde_json::json;

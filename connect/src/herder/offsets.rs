@@ -4,7 +4,7 @@
 //! `{"partition":{"filename":"a"},"offset":{"position":3}}`. Sink offsets are consumer group
 //! offsets: `{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":5}}`.
 //!
-//! Checks that a connector has stopped before its offsets are changed.
+//! Offsets can be changed only after the connector has stopped.
 
 use std::sync::Arc;
 use std::time::Duration;

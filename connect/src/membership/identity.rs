@@ -71,7 +71,7 @@ impl WorkerIdentity {
         worker_id(&self.url)
     }
 
-    /// Returns new names after an instance ID collision. Reclaiming the ID would loop indefinitely.
+    /// Returns a new identity after an instance ID collision. Reclaiming the ID would never end.
     pub(crate) fn renamed(&self) -> WorkerIdentity {
         WorkerIdentity {
             instance: format!("{}{:016x}", self.host_prefix, fastrand::u64(..)),

@@ -9,7 +9,7 @@
 //! Only SyncGroup renews an expired lease. A loading coordinator accepts every heartbeat, even from
 //! members that its predecessor removed.
 //!
-//! Handling of started jobs when the lease expires.
+//! # Started jobs when the lease expires
 //!
 //! A lone worker suspends them, because a dropped job repeats all work since its last commit. They
 //! resume if the next assignment includes all of them and no other worker could have owned them in

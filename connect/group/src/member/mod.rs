@@ -17,12 +17,6 @@
 //!
 //! Every job checks [`Member::may_run_until`] before it polls, writes or commits, even while
 //! stopping.
-//!
-//! Joining a generation and applying its assignment.
-//!
-//! The leader's side of a rebalance.
-//!
-//! Outputs of the member state machine.
 
 mod lease;
 

@@ -4,7 +4,7 @@
 //! [`SinkLoop::handle_recreated_topics`]. Records are flushed before revocation, and a new
 //! partition delivers nothing until the task has chosen its start offset.
 //!
-//! Tracks topic IDs to detect recreated topics.
+//! A recreated topic is detected by its new topic ID.
 
 use std::collections::BTreeSet;
 

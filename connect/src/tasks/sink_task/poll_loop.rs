@@ -1,8 +1,5 @@
-//! The loop of a sink task.
-//!
-//! Converts and transforms what was consumed, and puts it into the task.
-//!
-//! Flushes a sink task and commits its offsets.
+//! The loop of a sink task. It converts and transforms consumed records, puts them into the task,
+//! and periodically flushes the task and commits its offsets.
 
 use std::time::Duration;
 

@@ -127,7 +127,7 @@ impl InFlight {
         while self.wait_for_oldest().await {}
     }
 
-    /// False when there is no closed run.
+    /// Waits for the oldest closed run and releases its budget. Returns `false` if there is none.
     async fn wait_for_oldest(&mut self) -> bool {
         let Some((deliveries, bytes)) = self.runs.front() else { return false };
         // Failures are handled by the committer or fail the transaction.

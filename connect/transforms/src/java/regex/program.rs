@@ -65,7 +65,7 @@ pub(super) enum Instruction {
         slot: usize,
         to: usize,
     },
-    /// Runs the following steps up to their `Done`, then continues at `after`.
+    /// Runs the following steps up to their `Match`, then continues at `after`.
     Inner {
         inner: Inner,
         after: usize,
@@ -77,7 +77,7 @@ pub(super) enum Instruction {
 pub(super) struct Program {
     pub steps: Vec<Instruction>,
     pub groups: usize,
-    /// Number of position slots: each group's start and end, then those for `Mark`.
+    /// Number of position slots: each group's start and end, then those for `Save`.
     pub slots: usize,
     nodes: usize,
 }
